@@ -3,7 +3,7 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pr
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** What is taken out of a copy of the library: a text that stands in one built file, once. */
+/** What is taken out of a copy of the library: a text that stands in one built file, once, in any layout. */
 export interface Patch {
   readonly find: string;
   readonly put: string;
@@ -52,11 +52,12 @@ export class PatchedCopy {
 }
 
 async function apply(folder: string, { find, put }: Patch): Promise<void> {
+  const pattern = inAnyLayout(find);
   const names = (await readdir(folder, { recursive: true })).filter((name) => name.endsWith('.js'));
   const files = await Promise.all(
     names.map(async (name) => ({
       path: join(folder, name),
-      parts: (await readFile(join(folder, name), 'utf8')).split(find),
+      parts: (await readFile(join(folder, name), 'utf8')).split(pattern),
     })),
   );
   const found = files.filter(({ parts }) => parts.length > 1);
@@ -64,4 +65,10 @@ async function apply(folder: string, { find, put }: Patch): Promise<void> {
   const [only] = found;
   if (!only || times > 1) throw new Error(`The library has ${times} times what is to be taken out: ${find}`);
   await writeFile(only.path, only.parts.join(put));
+}
+
+/** Matches the same words and signs with any white space between them. */
+function inAnyLayout(code: string): RegExp {
+  const tokens = code.match(/\w+|\S/g) ?? [];
+  return new RegExp(tokens.map((token) => token.replace(/\W/, '\\$&')).join('\\s*'));
 }

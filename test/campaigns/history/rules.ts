@@ -11,8 +11,8 @@ export const RULES = {
   onlyOwnersRelease: {
     rule: 'a release ends only the hold of its owner',
     patch: {
-      find: "if owner ~= member or (ARGV[2] ~= '' and ARGV[2] ~= token) then\n",
-      put: 'if not field then\n',
+      find: "if owner ~= member or (ARGV[2] ~= '' and ARGV[2] ~= token) then",
+      put: 'if not field then',
     },
   },
   onlyOwnersReleaseAlone: {
@@ -60,7 +60,7 @@ export const RULES = {
   answerBehindGrant: {
     rule: 'an answer that comes behind a grant does not give it back',
     patch: {
-      find: "this.state = 'confirming';\n        this.lease = lease;",
+      find: "this.state = 'confirming'; this.lease = lease;",
       put: "this.state = 'confirming';",
     },
   },
