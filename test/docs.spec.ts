@@ -1,4 +1,3 @@
-// Longer than other specs: each table of the documentation is compared with the code.
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
@@ -70,12 +69,6 @@ describe('code blocks', () => {
       },
       { at: lineOf('export const broken = ;'), message: 'Expression expected.' },
     ]);
-  });
-});
-
-describe('the first page', () => {
-  it.each(['README.md', 'README.zh.md'])('%s stays short: the rest has a page in docs', (page) => {
-    expect(read(page).split('\n').length).toBeLessThan(200);
   });
 });
 

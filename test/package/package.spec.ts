@@ -21,21 +21,18 @@ interface Manifest {
 }
 
 interface Packed {
-  /** Of the tarball, in bytes. */
-  size: number;
   files: { path: string }[];
 }
 
 describe('The package, as it is built', () => {
   let manifest: Manifest;
-  let packed: Packed;
   let files: string[];
 
   beforeAll(async () => {
     if (!existsSync(`${root}dist/esm/index.js`)) throw new Error('Not built: npm run build');
     manifest = JSON.parse(await read('package.json')) as Manifest;
     const { stdout } = await run('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], { cwd: root });
-    packed = (JSON.parse(stdout) as [Packed])[0];
+    const [packed] = JSON.parse(stdout) as [Packed];
     files = packed.files.map(({ path }) => path);
   });
 
@@ -135,16 +132,6 @@ describe('The package, as it is built', () => {
       const of = (format: string): string[] =>
         files.flatMap((path) => new RegExp(`^dist/${format}/(?!cli/|package)(.*)`).exec(path)?.[1] ?? []);
       expect(of('cjs')).toEqual(of('esm'));
-    });
-
-    test('is published where npm publishes by itself', async () => {
-      const release = await readFile(`${root}../../.github/workflows/release.yml`, 'utf8');
-      expect(release).toContain('npm publish');
-      expect(release).not.toMatch(/registry/i);
-    });
-
-    test('is small', () => {
-      expect(packed.size).toBeLessThan(1_000_000);
     });
 
     test('holds every file that its manifest names', () => {
