@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Installs the packed package into fresh projects, and uses it there. `--only <row,…>` tries some of the rows, `--reduced`
-// those that stand for all, built without Nest's CLI; `--counts <file>` writes how many passed and failed.
+// those that stand for all, built without Nest's CLI; `--counts <file>` or `--json <file>` writes how many passed and failed.
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -16,7 +16,12 @@ import { appRows, newcomerRows, nodeRows, typesRows } from './rows.mjs';
 import { tryTypes } from './types-row.mjs';
 
 const { values } = parseArgs({
-  options: { only: { type: 'string' }, reduced: { type: 'boolean', default: false }, counts: { type: 'string' } },
+  options: {
+    only: { type: 'string' },
+    reduced: { type: 'boolean', default: false },
+    counts: { type: 'string' },
+    json: { type: 'string' },
+  },
 });
 
 /** @typedef {(project: Project, tarball: string) => Promise<void>} Attempt */
@@ -99,7 +104,8 @@ async function report(results) {
   }
   const failed = results.filter(({ passed }) => !passed).length;
   const counts = { passed: results.length - failed, failed };
-  if (values.counts) await writeFile(values.counts, JSON.stringify(counts));
+  const file = values.counts ?? values.json;
+  if (file) await writeFile(file, JSON.stringify(counts));
   console.log(`\n${lineOf(counts)}`);
   if (failed > 0) process.exitCode = 1;
 }
