@@ -11,6 +11,7 @@ const common = {
   injectGlobals: false,
   globalSetup: here('test/support/jest/start-shared-redis.mjs'),
   globalTeardown: here('test/support/jest/stop-shared-redis.mjs'),
+  setupFiles: [here('test/support/jest/seed-random.ts')],
   setupFilesAfterEnv: [here('test/support/jest/expect-assertions.ts')],
   testEnvironment: here('test/support/jest/environment.mjs'),
   extensionsToTreatAsEsm: ['.ts'],

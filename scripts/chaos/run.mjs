@@ -51,6 +51,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
     ttls: LEASES_MS,
     fair: servers.shares ? 0.2 : 0,
     together: 0.1,
+    seed,
     library,
   });
   cleanup.add(() => workers.kill());

@@ -73,7 +73,7 @@ export class Workers {
 
   /**
    * @param {number} count
-   * @param {object} config of each, but for its name
+   * @param {{ seed: number } & Record<string, unknown>} config of each, but for its name
    */
   constructor(count, config) {
     this.#config = config;
@@ -84,7 +84,12 @@ export class Workers {
     const number = ++this.#number;
     // Every second one has a thread that renews its locks while its event loop is blocked.
     const watchdog = number % 2 === 0 ? 'thread' : 'main';
-    const worker = new Worker({ ...this.#config, name: `process ${number}`, watchdog });
+    const worker = new Worker({
+      ...this.#config,
+      name: `process ${number}`,
+      seed: this.#config.seed + number,
+      watchdog,
+    });
     this.#all.push(worker);
     return worker;
   }

@@ -6,11 +6,13 @@
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { randomOf } from '../campaign/plan.mjs';
 import { clock, CriticalSection } from './critical-section.mjs';
 import { FencedCounter } from './fenced-counter.mjs';
 
 const {
   name,
+  seed,
   servers,
   counterUrl,
   prefix,
@@ -29,8 +31,9 @@ const { createLockClient, currentLock, isLockError } = await import(library ?? '
 /** @param {string} event @param {object} [details] */
 const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
+const random = randomOf(seed);
 /** @param {number} most */
-const upTo = (most) => Math.random() * most;
+const upTo = (most) => random() * most;
 
 const locks = createLockClient({ ...servers, prefix, watchdog, shutdown: { drain: '5s' }, logger: { warn() {} } });
 const counter = new FencedCounter(counterUrl);
@@ -55,33 +58,33 @@ const READERS = 1_000;
 function anyShare(of = 'plain') {
   if (of === 'plain') return { asks: {}, is: {} };
   if (of === 'semaphore') {
-    const take = Math.random() < 0.2 ? 3 : 1;
+    const take = random() < 0.2 ? 3 : 1;
     return { asks: { permits: 4, take }, is: { permits: take, limit: 4 } };
   }
-  const writes = Math.random() < 0.2;
+  const writes = random() < 0.2;
   return { asks: { mode: writes ? 'write' : 'read' }, is: { permits: writes ? READERS : 1, limit: READERS } };
 }
 
 const plain = keys.filter((/** @type {string} */ key) => (kinds[key] ?? 'plain') === 'plain');
 
 /** @param {readonly string[]} all */
-const shuffled = (all) => all.toSorted(() => Math.random() - 0.5);
+const shuffled = (all) => all.toSorted(() => random() - 0.5);
 
 /** @param {string} who */
 async function call(who) {
   const caller = new AbortController();
-  const leaving = Math.random() < 0.15 ? setTimeout(() => caller.abort(), upTo(60)) : undefined;
-  const key = Math.random() < together ? shuffled(plain) : keys[Math.floor(upTo(keys.length))];
+  const leaving = random() < 0.15 ? setTimeout(() => caller.abort(), upTo(60)) : undefined;
+  const key = random() < together ? shuffled(plain) : keys[Math.floor(upTo(keys.length))];
   const { asks, is } = anyShare(kinds[key]);
   const options = {
     ...asks,
     ttl: ttls[Math.floor(upTo(ttls.length))],
-    wait: Math.random() < 0.2 ? Math.floor(upTo(100)) : 5_000,
+    wait: random() < 0.2 ? Math.floor(upTo(100)) : 5_000,
   };
   const asked = clock();
   waitsFor.set(who, `acquire ${String(key)} ${JSON.stringify(options)}`);
   const lock = await locks
-    .acquire(key, { ...options, ...(Math.random() < fair ? { fair: true } : {}), signal: caller.signal })
+    .acquire(key, { ...options, ...(random() < fair ? { fair: true } : {}), signal: caller.signal })
     .finally(() => clearTimeout(leaving));
   try {
     waitsFor.set(who, `work under ${lock.key}`);

@@ -7,6 +7,7 @@ import { isGood } from '../../../scripts/lib/campaign/figures.mjs';
 import { Cleanup } from '../../../scripts/lib/cleanup.mjs';
 import { PatchedCopy } from '../history/patched-copy.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { CAMPAIGN_SEED } from '../../support/seed.js';
 
 const SCRIPT = fileURLToPath(new URL('../../../scripts/chaos/index.mjs', import.meta.url));
 
@@ -33,7 +34,8 @@ describeWithRedisServer('Some seconds of chaos', () => {
   // With Sentinels and with Redlock, specs of their own let processes contend while servers fail.
   test('on a single server and in a Cluster, nothing overlaps, is lost or left', async () => {
     const topologies = ['single', 'cluster'];
-    const all = await Promise.all(topologies.map(async (each) => chaos('--topology', each, '--minutes', '0.12')));
+    const args = ['--seed', String(CAMPAIGN_SEED), '--minutes', '0.12'];
+    const all = await Promise.all(topologies.map(async (each) => chaos('--topology', each, ...args)));
     for (const { code, out, err } of all) {
       if (code !== 0) throw new Error(`It ended with ${code}.\n${out}\n${err}`);
       expect(out).toMatch(/unhandled rejections +0\n$/);

@@ -4,6 +4,7 @@ import { FencedCounter } from '../../../scripts/lib/history/fenced-counter.mjs';
 import { checkHistory, holdsOf, type Violation } from '../../../scripts/lib/history/history.mjs';
 import { ChildProcess } from '../../support/child-process.js';
 import { waitFor } from '../../support/wait-for.js';
+import { SEED } from '../../support/seed.js';
 
 const WORKER = new URL('../../../scripts/lib/history/worker.mjs', import.meta.url);
 
@@ -78,7 +79,8 @@ export class Crowd {
     this.counterUrl = config.counterUrl;
     const names = Array.from({ length: processes }, (_, number) => `process ${number}`);
     this.members = names.map(
-      (name, number) => new Member(start(WORKER, { ...config, name, servers: servers(number) }), name),
+      (name, number) =>
+        new Member(start(WORKER, { ...config, name, seed: SEED + number, servers: servers(number) }), name),
     );
   }
 

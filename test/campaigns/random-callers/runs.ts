@@ -1,14 +1,14 @@
 import fc, { type IAsyncProperty, type Parameters } from 'fast-check';
+import { SEED } from '../../support/seed.js';
 
 /** What one run may take, in ms. */
 const RUN_MS = 10_000;
 
 /** How often a property is tried; PROPERTY_RUNS says otherwise, and PROPERTY_SEED and PROPERTY_PATH repeat a failure. */
 export function runs<T>(usual: number): Parameters<T> {
-  const { PROPERTY_SEED, PROPERTY_PATH } = process.env;
+  const { PROPERTY_PATH } = process.env;
   return {
     numRuns: countOf(usual),
-    ...(PROPERTY_SEED ? { seed: Number(PROPERTY_SEED) } : {}),
     ...(PROPERTY_PATH ? { path: PROPERTY_PATH } : {}),
     // A failure is made smaller until then.
     interruptAfterTimeLimit: countOf(usual) * RUN_MS,
@@ -20,7 +20,7 @@ export async function violation<T>(
   property: IAsyncProperty<T>,
   parameters: Parameters<T>,
 ): Promise<string | undefined> {
-  const details = await fc.check(property, parameters);
+  const details = await fc.check(property, { seed: SEED, ...parameters });
   if (!details.failed) return undefined;
   const { message } = details.errorInstance as Error;
   return `${fc.defaultReportMessage(details)}\n${message}`;

@@ -4,6 +4,7 @@ import { Cleanup } from '../../../scripts/lib/cleanup.mjs';
 import { figuresOf } from '../../../scripts/siege/report.mjs';
 import { run } from '../../../scripts/siege/run.mjs';
 import { describeWithMariadb } from '../../support/redis.js';
+import { CAMPAIGN_SEED } from '../../support/seed.js';
 
 type Options = Parameters<typeof run>[0];
 type More = Parameters<typeof run>[2];
@@ -30,7 +31,7 @@ async function siegeOfAll(): Promise<{ figures: Promise<Figure[]> }> {
     const said = (line: string): void => {
       if (line.startsWith('All is well again')) resolve({ figures });
     };
-    const figures = siege({ ms: 8_000 }, { said });
+    const figures = siege({ ms: 8_000, seed: CAMPAIGN_SEED }, { said });
     figures.catch(reject);
   });
 }

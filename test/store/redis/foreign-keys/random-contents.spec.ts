@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { LockError, type LockClient } from 'nestjs-redis-lock';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
+import { SEED } from '../../../support/seed.js';
 
 /** Names and values that somebody may use, and what looks most like ours of it. */
 const TEXTS = [
@@ -114,6 +115,6 @@ describeWithRedisServer('Whatever else is stored under the names of a lock', () 
       );
       expect(found.flat()).toEqual([]);
     });
-    await fc.assert(property, { seed: 1, numRuns: 60 });
+    await fc.assert(property, { seed: SEED, numRuns: 60 });
   });
 });
