@@ -2,9 +2,9 @@ import { describe, expect, test } from '@jest/globals';
 import { deferred, waitFor } from './wait-for.js';
 
 describe('waitFor', () => {
-  test('returns the first answer that is one', async () => {
-    const answers = [undefined, null, false, 0];
-    expect(await waitFor(() => Promise.resolve(answers.shift()))).toBe(0);
+  test('returns the first truthy answer', async () => {
+    const answers = [undefined, null, false, 0, 1];
+    expect(await waitFor(() => Promise.resolve(answers.shift()))).toBe(1);
     expect(answers).toEqual([]);
   });
 

@@ -7,7 +7,7 @@ export interface WaitOptions {
   what?: string;
 }
 
-/** Asks again and again until the answer is neither false nor undefined nor null, and returns it. */
+/** Asks again and again until the answer is truthy, and returns it. Redis says no with 0. */
 export async function waitFor<T>(
   condition: () => T | Promise<T>,
   { timeoutMs = 30_000, what = condition.toString() }: WaitOptions = {},
@@ -15,7 +15,7 @@ export async function waitFor<T>(
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const answer = await condition();
-    if (answer !== false && answer !== undefined && answer !== null) return answer as NonNullable<Exclude<T, false>>;
+    if (answer) return answer as NonNullable<Exclude<T, false>>;
     if (performance.now() > deadline) throw new Error(`Still not so after ${timeoutMs} ms: ${what}`);
     await sleep(5);
   }
