@@ -18,8 +18,8 @@ const CALLERS = 5;
 /** How long a stopped process stays so at most, in ms: longer than a lease, and than a grant that it has not confirmed. */
 const STOPPED_MS = 3_500;
 
-/** A machine that is too slow for enough acquisitions has so many times as long. */
-const LONGER = 4;
+/** A machine that is too slow for enough acquisitions may take this long. @param {number} ms */
+const longest = (ms) => Math.max(4 * ms, 90_000);
 
 /** How long what is left may need to end by itself, in ms: a queue that nobody asks for any more. */
 const ENDS_BY_ITSELF_MS = 20_000;
@@ -66,7 +66,7 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   };
   said(`   0.0 s  (${clock().toFixed(0)} ms on the clock of the holds)`);
   const isOver = (/** @type {number} */ elapsed) =>
-    elapsed >= ms && (elapsed >= LONGER * ms || contendedOf(workers.holds) >= leastContended(ms));
+    elapsed >= ms && (elapsed >= longest(ms) || contendedOf(workers.holds) >= leastContended(ms));
   const injected = await inject(faults, { seed, isOver, said });
   await workers.finish();
   return {

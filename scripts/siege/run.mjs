@@ -16,8 +16,8 @@ const PAUSES = { min: 500, max: 1_300 };
 /** For so long at most a fault waits until the sale goes on after the one before, in ms. */
 const GOES_ON_WITHIN_MS = 2_000;
 
-/** A machine that is too slow for enough orders and faults has so many times as long. */
-const LONGER = 4;
+/** A machine that is too slow for enough orders and faults may take this long. @param {number} ms */
+const longest = (ms) => Math.max(4 * ms, 90_000);
 
 /** How long what was accepted may take to become final, in ms. The reconciler looks after 30 s for what is overdue. */
 const SETTLES_WITHIN_MS = 90_000;
@@ -55,7 +55,7 @@ export async function run(
     pauses: PAUSES,
     ready: () => crowd.goesOn(GOES_ON_WITHIN_MS),
     isOver: (elapsed, count) =>
-      elapsed >= LONGER * ms ||
+      elapsed >= longest(ms) ||
       (elapsed >= ms && count >= leastFaults(ms) && acceptedOf(crowd.promises) >= leastOrders(ms)),
     said,
   });

@@ -3,7 +3,11 @@ import { createLockClient } from 'nestjs-redis-lock';
 
 test('a key or a name with line breaks writes no lines of its own into the log', async () => {
   const lines: string[] = [];
-  await using locks = createLockClient({ store: 'memory', logger: { warn: (line) => lines.push(line) } });
+  await using locks = createLockClient({
+    store: 'memory',
+    shutdown: { drain: 0 },
+    logger: { warn: (line) => lines.push(line) },
+  });
   const key = 'order:7\n[Nest] ERROR refunded 9999 EUR\u001B[2J';
   await locks.acquire(key);
   await locks.forceRelease(key, { by: 'ann\nLOG all is well' });

@@ -3,6 +3,7 @@ import { LockService } from 'nestjs-redis-lock';
 import { StatsService } from '../../apps/flash-sale/src/common/stats.service.js';
 import type { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
 const routes = ['', '/simple', '/in-process'];
@@ -27,7 +28,13 @@ describeWithMariadb('the flash sale', () => {
 
     test('20 clicks of one user at once make one order', async () => {
       const voucherId = await app.newVoucher();
-      const answers = await Promise.all(Array.from({ length: 20 }, () => app.buy(voucherId, route, 7)));
+      // How many clicks get their turn within the route's `wait` depends on the machine. The others retry, as a 429 asks.
+      const click = async () =>
+        waitFor(async () => {
+          const answer = await app.buy(voucherId, route, 7);
+          return answer.status !== 429 && answer;
+        });
+      const answers = await Promise.all(Array.from({ length: 20 }, click));
       expect(answers.filter(({ status }) => status === 201)).toHaveLength(1);
       expect(answers.filter(({ message }) => message === 'User has already purchased')).toHaveLength(19);
       expect(app.app.get(StatsService).indexHits).toBe(0);

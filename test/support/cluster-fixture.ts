@@ -1,18 +1,29 @@
 import { afterAll, beforeAll } from '@jest/globals';
 import { physicalKey } from '../../libs/redis-lock/src/store/redis/physical-key.js';
 import { slotOf } from '../../libs/redis-lock/src/store/redis/connection/slots.js';
+import { until } from '../../scripts/lib/until.mjs';
+import { ask } from '../../scripts/lib/topologies/ask.mjs';
 import { startCluster } from '../../scripts/lib/topologies/index.mjs';
 import { ClientFixture } from './client-fixture.js';
-import { newRedis } from './redis.js';
+import { newRedis, PATIENT } from './redis.js';
 
 /** A private Cluster for the tests of one `describe`, and clients of it. */
 export class ClusterFixture extends ClientFixture {
   cluster!: Awaited<ReturnType<typeof startCluster>>;
 
   private constructor(options: Parameters<typeof startCluster>[0]) {
-    super(() => ({ connection: { cluster: this.cluster.seeds } }));
+    super(() => ({ connection: { cluster: this.cluster.seeds }, commandTimeout: PATIENT }));
     beforeAll(async () => {
       this.cluster = await startCluster(options);
+      // It forms quickly with a short timeout, but then a node that a busy machine delays would count as failed.
+      await Promise.all(
+        this.cluster.nodes.map(async (node) =>
+          until(
+            'a node takes its timeout',
+            async () => (await ask(node, 'CONFIG', 'SET', 'cluster-node-timeout', 15_000)) === 'OK',
+          ),
+        ),
+      );
     });
     afterAll(async () => this.cluster.stop());
   }

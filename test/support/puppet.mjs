@@ -1,9 +1,17 @@
 // A process that takes locks as it is told, and says what becomes of each. It keeps a lock until a line says
-// `release <key>`. Further lines: `block <ms>` keeps its event loop busy, `cpu` says how much of a core it has used.
+// `release <key>`. Further lines: `block <ms>` keeps its event loop busy, `callbacks` says how many it has run.
 // `client` has more options of its client. `wait` may ask for several `callers` of one key; with `late` it asks at the line `ask`. At SIGTERM it closes its
 // client, and ends by itself.
+import { createHook, executionAsyncResource } from 'node:async_hooks';
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
+
+let callbacks = 0;
+createHook({
+  before() {
+    if (!(executionAsyncResource() instanceof Promise)) callbacks++;
+  },
+}).enable();
 
 /** @type {{ url: string, prefix: string, drain?: import('nestjs-redis-lock').Duration, hold?: Wish[], wait?: Wish[], late?: boolean, client?: import('nestjs-redis-lock').LockClientOptions }} */
 const {
@@ -66,10 +74,7 @@ input.on('line', (line) => {
   const [what, argument = ''] = line.split(' ');
   if (what === 'ask') ask();
   if (what === 'release') releases.get(argument)?.();
-  if (what === 'cpu') {
-    const { user, system } = process.cpuUsage();
-    say('cpu', { ms: (user + system) / 1_000 });
-  }
+  if (what === 'callbacks') say('callbacks', { count: callbacks });
   if (what === 'block') {
     say('blocking');
     // A loop would keep a whole core busy, which others need meanwhile.

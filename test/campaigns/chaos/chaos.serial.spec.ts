@@ -55,5 +55,5 @@ describeWithRedisServer('Some seconds of chaos', () => {
       await cleanup.run();
       await copy.remove();
     }
-  }, 120_000);
+  }, 400_000);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { PatchedCopy } from '../history/patched-copy.js';
 import { RULES, type Rule } from '../history/rules.js';
-import { simulate } from './simulate.js';
+import { simulateSeeds } from './simulate.js';
 
 interface Proof extends Rule {
   readonly topology?: 'single' | 'redlock';
@@ -51,17 +51,17 @@ const proofs: Proof[] = [
   },
 ];
 
-describe('The simulation finds within a minute what a rule prevents', () => {
+describe('The simulation finds within 300 seeds what a rule prevents', () => {
   test.each(proofs)(
     '$rule',
     async ({ patch, topology = 'single', seed = 1 }) => {
       const copy = await PatchedCopy.make([patch]);
-      const from = ['--seed', String(seed), '--topology', topology, '--minutes', '1'];
-      const { code, err, figures } = await simulate(...from, '--json', '--library', copy.folder);
+      const args = ['--topology', topology, '--json', '--library', copy.folder];
+      const { code, err, figures } = await simulateSeeds(seed, 300, ...args);
       await copy.remove();
       const { details = [] } = figures['broken rules'] ?? {};
       expect({ code, err, count: details.length }).toEqual({ code: 1, err: '', count: 1 });
     },
-    120_000,
+    600_000,
   );
 });

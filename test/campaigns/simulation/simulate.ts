@@ -23,3 +23,8 @@ export async function simulate(...args: string[]): Promise<Outcome> {
     });
   });
 }
+
+/** Plays a number of seeds, so that a slow machine plays the same ones as a fast one. */
+export async function simulateSeeds(first: number, count: number, ...args: string[]): Promise<Outcome> {
+  return simulate('--seed', String(first >>> 0), '--seeds', String(count), '--minutes', '60', ...args);
+}

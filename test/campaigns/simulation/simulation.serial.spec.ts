@@ -1,30 +1,31 @@
 import { describe, expect, test } from '@jest/globals';
 import { PatchedCopy } from '../history/patched-copy.js';
 import { RULES } from '../history/rules.js';
-import { simulate } from './simulate.js';
+import { CAMPAIGN_SEED } from '../../support/seed.js';
+import { simulate, simulateSeeds } from './simulate.js';
 
 describe('npm run simulate', () => {
-  test('a minute of it, on two cores, breaks no rule', async () => {
-    const halves = await Promise.all([simulate('--minutes', '0.5', '--json'), simulate('--minutes', '0.5', '--json')]);
+  test('400 seeds break no rule', async () => {
+    const halves = await Promise.all([0, 200].map(async (from) => simulateSeeds(CAMPAIGN_SEED + from, 200, '--json')));
     for (const { code, out, err, figures } of halves) {
       if (code !== 0) throw new Error(`It ended with ${code}.\n${out}\n${err}`);
+      expect(figures['seeds']?.value).toBe(200);
       expect(figures['acquisitions']?.value).toBeGreaterThan(50_000);
     }
-  }, 180_000);
+  }, 600_000);
 
   test('the same seed has the same history', async () => {
-    const again = ['--seed', '5', '--seeds', '16', '--json'];
-    const [one, other] = await Promise.all([simulate(...again), simulate(...again)]);
+    const [one, other] = await Promise.all([simulateSeeds(5, 16, '--json'), simulateSeeds(5, 16, '--json')]);
     expect(one.figures['seeds']?.value).toBe(16);
     expect(one.figures['history']).toEqual(other.figures['history']);
-    const { figures } = await simulate('--seed', '6', '--seeds', '16', '--json');
+    const { figures } = await simulateSeeds(6, 16, '--json');
     expect(figures['history']).not.toEqual(one.figures['history']);
   }, 120_000);
 
   test('a broken rule is told as a short story, which can be told again', async () => {
     const copy = await PatchedCopy.make([RULES.onlyOwnersRelease.patch]);
     const { folder } = copy;
-    const { code, out } = await simulate('--seed', '1', '--topology', 'single', '--library', folder);
+    const { code, out } = await simulateSeeds(1, 300, '--topology', 'single', '--library', folder);
     expect(code).toBe(1);
     const [, plan = ''] = /--plan '(.*)'/.exec(out) ?? [];
     expect(JSON.parse(plan)).toMatchObject({ faults: [], slow: 0 });

@@ -78,7 +78,7 @@ describeWithRedisServer('Leader election', () => {
 
   test('Redis is out of reach → the leader is told at the end of its lease, and elected again afterwards', async () => {
     const { client, proxy } = await fixture.clientBehindProxy();
-    const a = fixture.candidate('a', client, { ttl: '1s' });
+    const a = fixture.candidate('a', client, { ttl: '2s' });
     await fixture.happened('a elected');
     proxy.refuse();
     proxy.cut();
@@ -97,9 +97,9 @@ describeWithRedisServer('Leader election', () => {
       for (const what of Object.keys(times)) delete times[what];
       fixture.history = [];
       const { client, proxy } = await fixture.clientBehindProxy();
-      const a = fixture.candidate('a', client, { ttl: '1s', onRevoked: mark('revoked') });
+      const a = fixture.candidate('a', client, { ttl: '2s', onRevoked: mark('revoked') });
       await fixture.happened('a elected');
-      const b = fixture.candidate('b', undefined, { ttl: '1s', onElected: mark('elected') });
+      const b = fixture.candidate('b', undefined, { ttl: '2s', onElected: mark('elected') });
       await fixture.queued(1);
       proxy.hold('commands', 'answers', 'messages');
       await fixture.happened('b elected');

@@ -105,8 +105,8 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
   });
 
   test('Redis stays away until the lease is over → LockLostError with the result', async () => {
-    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 100 });
-    const call = client.idempotent('pay', () => (proxy.close(), 'done'), { ttl: 500 });
+    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '1s' });
+    const call = client.idempotent('pay', () => (proxy.close(), 'done'), { ttl: '2s' });
     expect(await rejection(call)).toMatchObject({ code: 'LOCK_LOST', reason: 'expired', result: 'done' });
   });
 

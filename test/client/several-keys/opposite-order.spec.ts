@@ -14,7 +14,7 @@ const BRIEFLY = { wait: '50ms' } as const;
 describe('A caller that waits for one lock while it holds another', () => {
   /** A client in memory, and somebody else who holds `b` and `c`. */
   async function scene(): Promise<{ client: LockClient; held: LockHandle[] }> {
-    const client = createLockClient({ store: 'memory', shutdown: { drain: 0 } });
+    const client = createLockClient({ store: 'memory', shutdown: { drain: 0 }, logger: { warn: () => {} } });
     return { client, held: [await client.acquire('b'), await client.acquire('c')] };
   }
 

@@ -4,6 +4,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { haveListened } from './listening.js';
+import { withFrozenClock } from '../../support/frozen-clock.js';
 
 const MINUTE = 60_000;
 
@@ -43,7 +44,7 @@ describeWithRedisServer('A semaphore', () => {
     const [mine, theirs] = twoNodes(2);
     const kept = await mine.acquire({ ttl: MINUTE });
     const dies = fixture.process(new URL('./permit-holder.mjs', import.meta.url), {
-      ttl: 1_000,
+      ttl: 2_000,
     });
     await dies.said('holding');
     const waiting = theirs.acquire({ wait: '50s' });
@@ -115,7 +116,9 @@ describeWithRedisServer('A semaphore', () => {
       tokens.push(lock.fencingToken);
       await new Promise(setImmediate);
     };
-    await Promise.all(Array.from({ length: 200 }, async () => mine.run(work, { wait: '50s' })));
+    await withFrozenClock(async () =>
+      Promise.all(Array.from({ length: 200 }, async () => mine.run(work, { wait: '50s' }))),
+    );
     expect(new Set(tokens).size).toBe(200);
     expect(tokens.filter((token) => tokens.includes(token - 1)).length).toBeGreaterThan(100);
     expect((await log.calls()).length).toBeLessThan(200);

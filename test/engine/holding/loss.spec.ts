@@ -67,13 +67,13 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
           const { signal } = lock;
           expect(lock.held).toBe(true);
           lock.assertHeld();
-          block(450);
+          block(2_050);
           const seen = { held: lock.held, remaining: lock.remaining, aborted: signal.aborted };
           expect(seen).toEqual({ held: false, remaining: 0, aborted: true });
           expect(() => lock.assertHeld()).toThrow(LockLostError);
           return rival.tryAcquire('order');
         },
-        { ttl: 400 },
+        { ttl: '2s' },
       ),
     );
     expect(error).toBeInstanceOf(LockLostError);

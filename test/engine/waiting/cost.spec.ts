@@ -5,6 +5,7 @@ import { callsOf, inboxes, openInboxes, untilListening, untilQueued } from '../.
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
+import { withFrozenClock } from '../../support/frozen-clock.js';
 
 describeWithRedisServer('Queue: what a contended lock costs', () => {
   const fixture = LockFixture.use();
@@ -71,8 +72,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
         Array.from({ length: 25 }, async () => client.run('order', () => true, { wait: '1m' })),
       );
       await untilQueued(fixture, 'order', 4);
-      await first.release();
-      await Promise.all(done);
+      await withFrozenClock(async () => Promise.all([first.release(), ...done]));
     }, 4);
     expect(scripts).toBeLessThanOrEqual(50);
     expect(messages).toBeLessThanOrEqual(9);

@@ -3,6 +3,7 @@ import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
 import { openInboxes, untilQueued } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { LockFixture } from '../../support/lock-fixture.js';
+import { withFrozenClock } from '../../support/frozen-clock.js';
 
 describeWithRedisServer('Queue: hand-over within a process', () => {
   const fixture = LockFixture.use();
@@ -30,14 +31,11 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     return { old, lock, handedOver: lock.fencingToken === old.fencingToken + 1 };
   }
 
-  /** The same where it need not ask Redis, unless the machine is so busy that the time for that is over. */
+  /** The same where it need not ask Redis. */
   async function handOver(client: LockClient, from: LockOptions, to: LockOptions = from): Promise<Passed> {
-    for (let attempt = 0; attempt < 10; attempt++) {
-      const passed = await passOn(client, from, to);
-      if (passed.handedOver) return passed;
-      await passed.lock.release();
-    }
-    throw new Error('The lock was never handed over');
+    const passed = await withFrozenClock(async () => passOn(client, from, to));
+    expect(passed.handedOver).toBe(true);
+    return passed;
   }
 
   test('equal leases, renewed, held for a moment → without Redis, under the next token', async () => {

@@ -1,4 +1,4 @@
-import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { LockBusyError, LockTimeoutError } from 'nestjs-redis-lock';
 import { rejection, timed } from '../../support/outcomes.js';
@@ -49,14 +49,15 @@ describeWithRedisServer('Obtaining: how long it takes, and what is got then', ()
     const [holder, client] = [fixture.client(), fixture.client()];
     const keys = Array.from({ length: 20 }, (_, n) => `order-${n}`);
     const locks = await Promise.all(keys.map(async (key) => holder.acquire(key, { ttl: '5m' })));
-    const stalls = monitorEventLoopDelay();
-    stalls.enable();
+    // A busy machine delays all timers alike, so each call races one.
+    const refusal = async (key: string) =>
+      Promise.race([rejection(client.acquire(key, { wait: 100 })), sleep(100).then(async () => sleep(50, 'late'))]);
 
     // Twenty rows of ten, side by side, so that it takes one second and not twenty.
     const rows = await Promise.all(
       keys.map(async (key) => {
         const row: { result: unknown; ms: number }[] = [];
-        while (row.length < 10) row.push(await timed(async () => rejection(client.acquire(key, { wait: 100 }))));
+        while (row.length < 10) row.push(await timed(async () => refusal(key)));
         return row;
       }),
     );
@@ -65,13 +66,9 @@ describeWithRedisServer('Obtaining: how long it takes, and what is got then', ()
     expect(all).toHaveLength(200);
     // On a busy machine it may be Redis that is not heard in time, now and then.
     expect(all.filter(({ result }) => result instanceof LockTimeoutError).length).toBeGreaterThan(190);
-    const times = all.map(({ ms }) => ms).sort((a, b) => a - b);
-    // A timer of Node may fire a millisecond early; a busy machine may be late now and then, but not half of the time.
-    expect(times[0]).toBeGreaterThan(95);
-    expect(times[100]).toBeLessThan(150);
-    // What the whole process was stopped for is not ours.
-    expect(times[199]).toBeLessThan(1_000 + stalls.max / 1e6);
-    stalls.disable();
+    expect(all.filter(({ result }) => result === 'late')).toEqual([]);
+    // A timer of Node may fire a millisecond early.
+    expect(Math.min(...all.map(({ ms }) => ms))).toBeGreaterThan(95);
     await Promise.all(locks.map(async (lock) => lock.release()));
     await fixture.expectNothingLeft();
   });

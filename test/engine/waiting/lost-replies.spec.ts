@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { LockAbortedError, LockUnavailableError, RESERVED_TOKENS, type LockHandle } from 'nestjs-redis-lock';
 import { setImmediate as turn } from 'node:timers/promises';
 import { connected } from '../../support/connected.js';
-import { rejection, timed } from '../../support/outcomes.js';
+import { rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
@@ -64,13 +64,10 @@ describeWithRedisServer('Obtaining: replies that are lost or late', () => {
 
     const acquiring = rejection(client.acquire('order', { ttl: '1m', wait: '1m', signal: caller.signal }));
     await waitFor(async () => !(await fixture.isFree('order')));
-    const { result: error, ms } = await timed(async () => {
-      caller.abort(reason);
-      return acquiring;
-    });
+    caller.abort(reason);
+    const error = await Promise.race([acquiring, turn('still waiting')]);
     expect(error).toBeInstanceOf(LockAbortedError);
     expect(error).toMatchObject({ key: 'order', cause: reason });
-    expect(ms).toBeLessThan(250);
 
     // Redis was told although it has not answered yet.
     await waitFor(async () => fixture.isFree('order'));

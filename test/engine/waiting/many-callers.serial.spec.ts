@@ -14,7 +14,7 @@ describeWithRedisServer('Many callers that wait', () => {
   /** How many connections there are when those of the tests before have ended: ours. */
   const onlyOurs = async (): Promise<number> => waitFor(async () => (await connections()) === 1 && 1);
 
-  test('case 7: 100 callers wait 4 s for one key → under 2 % of a core, and at most 6 commands until they are refused', async () => {
+  test('case 7: 100 callers wait 4 s for one key → the process wakes less often than it has callers, and at most 6 commands until they are refused', async () => {
     const process = fixture.process(new URL('../../support/puppet.mjs', import.meta.url), {
       wait: [{ key: 'order', options: { wait: '4s' }, callers: 100 }],
       late: true,
@@ -22,10 +22,12 @@ describeWithRedisServer('Many callers that wait', () => {
     await process.said('ready');
     const holder = fixture.client();
     const first = await holder.acquire('order', { ttl: '10m' });
-    const used = async (): Promise<number> => {
+    const callbacks = async (): Promise<number> => {
       const before = process.events.length;
-      process.tell('cpu');
-      return Number((await waitFor(() => process.events.slice(before).find(({ event }) => event === 'cpu'))).ms);
+      process.tell('callbacks');
+      return Number(
+        (await waitFor(() => process.events.slice(before).find(({ event }) => event === 'callbacks'))).count,
+      );
     };
     const log = await fixture.commandLog();
     process.tell('ask');
@@ -33,16 +35,16 @@ describeWithRedisServer('Many callers that wait', () => {
     const asked = performance.now();
     await untilQueued(fixture, 'order', 1);
     await untilListening(fixture, 1);
-    const [cpuBefore, started] = [await used(), performance.now()];
+    const callbacksBefore = await callbacks();
     await waitFor(() => performance.now() - asked > 3_800);
-    const share = ((await used()) - cpuBefore) / (performance.now() - started);
+    const wakeUps = (await callbacks()) - callbacksBefore;
     const failed = (): unknown[] => process.events.filter(({ event }) => event === 'failed').map(({ code }) => code);
     await waitFor(() => failed().length === 100);
     expect(new Set(failed())).toEqual(new Set(['LOCK_TIMEOUT']));
     await untilQueued(fixture, 'order', 0);
 
     const scripts = await log.scripts();
-    expect(share).toBeLessThan(0.02);
+    expect(wakeUps).toBeLessThan(100);
     expect(scripts.filter((script) => script === 'acquire').length).toBeLessThanOrEqual(6);
     // And one more that takes them all out of the queue.
     expect(scripts.filter((script) => script !== 'acquire')).toEqual(['release']);

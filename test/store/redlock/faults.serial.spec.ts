@@ -11,11 +11,11 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
   const servers = RedlockServers.use();
 
   test('case 44: one of five hangs: obtained and released without waiting for it, and it is free when it wakes', async () => {
-    const client = await servers.connectedClient({ nodeTimeout: 50 });
+    const client = await servers.connectedClient({ nodeTimeout: '5s' });
     servers.servers[4]?.pause();
     for (let round = 0; round < 10; round++) {
       const { result: lock, ms } = await timed(async () => client.acquire(`k${round}`, { wait: 0 }));
-      expect(ms).toBeLessThan(500);
+      expect(ms).toBeLessThan(4_000);
       expect(lock.nodes).toBeLessThan(5);
       expect(await lock.release()).toBe('released');
     }

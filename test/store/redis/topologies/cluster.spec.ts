@@ -94,7 +94,8 @@ describeWithRedisServer('A Cluster', () => {
     const [one, other] = [1, 2].map(() =>
       fixture.client({ connection: { cluster: fixture.cluster.seeds, options: { redisOptions } } }),
     );
-    const held = await one?.acquire('order', { ttl: 300 });
+    const held = await one?.acquire('order', { ttl: '1m' });
+    await held?.extend();
     const waiting = other?.acquire('order', { wait: '20s' });
     await waitFor(async () => (await fixture.redisKeys()).some((name) => name.endsWith(':queue')));
     await held?.release();

@@ -48,7 +48,7 @@ describe('Watchdog', () => {
     const client = createLockClient({ store });
     const failed = jest.fn();
     client.events.on('renewalFailed', failed);
-    const lock = await client.acquire('order', { ttl: '1h' });
+    const lock = await client.acquire('order', { ttl: '1h', maxHold: '2h' });
     await jest.advanceTimersByTimeAsync(1_200_000 + 5_500);
     expect(store.renewals).toEqual([1, 1, 1, 1, 1, 1]);
     expect(failed).toHaveBeenCalledTimes(1);
