@@ -11,7 +11,7 @@ const common = {
   injectGlobals: false,
   globalSetup: here('test/support/jest/start-shared-redis.mjs'),
   globalTeardown: here('test/support/jest/stop-shared-redis.mjs'),
-  setupFiles: [here('test/support/jest/seed-random.ts')],
+  setupFiles: [here('test/support/jest/seed-random.ts'), here('test/support/jest/collect-warnings.ts')],
   setupFilesAfterEnv: [here('test/support/jest/expect-assertions.ts')],
   testEnvironment: here('test/support/jest/environment.mjs'),
   extensionsToTreatAsEsm: ['.ts'],
@@ -44,6 +44,8 @@ export default {
   maxWorkers: 5,
   // Modules of specs that are over stay in memory; a worker that has too many of them is replaced.
   workerIdleMemoryLimit: '700MB',
+  // A worker needs more than the default 500 ms to free its memory. environment.mjs finds what a spec leaves open.
+  workerGracefulExitTimeout: 10_000,
   testSequencer: here('scripts/test/longest-first.cjs'),
   projects: [
     { ...common, displayName: 'parallel', testMatch: ['**/!(*.serial).spec.ts'] },

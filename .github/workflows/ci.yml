@@ -15,13 +15,15 @@ concurrency:
 jobs:
   all:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 75
     strategy:
       fail-fast: false
       matrix:
         node: [20, 22, 24, 26]
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the long suite builds the released commits
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}

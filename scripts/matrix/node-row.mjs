@@ -5,7 +5,7 @@ import { root } from '../lib/run.mjs';
 const SOME = ['libs/redis-lock/src', 'test/nest'];
 
 /**
- * Runs the tests that run in parallel with another version of Node, whose binary the package `node` brings.
+ * Runs the quick tests that run in parallel with another version of Node, whose binary the package `node` brings.
  *
  * @param {import('./rows.mjs').NodeRow} row
  * @param {import('./project.mjs').Project} project

@@ -110,9 +110,9 @@ export const typesRows = [
 
 /** `node`: the major version, of which the newest is taken. */
 export const nodeRows = [
-  { name: 'node-22', what: 'Node 22: the tests that run in parallel', node: '22' },
-  { name: 'node-24', what: 'Node 24: the tests that run in parallel', node: '24' },
-  { name: 'node-26', what: 'Node 26: the tests that run in parallel', node: '26', reduced: true },
+  { name: 'node-22', what: 'Node 22: the quick tests that run in parallel', node: '22' },
+  { name: 'node-24', what: 'Node 24: the quick tests that run in parallel', node: '24' },
+  { name: 'node-26', what: 'Node 26: the quick tests that run in parallel', node: '26', reduced: true },
 ];
 
 /** What the types are checked with: every peer, the optional ones too. */

@@ -1,22 +1,29 @@
 #!/usr/bin/env node
-// Runs all tests: what is light runs in parallel, and what needs the machine to itself (jest.config.mjs says which) one spec after another.
-// `--phase=<name>` runs one of the two, `--counts=<file>` writes how many passed, failed and were skipped, and all the rest goes to Jest.
+// Runs the quick suite, or with `--long` the long one. Specs and tests that you name are found in both.
+// `--phase=parallel|serial` runs one project of jest.config.mjs, `--counts=<file>` writes how many passed, failed and
+// were skipped, and all the rest goes to Jest.
 import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { buildArgv, runCLI } from 'jest';
 import { root } from '../lib/run.mjs';
+import { LONG_SPECS } from './long-specs.mjs';
 import { summaryOf } from './summary.mjs';
 
 const OWN = /^--(phase|counts)=(.+)$/;
 const given = process.argv.slice(2);
 const own = Object.fromEntries(given.flatMap((arg) => [OWN.exec(arg)?.slice(1) ?? []]).filter(([name]) => name));
-const args = given.filter((arg) => !OWN.test(arg));
+const args = given.filter((arg) => !OWN.test(arg) && arg !== '--long');
 
 process.env.NODE_ENV ??= 'test';
 // Whoever names specs wants to see them all; a whole run says how far it is.
 if (args.length === 0) args.push(`--reporters=${fileURLToPath(new URL('progress-reporter.mjs', import.meta.url))}`);
 if (own.phase) args.push(`--selectProjects=${own.phase}`);
-const { results } = await runCLI(await buildArgv(args), [root]);
+const argv = await buildArgv(args);
+if (argv._.length === 0 && !argv.testPathPatterns && !argv.testNamePattern) {
+  if (given.includes('--long')) argv.testPathPatterns = LONG_SPECS;
+  else argv.testPathIgnorePatterns = [...(argv.testPathIgnorePatterns ?? []), ...LONG_SPECS];
+}
+const { results } = await runCLI(argv, [root]);
 const { counts, text } = summaryOf(results);
 if (own.counts) await writeFile(own.counts, JSON.stringify(counts));
 console.log(`\n${text}`);

@@ -25,10 +25,11 @@ export default class ProgressReporter {
    * @param {import('@jest/test-result').Test} test
    * @param {import('@jest/test-result').TestResult} result
    */
-  onTestFileResult({ path, context }, { failureMessage, numFailingTests }) {
+  onTestFileResult({ path, context }, { failureMessage, numFailingTests, console: logged = [] }) {
     if (failureMessage) {
       this.#failed += Math.max(1, numFailingTests);
       process.stderr.write(`\nFAIL ${path}\n${failureMessage}\n`);
+      for (const { message } of logged) process.stderr.write(`${message}\n`);
     }
     this.#bar.increment(1, { phase: context.config.displayName?.name, failed: this.#failed });
   }

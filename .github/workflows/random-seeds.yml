@@ -1,0 +1,25 @@
+# Both suites with a new seed every night. To repeat a failure, set the PROPERTY_SEED that the log shows.
+name: random-seeds
+
+on:
+  schedule:
+    - cron: '17 3 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  all:
+    runs-on: ubuntu-latest
+    timeout-minutes: 75
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the long suite builds the released commits
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: echo "PROPERTY_SEED=$SRANDOM" | tee -a "$GITHUB_ENV"
+      - run: sudo --preserve-env=CI,PROPERTY_SEED env "PATH=$PATH" .ci/run

@@ -1,0 +1,42 @@
+/** The folders and specs in `test` that `npm run test:long` runs. `npm test` runs all others. */
+const LONG = [
+  // Campaigns and mutants
+  'articles',
+  'campaigns/chaos',
+  'campaigns/history',
+  'campaigns/random-callers/(broken-stores|memory|redis)',
+  'campaigns/siege',
+  'campaigns/simulation/(proof|redis|simulation)',
+  'cli/conformance-rules',
+  'store/contract/(breaks|lacks)',
+  // Failovers, outages, load, and processes that are stopped or killed
+  'client/election/processes',
+  'client/health/sentinel',
+  'client/inspect/topologies',
+  'client/several-keys/contention',
+  'engine/holding/releasing-processes',
+  'engine/waiting/many-callers(-leases|-shutdown)?',
+  'flash-sale/(node|queued-redis)',
+  'nest/schedule/processes',
+  'store/redis/(connection|faults|foreign-keys)',
+  'store/redis/topologies/(cluster|cluster-moves|missing-commands|sentinel|sentinel-processes|sentinel-race)',
+  'store/redlock/(faults|processes)',
+  // A process or a group of servers for each test
+  'cli/(conformance|doctor-data|doctor-findings|doctor-topologies|topologies|usage)',
+  'store/redis/ioredis-6/(contract|topologies)',
+  'scripts/topologies',
+  // Chromium, Prometheus, Valkey
+  'dashboard/(connection|for-everybody|lock|locks|places|views|support)',
+  'flash-sale/page',
+  'otel/(prometheus|queries)',
+  'store/contract/valkey',
+  'store/redis/topologies/valkey-rights',
+  // The examples in the manual, the packed package, and earlier releases
+  '(docs|docs-run|getting-started)',
+  'package/(api-reference|command-line|package)',
+  'releases',
+  'store/redis/rolling-upgrade',
+];
+
+/** The same as Jest's path patterns. */
+export const LONG_SPECS = LONG.map((name) => `/test/${name}[./]`);

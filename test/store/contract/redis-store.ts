@@ -1,0 +1,12 @@
+import type { LockStore } from 'nestjs-redis-lock';
+import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
+import { uniquePrefix } from '../../support/redis.js';
+
+export function redisStore(connection: string): LockStore {
+  return new RedisLockStore({
+    connection,
+    prefix: uniquePrefix(),
+    commandTimeoutMs: 10_000,
+    logger: { warn: () => {} },
+  });
+}
