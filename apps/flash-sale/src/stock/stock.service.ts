@@ -1,6 +1,7 @@
 import { BadRequestException, Injectable } from '@nestjs/common';
 import { Redis } from 'ioredis';
-import { fencedSet, type LockHandle } from 'nestjs-redis-lock';
+import type { LockHandle } from 'nestjs-redis-lock';
+import { fencedSetStock } from '../compat/fenced-stock.js';
 
 /** Stock that is kept in Redis, in `<prefix>:product:<id>`; a product that is not there has none. */
 @Injectable()
@@ -15,7 +16,7 @@ export class StockService {
     const product = `product:${productId}`;
     const left = Number(await this.redis.get(product)) - quantity;
     if (left < 0) throw new BadRequestException('Insufficient stock');
-    await fencedSet(this.redis, product, String(left), lock);
+    await fencedSetStock(this.redis, product, left, lock);
     return left;
   }
 }
