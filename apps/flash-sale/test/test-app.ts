@@ -1,11 +1,11 @@
 import type { INestApplication } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { getRepositoryToken } from '@nestjs/typeorm';
-import { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { Redis } from 'ioredis';
 import type { Repository } from 'typeorm';
 import { newRedis, sharedRedisUrl, uniquePrefix } from '../../../test/support/redis.js';
 import { AppModule } from '../src/app.module.js';
+import { createHttpAdapter } from '../src/compat/http-adapter.js';
 import { AppConfig, readConfig } from '../src/config/app-config.js';
 import { VoucherOrder } from '../src/orders/voucher-order.entity.js';
 import { SeckillVoucher } from '../src/seckill/seckill-voucher.entity.js';
@@ -48,7 +48,7 @@ export class TestApp {
     const app = Test.createTestingModule({ imports: [AppModule] })
       .overrideProvider(AppConfig)
       .useValue(config);
-    test.app = (await app.setLogger(logger).compile()).createNestApplication(new FastifyAdapter(), { logger });
+    test.app = (await app.setLogger(logger).compile()).createNestApplication(createHttpAdapter(), { logger });
     await test.app.listen(0, '127.0.0.1');
     test.url = await test.app.getUrl();
     return test;
