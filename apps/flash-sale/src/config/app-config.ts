@@ -1,10 +1,11 @@
 import { hostname } from 'node:os';
-import { plainToInstance } from 'class-transformer';
-import { IsOptional, IsPort, IsString, Matches, validateSync } from 'class-validator';
+import { plainToInstance, Transform } from 'class-transformer';
+import { IsIn, IsOptional, IsPort, IsString, Matches, validateSync } from 'class-validator';
 
 /** The environment variables that this app reads, and what each is without one. To read them, inject this class. */
 export class AppConfig {
-  @Matches(/^rediss?:\/\/[^/]/, { message: 'must be an address like redis://127.0.0.1:6379' })
+  /** A URL, or the path of a socket. */
+  @Matches(/^(rediss?:\/\/|\/)[^/]/, { message: 'must be an address like redis://127.0.0.1:6379' })
   readonly REDIS_URL: string = 'redis://127.0.0.1:6379';
 
   /** In front of every key that this app writes to Redis. */
@@ -12,14 +13,24 @@ export class AppConfig {
   readonly REDIS_PREFIX: string = 'flash-sale';
 
   /** MariaDB or MySQL. */
-  @Matches(/^mysql:\/\/[^/]+\/./, {
+  @Matches(/^(mysql|mariadb)[\w+]*:\/\/[^/]+\/./, {
     message: 'must be an address like mysql://user:password@127.0.0.1:3306/flash_sale',
   })
   readonly DATABASE_URL: string = 'mysql://root@127.0.0.1:3306/flash_sale';
 
   /** 0: any free port. */
+  @Transform(({ value }: { value: string }) => value.replace(/^0+(?=\d)/, ''))
   @IsPort({ message: 'must be a number from 0 to 65535' })
   readonly PORT: string = '3000';
+
+  /** `off` lets this node bypass the unique index and the condition on the stock, to show what a lock covers by itself. */
+  @IsOptional()
+  readonly FLASH_SALE_SAFETY_NETS?: string;
+
+  /** The ids of new orders, except queued ones. The default is `number` in a database of 8073787, and `uuid` in any other. */
+  @IsOptional()
+  @IsIn(['uuid', 'number'], { message: 'must be uuid or number' })
+  readonly ORDER_IDS?: string;
 
   /** Of the user `admin`, who may see the locks. Without one, only this machine may. */
   @IsOptional()

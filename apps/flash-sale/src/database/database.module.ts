@@ -1,11 +1,11 @@
-import { Module } from '@nestjs/common';
+import { Global, Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
+import { SaleSettings } from '../compat/sale-settings.js';
 import { AppConfig } from '../config/app-config.js';
-import { CreateSale1765900000000 } from './migrations/1765900000000-create-sale.js';
-import { CreatePayment1765900000001 } from './migrations/1765900000001-create-payment.js';
-import { CreateProduct1765900000002 } from './migrations/1765900000002-create-product.js';
+import { migrations } from './migrations/index.js';
 import { Migrator } from './migrator.js';
 
+@Global()
 @Module({
   imports: [
     TypeOrmModule.forRootAsync({
@@ -16,10 +16,11 @@ import { Migrator } from './migrator.js';
         // Nodes may be in several time zones.
         timezone: 'Z',
         autoLoadEntities: true,
-        migrations: [CreateSale1765900000000, CreatePayment1765900000001, CreateProduct1765900000002],
+        migrations,
       }),
     }),
   ],
-  providers: [Migrator],
+  providers: [Migrator, SaleSettings],
+  exports: [SaleSettings],
 })
 export class DatabaseModule {}

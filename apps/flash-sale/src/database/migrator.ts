@@ -1,6 +1,7 @@
 import { Injectable, type OnModuleInit } from '@nestjs/common';
 import { LockService } from 'nestjs-redis-lock';
 import { DataSource } from 'typeorm';
+import { SaleSettings } from '../compat/sale-settings.js';
 
 /** Brings the tables up to date. Of nodes that start at the same time, the first one does it and the others find it done. */
 @Injectable()
@@ -8,9 +9,14 @@ export class Migrator implements OnModuleInit {
   constructor(
     private readonly dataSource: DataSource,
     private readonly locks: LockService,
+    private readonly settings: SaleSettings,
   ) {}
 
   async onModuleInit(): Promise<void> {
-    await this.locks.run('migrations', () => this.dataSource.runMigrations(), { wait: '1m' });
+    // No transaction, because DDL would commit it.
+    const migrate = (): Promise<unknown> => this.dataSource.runMigrations({ transaction: 'none' });
+    // Nodes of 8073787 change the tables under the lock `schema`.
+    await this.locks.run('migrations', () => this.locks.run('schema', migrate, { wait: '1m' }), { wait: '10m' });
+    await this.settings.load();
   }
 }

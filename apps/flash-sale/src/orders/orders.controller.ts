@@ -1,10 +1,12 @@
-import { Controller, HttpCode, Param, Post } from '@nestjs/common';
+import { Controller, HttpCode, Param, Post, UseInterceptors } from '@nestjs/common';
 import { currentLock, Locked } from 'nestjs-redis-lock';
 import { OrderIdPipe } from '../common/order-id.pipe.js';
+import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js';
 import { OrdersService } from './orders.service.js';
 import type { VoucherOrder } from './voucher-order.entity.js';
 
 @Controller('orders')
+@UseInterceptors(OrderNumbersInterceptor)
 export class OrdersController {
   constructor(private readonly orders: OrdersService) {}
 

@@ -1,4 +1,5 @@
-import { Column, Entity, PrimaryGeneratedColumn } from 'typeorm';
+import { ApiHideProperty } from '@nestjs/swagger';
+import { Column, Entity, PrimaryGeneratedColumn, VirtualColumn } from 'typeorm';
 import { BigintColumn } from '../common/bigint-column.js';
 
 export type OrderStatus = 'pending' | 'completed' | 'refused';
@@ -6,7 +7,7 @@ export type OrderStatus = 'pending' | 'completed' | 'refused';
 /** The unique index on `voucherId` and `buyerId` is the last line of defence of "one order a user", below every lock. */
 @Entity()
 export class VoucherOrder {
-  /** A UUID, unless the order has an id already: one that was reserved in Redis. */
+  /** A UUID, unless the order has an id already: a number, or one that was reserved in Redis. */
   @PrimaryGeneratedColumn('uuid')
   id!: string;
 
@@ -30,4 +31,17 @@ export class VoucherOrder {
   /** The user, or null once the order is refused; the database computes it. */
   @Column({ type: 'bigint', nullable: true, select: false, insert: false, update: false })
   buyerId!: string | null;
+
+  /** Null exempts a buyer's extra order, made without the safety nets, from the unique index. */
+  @ApiHideProperty()
+  @Column({ type: 'boolean', nullable: true, select: false })
+  guarded!: boolean | null;
+
+  /** Null if the order is older than this column. The database writes it in its own time zone, so it converts it too. */
+  @VirtualColumn({
+    type: 'bigint',
+    query: (order) => `FLOOR(UNIX_TIMESTAMP(${order}.createdAt) * 1000)`,
+    transformer: { to: (date: Date) => date, from: (ms: string | null) => (ms === null ? null : new Date(Number(ms))) },
+  })
+  createdAt!: Date | null;
 }

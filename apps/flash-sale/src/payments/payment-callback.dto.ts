@@ -1,3 +1,4 @@
+import { Transform } from 'class-transformer';
 import { IsInt, Matches, Max, Min } from 'class-validator';
 
 /** What the payment provider sends, again and again until it gets an answer. */
@@ -5,6 +6,8 @@ export class PaymentCallbackDto {
   @Matches(/^\w{1,64}$/)
   id!: string;
 
+  // A numbered order's id comes back as the number that the sale returned.
+  @Transform(({ value }: { value: unknown }) => (Number.isSafeInteger(value) ? String(value) : value))
   @Matches(/^[0-9a-f-]{1,64}$/)
   orderId!: string;
 

@@ -12,7 +12,7 @@ export class SeckillVoucher {
   @Column('int')
   stock!: number;
 
-  /** Both in UTC. */
+  /** Both are stored in the time zone that `sale_settings` names: UTC in a new database. */
   @Column('datetime')
   begin!: Date;
 

@@ -1,12 +1,14 @@
-import { Controller, Param, Post } from '@nestjs/common';
+import { Controller, Param, Post, UseInterceptors } from '@nestjs/common';
 import { lockKey, Locked } from 'nestjs-redis-lock';
 import { PositiveIntPipe } from '../common/positive-int.pipe.js';
 import { UserId } from '../common/user-id.decorator.js';
+import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js';
 import { ProcessLocks } from './process-locks.js';
 import { SeckillService, type SeckillAnswer } from './seckill.service.js';
 
 /** Three ways to guard one and the same method. */
 @Controller('voucher-order/seckill')
+@UseInterceptors(OrderNumbersInterceptor)
 export class SeckillController {
   constructor(
     private readonly seckill: SeckillService,

@@ -3,6 +3,8 @@ import { InjectRepository } from '@nestjs/typeorm';
 import { DataSource, MoreThan, Repository, type EntityManager } from 'typeorm';
 import { isDuplicateKey } from '../common/duplicate-key.js';
 import { StatsService } from '../common/stats.service.js';
+import { SaleSettings } from '../compat/sale-settings.js';
+import { AppConfig } from '../config/app-config.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { RefusedException } from './refusal.js';
 import { SeckillVoucher } from './seckill-voucher.entity.js';
@@ -15,12 +17,18 @@ export interface SeckillAnswer {
 /** The sale itself. It takes no lock: its callers guard it. */
 @Injectable()
 export class SeckillService {
+  private readonly safetyNets: boolean;
+
   constructor(
     @InjectRepository(SeckillVoucher) private readonly vouchers: Repository<SeckillVoucher>,
     @InjectRepository(VoucherOrder) private readonly orders: Repository<VoucherOrder>,
     private readonly dataSource: DataSource,
     private readonly stats: StatsService,
-  ) {}
+    private readonly settings: SaleSettings,
+    config: AppConfig,
+  ) {
+    this.safetyNets = config.FLASH_SALE_SAFETY_NETS !== 'off';
+  }
 
   /**
    * One order a user: that is what a lock per user and voucher around this method guards, because between "has no order" and the new
@@ -30,10 +38,12 @@ export class SeckillService {
     const voucher = await this.findOnSale(voucherId);
     if (await this.orders.existsBy({ buyerId: String(userId), voucherId })) throw new RefusedException('purchased');
     if (voucher.stock < 1) throw new RefusedException('soldOut');
+    const order = { id: await this.settings.nextOrderId(), userId, voucherId };
     try {
-      return { orderId: await this.place({ userId, voucherId }), status: 'success' };
+      return { orderId: await this.place(order), status: 'success' };
     } catch (error) {
       if (!isDuplicateKey(error)) throw error;
+      if (!this.safetyNets) return { orderId: await this.place({ ...order, guarded: null }), status: 'success' };
       this.stats.indexHits++;
       throw new RefusedException('purchased');
     }
@@ -62,9 +72,10 @@ export class SeckillService {
     });
   }
 
-  /** A single statement, which cannot go below zero. */
+  /** A single statement, which cannot go below zero while the safety nets are on. */
   private async takeFromStock(tx: EntityManager, id: number): Promise<boolean> {
-    const { affected } = await tx.decrement(SeckillVoucher, { id, stock: MoreThan(0) }, 'stock', 1);
+    const inStock = this.safetyNets ? { stock: MoreThan(0) } : {};
+    const { affected } = await tx.decrement(SeckillVoucher, { id, ...inStock }, 'stock', 1);
     return affected === 1;
   }
 }

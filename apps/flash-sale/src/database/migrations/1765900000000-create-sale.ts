@@ -3,7 +3,7 @@ import type { MigrationInterface, QueryRunner } from 'typeorm';
 export class CreateSale1765900000000 implements MigrationInterface {
   async up(runner: QueryRunner): Promise<void> {
     await runner.query(`
-      CREATE TABLE seckill_voucher (
+      CREATE TABLE IF NOT EXISTS seckill_voucher (
         id INT AUTO_INCREMENT PRIMARY KEY,
         total INT NOT NULL,
         stock INT NOT NULL,
@@ -12,7 +12,7 @@ export class CreateSale1765900000000 implements MigrationInterface {
       ) ENGINE=InnoDB`);
     // A refused order has no buyer, and a unique index ignores NULL: the user may buy again.
     await runner.query(`
-      CREATE TABLE voucher_order (
+      CREATE TABLE IF NOT EXISTS voucher_order (
         id VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
         userId BIGINT NOT NULL,
         voucherId INT NOT NULL,

@@ -1,0 +1,43 @@
+import { Injectable } from '@nestjs/common';
+import { DataSource } from 'typeorm';
+import { AppConfig } from '../config/app-config.js';
+import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
+import { inTimeZone } from './time-zone.js';
+
+/**
+ * 8073787 has numbered orders and local sale times; later releases have UUIDs and UTC. No single form suits the clients
+ * of both, so a database keeps the forms of the release that created it.
+ */
+@Injectable()
+export class SaleSettings {
+  numbersOrders = false;
+
+  constructor(
+    private readonly dataSource: DataSource,
+    private readonly config: AppConfig,
+  ) {}
+
+  /** Call it once, after the migrations. */
+  async load(): Promise<void> {
+    const [{ orderIds = 'uuid', timeZone = 'UTC' } = {}] = await this.dataSource.query<Record<string, string>[]>(
+      'SELECT orderIds, timeZone FROM sale_settings',
+    );
+    this.numbersOrders = (this.config.ORDER_IDS ?? orderIds) === 'number';
+    if (timeZone === 'UTC') return;
+    const instantOf = inTimeZone(timeZone);
+    this.dataSource.subscribers.push({
+      listenTo: () => SeckillVoucher,
+      afterLoad: (voucher: Partial<SeckillVoucher>): void => {
+        voucher.begin &&= instantOf(voucher.begin);
+        voucher.end &&= instantOf(voucher.end);
+      },
+    });
+  }
+
+  /** The next order number, or undefined if orders get UUIDs. */
+  async nextOrderId(): Promise<string | undefined> {
+    if (!this.numbersOrders) return undefined;
+    const { insertId } = await this.dataSource.query<{ insertId: number }>('INSERT INTO order_number VALUES ()');
+    return String(insertId);
+  }
+}

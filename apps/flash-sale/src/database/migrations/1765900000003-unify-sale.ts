@@ -1,0 +1,141 @@
+import type { MigrationInterface, QueryRunner } from 'typeorm';
+
+/**
+ * Gives the databases of 8073787 and 8f68022 the same tables, which running nodes of both releases can go on using.
+ * DDL commits by itself, so each step is safe to repeat and leaves the tables usable.
+ */
+export class UnifySale1765900000003 implements MigrationInterface {
+  async up(runner: QueryRunner): Promise<void> {
+    await runner.query('CREATE TABLE IF NOT EXISTS order_number (id BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE=InnoDB');
+    await runner.query(`
+      CREATE TABLE IF NOT EXISTS sale_settings (
+        id INT PRIMARY KEY,
+        orderIds ENUM('uuid', 'number') NOT NULL,
+        timeZone VARCHAR(64) NOT NULL
+      ) ENGINE=InnoDB`);
+    // Keeps running nodes from adding a duplicate or taking an order number between two steps.
+    await runner.query('LOCK TABLES voucher_order WRITE, order_number WRITE, sale_settings WRITE');
+    try {
+      await convertOrders(runner);
+    } finally {
+      await runner.query('UNLOCK TABLES');
+    }
+    await convertVouchers(runner);
+  }
+
+  down(): Promise<void> {
+    return Promise.reject(new Error('The older tables cannot hold every order. Restore a backup instead.'));
+  }
+}
+
+async function convertOrders(runner: QueryRunner): Promise<void> {
+  const columns = await columnsOf(runner, 'voucher_order');
+  if (columns.get('insertId') === 'auto_increment') return;
+  const isNumbered = columns.get('id') === 'auto_increment';
+  if (isNumbered) await requireTriggers(runner);
+  await runner.query('INSERT IGNORE INTO sale_settings VALUES (1, ?)', [
+    isNumbered ? ['number', localTimeZone()] : ['uuid', 'UTC'],
+  ]);
+
+  // A node of 8073787 that starts would drop the columns it doesn't know. It fails before that, because TypeORM can't
+  // read the generated `buyerId` without a table `typeorm_metadata`, nor drop the index that `insertId` needs.
+  const additions = Object.entries({
+    reason: 'VARCHAR(255) NULL AFTER status',
+    buyerId: "BIGINT AS (IF(status = 'refused', NULL, userId)) VIRTUAL AFTER fence",
+    createdAt: 'DATETIME(6) NULL',
+    guarded: 'BOOLEAN NULL DEFAULT TRUE',
+    insertId: 'BIGINT NULL',
+  }).flatMap(([name, type]) => (columns.has(name) ? [] : [`ADD ${name} ${type}`]));
+  if (additions.length > 0) await runner.query(`ALTER TABLE voucher_order ${additions.join(', ')}`);
+
+  if (isNumbered) await continueNumbering(runner);
+  await exemptDuplicates(runner);
+  const index = await rows(runner, "SHOW INDEX FROM voucher_order WHERE Key_name = 'one_order_a_user'");
+  await runner.query(`
+    ALTER TABLE voucher_order
+      MODIFY id VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL DEFAULT '',
+      MODIFY createdAt DATETIME(6) NULL DEFAULT CURRENT_TIMESTAMP(6),
+      MODIFY insertId BIGINT NOT NULL AUTO_INCREMENT,
+      ${index.length > 0 ? 'DROP INDEX one_order_a_user,' : ''}
+      ADD UNIQUE INDEX one_order_a_user (voucherId, buyerId, guarded),
+      ADD INDEX insert_id (insertId),
+      ADD CONSTRAINT order_has_id CHECK (id <> '')`);
+}
+
+/** Fails while the sale's tables are still untouched. */
+async function requireTriggers(runner: QueryRunner): Promise<void> {
+  try {
+    if (!(await hasTrigger(runner, 'privilege_check'))) {
+      await runner.query('CREATE TRIGGER privilege_check BEFORE DELETE ON sale_settings FOR EACH ROW BEGIN END');
+    }
+    await runner.query('DROP TRIGGER privilege_check');
+  } catch (cause) {
+    const remedy = 'Grant TRIGGER to the user and, if the binary log is on, set log_bin_trust_function_creators = 1.';
+    throw new Error(`Converting this database needs a trigger. ${remedy}`, { cause });
+  }
+}
+
+/** 8073787 inserts an order without an id, and takes the value of the AUTO_INCREMENT column for it. */
+async function continueNumbering(runner: QueryRunner): Promise<void> {
+  if (await hasTrigger(runner, 'number_order')) return;
+  // MAX(id) would reuse the ids of deleted orders, and MySQL caches the counter in information_schema.
+  const [table] = await rows<Record<string, string>>(runner, 'SHOW CREATE TABLE voucher_order');
+  const next = Number(/AUTO_INCREMENT=(\d+)/.exec(table?.['Create Table'] ?? '')?.[1] ?? 1);
+  if (next > 1) await runner.query('INSERT IGNORE INTO order_number VALUES (?)', [next - 1]);
+  await runner.query(`
+    CREATE TRIGGER number_order BEFORE INSERT ON voucher_order FOR EACH ROW
+    IF CAST(NEW.id AS CHAR) IN ('', '0') THEN
+      INSERT INTO order_number VALUES ();
+      SET NEW.id = LAST_INSERT_ID(), NEW.insertId = LAST_INSERT_ID();
+    END IF`);
+}
+
+/** A buyer's first order stays under the unique index, which ignores the others. */
+async function exemptDuplicates(runner: QueryRunner): Promise<void> {
+  const duplicates = await rows<{ id: number | string }>(
+    runner,
+    `SELECT id FROM (
+      SELECT id, ROW_NUMBER() OVER (PARTITION BY voucherId, userId ORDER BY id) AS nth
+      FROM voucher_order WHERE status <> 'refused'
+    ) AS ranked WHERE nth > 1`,
+  );
+  if (duplicates.length === 0) return;
+  await runner.query('UPDATE voucher_order SET guarded = NULL WHERE id IN (?)', [duplicates.map(({ id }) => id)]);
+}
+
+async function convertVouchers(runner: QueryRunner): Promise<void> {
+  if (!(await columnsOf(runner, 'seckill_voucher')).has('total')) {
+    await runner.query('ALTER TABLE seckill_voucher ADD total INT NULL AFTER id');
+  }
+  await runner.query('ALTER TABLE seckill_voucher ALTER total SET DEFAULT (stock)');
+  // A purchase doesn't change this sum, so a snapshot will do. A single UPDATE could deadlock with buyers.
+  const totals = await rows<{ id: number; total: string }>(
+    runner,
+    `SELECT id, stock + (SELECT COUNT(buyerId) FROM voucher_order WHERE voucherId = voucher.id) AS total
+    FROM seckill_voucher AS voucher WHERE voucher.total IS NULL`,
+  );
+  for (const { id, total } of totals) {
+    await runner.query('UPDATE seckill_voucher SET total = ? WHERE id = ?', [total, id]);
+  }
+  await runner.query('ALTER TABLE seckill_voucher MODIFY total INT NOT NULL DEFAULT (stock)');
+}
+
+/** 8073787 reads the times of a sale in its node's zone. Some zones, such as TZ=CST-8, have no name. */
+function localTimeZone(): string {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+  return timeZone && timeZone !== 'Etc/Unknown' ? timeZone : 'local';
+}
+
+/** Each column's name and its extras, such as `auto_increment`. */
+async function columnsOf(runner: QueryRunner, table: string): Promise<Map<string, string>> {
+  const columns = await rows<{ Field: string; Extra: string }>(runner, `SHOW COLUMNS FROM ${table}`);
+  return new Map(columns.map(({ Field, Extra }) => [Field, Extra]));
+}
+
+async function hasTrigger(runner: QueryRunner, name: string): Promise<boolean> {
+  return (await rows<{ Trigger: string }>(runner, 'SHOW TRIGGERS')).some(({ Trigger }) => Trigger === name);
+}
+
+function rows<Row>(runner: QueryRunner, sql: string): Promise<Row[]> {
+  return runner.manager.query<Row[]>(sql);
+}
