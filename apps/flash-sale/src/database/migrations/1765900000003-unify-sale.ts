@@ -13,8 +13,7 @@ export class UnifySale1765900000003 implements MigrationInterface {
         orderIds ENUM('uuid', 'number') NOT NULL,
         timeZone VARCHAR(64) NOT NULL
       ) ENGINE=InnoDB`);
-    // Keeps running nodes from adding a duplicate or taking an order number between two steps.
-    await runner.query('LOCK TABLES voucher_order WRITE, order_number WRITE, sale_settings WRITE');
+    if (isNumbered(await columnsOf(runner, 'voucher_order'))) await lockOrders(runner);
     try {
       await convertOrders(runner);
     } finally {
@@ -31,10 +30,8 @@ export class UnifySale1765900000003 implements MigrationInterface {
 async function convertOrders(runner: QueryRunner): Promise<void> {
   const columns = await columnsOf(runner, 'voucher_order');
   if (columns.get('insertId') === 'auto_increment') return;
-  const isNumbered = columns.get('id') === 'auto_increment';
-  if (isNumbered) await requireTriggers(runner);
   await runner.query('INSERT IGNORE INTO sale_settings VALUES (1, ?)', [
-    isNumbered ? ['number', localTimeZone()] : ['uuid', 'UTC'],
+    isNumbered(columns) ? ['number', localTimeZone()] : ['uuid', 'UTC'],
   ]);
 
   // A node of 8073787 that starts would drop the columns it doesn't know. It fails before that, because TypeORM can't
@@ -48,7 +45,7 @@ async function convertOrders(runner: QueryRunner): Promise<void> {
   }).flatMap(([name, type]) => (columns.has(name) ? [] : [`ADD ${name} ${type}`]));
   if (additions.length > 0) await runner.query(`ALTER TABLE voucher_order ${additions.join(', ')}`);
 
-  if (isNumbered) await continueNumbering(runner);
+  if (isNumbered(columns)) await continueNumbering(runner);
   await exemptDuplicates(runner);
   const index = await rows(runner, "SHOW INDEX FROM voucher_order WHERE Key_name = 'one_order_a_user'");
   await runner.query(`
@@ -62,16 +59,25 @@ async function convertOrders(runner: QueryRunner): Promise<void> {
       ADD CONSTRAINT order_has_id CHECK (id <> '')`);
 }
 
-/** Fails while the sale's tables are still untouched. */
-async function requireTriggers(runner: QueryRunner): Promise<void> {
+/** Whether the orders still have the ids of 8073787. */
+function isNumbered(columns: Map<string, string>): boolean {
+  return columns.get('id') === 'auto_increment';
+}
+
+/**
+ * Keeps running nodes from adding a duplicate or taking an order number between two steps. If a privilege is missing, it
+ * fails while the sale's tables are still untouched.
+ */
+async function lockOrders(runner: QueryRunner): Promise<void> {
   try {
     if (!(await hasTrigger(runner, 'privilege_check'))) {
       await runner.query('CREATE TRIGGER privilege_check BEFORE DELETE ON sale_settings FOR EACH ROW BEGIN END');
     }
     await runner.query('DROP TRIGGER privilege_check');
+    await runner.query('LOCK TABLES voucher_order WRITE, order_number WRITE, sale_settings WRITE');
   } catch (cause) {
-    const remedy = 'Grant TRIGGER to the user and, if the binary log is on, set log_bin_trust_function_creators = 1.';
-    throw new Error(`Converting this database needs a trigger. ${remedy}`, { cause });
+    const remedy = 'Grant TRIGGER and LOCK TABLES. If the binary log is on, set log_bin_trust_function_creators = 1.';
+    throw new Error(`Cannot convert the orders (${String(cause)}). ${remedy}`, { cause });
   }
 }
 
