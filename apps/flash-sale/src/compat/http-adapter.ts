@@ -22,7 +22,10 @@ export function createHttpAdapter(): FastifyAdapter {
     routerOptions: { ignoreTrailingSlash: true, caseSensitive: false, maxParamLength: maxHeaderSize },
   });
   const fastify = adapter.getInstance();
-  const parseJson = fastify.getDefaultJsonParser('remove', 'remove');
+  const parser = fastify.getDefaultJsonParser('remove', 'remove');
+  const parseJson = promisify<FastifyRequest, string, unknown>(
+    (request, text, done) => void parser(request, text, done),
+  );
 
   fastify.addHook('onRequest', (request, _reply, done) => {
     const { 'content-type': type, 'content-length': length = '0', 'transfer-encoding': chunked } = request.headers;
@@ -34,11 +37,13 @@ export function createHttpAdapter(): FastifyAdapter {
     done();
   });
   fastify.addContentTypeParser(IGNORED, (_request, _body, done) => done(null));
-  fastify.addContentTypeParser<Buffer>(LENIENT_JSON, { parseAs: 'buffer' }, (request, body, done) => {
-    textOf(request, body).then(
-      (text) => (text === '' ? done(null) : parseJson(request, text, done)),
-      (cause: unknown) => done(new BadRequestException('The body cannot be decoded, or is too large', { cause })),
-    );
+  fastify.addContentTypeParser(LENIENT_JSON, { parseAs: 'buffer' }, async (request: FastifyRequest, body: Buffer) => {
+    try {
+      const text = await textOf(request, body);
+      return text === '' ? undefined : await parseJson(request, text);
+    } catch {
+      throw new BadRequestException('The body is not valid JSON, or is too large');
+    }
   });
   return adapter;
 }
