@@ -1,3 +1,4 @@
+import { networkInterfaces } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { createConnection, type Connection } from 'mysql2/promise';
@@ -53,9 +54,12 @@ describeWithMariadb('A node', () => {
     expect(node.output).not.toContain('Listening');
   });
 
-  test('describes its routes, with what they take and answer', async () => {
+  test('describes its routes, with what they take and answer, over IPv4 and IPv6', async () => {
     const { url } = await startListening();
-    expect((await fetch(`${url}/api`)).status).toBe(200);
+    const hasIpv6 = Object.values(networkInterfaces())
+      .flat()
+      .some((each) => each?.address === '::1');
+    expect((await fetch(`${hasIpv6 ? url.replace('127.0.0.1', '[::1]') : url}/api`)).status).toBe(200);
     const { paths, components } = (await (await fetch(`${url}/api-json`)).json()) as Record<string, object>;
     expect(paths).toMatchObject({
       '/payments/callback': {

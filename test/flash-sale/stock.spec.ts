@@ -1,5 +1,4 @@
 import { beforeAll, expect, test } from '@jest/globals';
-import { fenceKey } from 'nestjs-redis-lock';
 import type { Answer, TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { useNodes } from './support/use-nodes.js';
@@ -38,11 +37,19 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
     expect(await app.redis.exists(product(2))).toBe(0);
   });
 
-  test('a holder with a smaller fencing token writes nothing', async () => {
-    await app.redis.set(product(3), 30);
-    await app.redis.set(`${app.prefix}:${fenceKey('product:3')}`, newerToken);
-    expect(await app.post('/stock/3/deduct', { quantity: 1 })).toMatchObject({ status: 409 });
-    expect(await app.redis.get(product(3))).toBe('30');
+  test.each([
+    ['8073787', 3, '{<prefix>:product:3}:fence'],
+    ['8f68022', 4, '<prefix>:{product:4}:fence'],
+  ])('a holder raises the fence of %s, and writes nothing if its token is smaller', async (_release, id, key) => {
+    const fence = key.replace('<prefix>', app.prefix);
+    const status = async (): Promise<number> => (await app.post(`/stock/${id}/deduct`, { quantity: 1 })).status;
+    await app.redis.mset(product(id), 30, fence, 1);
+    expect(await status()).toBe(200);
+    expect(Number(await app.redis.getset(fence, newerToken))).toBeGreaterThan(1);
+    expect(await status()).toBe(409);
+    await app.redis.set(fence, 'no token');
+    expect(await status()).toBe(503);
+    expect(await app.redis.get(product(id))).toBe('29');
   });
 
   test.each([{}, { quantity: 0 }, { quantity: -1 }, { quantity: 1.5 }, { quantity: '1' }, { quantity: 1, price: 0 }])(

@@ -109,7 +109,7 @@ export class TestApp {
   /** Shuts this node down, and deletes what the app has in Redis. */
   async close(): Promise<void> {
     await this.stop();
-    const keys = await this.redis.keys(`${this.prefix}:*`);
+    const keys = await this.redis.keys(`*${this.prefix}:*`);
     if (keys.length > 0) await this.redis.del(keys);
     this.redis.disconnect();
   }

@@ -25,6 +25,11 @@ describe('The configuration', () => {
     expect(readConfig({ ...env, HOME: '/root' })).toEqual(env);
   });
 
+  test('takes the forms that 8073787 took', () => {
+    const env = { REDIS_URL: '/run/redis.sock', DATABASE_URL: 'mariadb://db/shop', FLASH_SALE_SAFETY_NETS: 'off' };
+    expect(readConfig({ ...env, PORT: '080' })).toMatchObject({ ...env, PORT: '80' });
+  });
+
   test('takes an empty variable for one that is not set', () => {
     expect(readConfig({ PORT: '', ADMIN_PASSWORD: '' })).toEqual(readConfig({}));
   });
@@ -40,6 +45,7 @@ describe('The configuration', () => {
       'mysql://root@127.0.0.1:3306',
       /^Wrong configuration: DATABASE_URL must be an address like mysql:/,
     ],
+    ['ORDER_IDS', 'int', 'ORDER_IDS must be uuid or number'],
     ['DEMO_CONTROL_URL', '4000', 'DEMO_CONTROL_URL must be an address like http://127.0.0.1:4000'],
   ])('refuses %s=%s', (name, value, message) => {
     expect(() => readConfig({ [name]: value })).toThrow(message);

@@ -1,0 +1,88 @@
+import { readFileSync } from 'node:fs';
+import { afterAll, beforeAll } from '@jest/globals';
+import { createConnection, type Connection } from 'mysql2/promise';
+import { AdvancedConsoleLogger, DataSource } from 'typeorm';
+import { migrations } from '../../../apps/flash-sale/src/database/migrations/index.js';
+import { startMariadb, type MariadbServer } from '../../../scripts/lib/servers.mjs';
+
+export const DATABASE_8073787 = readFileSync(new URL('database-8073787.sql', import.meta.url), 'utf8');
+
+type Row = Record<string, unknown>;
+
+interface MigrateOptions {
+  count?: number;
+  url?: string;
+  beforeQuery?: (sql: string, parameters?: unknown[]) => void;
+}
+
+/** A database to migrate, on a server whose time zone is +08:00. */
+export class SaleDatabase {
+  private constructor(
+    readonly url: string,
+    private readonly connection: Connection,
+  ) {}
+
+  /** Returns a function that creates a database and runs the given SQL in it. */
+  static use(): (sql?: string) => Promise<SaleDatabase> {
+    const connections: Connection[] = [];
+    let server: MariadbServer;
+    beforeAll(async () => void (server = await startMariadb({ args: ['--default-time-zone=+08:00'] })));
+    afterAll(async () => {
+      await Promise.all(connections.map((each) => each.end()));
+      await server?.stop();
+    });
+    return async (sql = '') => {
+      const connection = await createConnection({ uri: server.url, multipleStatements: true, dateStrings: true });
+      const name = `sale${connections.push(connection)}`;
+      await connection.query(`CREATE DATABASE ${name}; USE ${name}; ${sql}`);
+      return new SaleDatabase(new URL(name, server.url).href, connection);
+    };
+  }
+
+  async query<Result = Row[]>(sql: string): Promise<Result> {
+    return (await this.connection.query(sql))[0] as Result;
+  }
+
+  /** Runs the first `count` migrations. If `beforeQuery` throws, that statement isn't sent. */
+  async migrate({ count, url = this.url, beforeQuery = () => {} }: MigrateOptions = {}): Promise<void> {
+    const logger = Object.assign(new AdvancedConsoleLogger(false), { logQuery: beforeQuery, logMigration: () => {} });
+    const source = await new DataSource({
+      type: 'mysql',
+      url,
+      logger,
+      migrations: migrations.slice(0, count),
+    }).initialize();
+    try {
+      await source.runMigrations({ transaction: 'none' });
+    } finally {
+      await source.destroy();
+    }
+  }
+
+  /** The definition of each table, by name. */
+  async tables(): Promise<Row> {
+    const tables: Row = {};
+    for (const name of (await this.query<Record<string, string>[]>('SHOW TABLES')).flatMap((row) =>
+      Object.values(row),
+    )) {
+      const [table] = await this.query(`SHOW CREATE TABLE ${name}`);
+      tables[name] = String(table?.['Create Table']).replace(/ AUTO_INCREMENT=\d+/, '');
+    }
+    return tables;
+  }
+
+  /** Vouchers and orders, with the columns of 8073787. */
+  contents(): Promise<Row[][]> {
+    return this.query(`SELECT id, stock, begin, end FROM seckill_voucher;
+      SELECT CONCAT(id), userId, voucherId, status, fence, createdAt FROM voucher_order ORDER BY 1`);
+  }
+
+  /** Buys voucher 1 the way a node of 8073787 does, and returns the id that it would answer with. */
+  async buyAsOldNode(userId: number): Promise<number> {
+    await this.query('UPDATE seckill_voucher SET stock = stock - 1 WHERE id = 1');
+    const { insertId } = await this.query<{ insertId: number }>(`
+      INSERT INTO voucher_order (id, userId, voucherId, status, fence, createdAt)
+      VALUES (DEFAULT, ${userId}, 1, DEFAULT, DEFAULT, DEFAULT)`);
+    return insertId;
+  }
+}
