@@ -87,7 +87,9 @@ describeWithRedisServer('On the command line', () => {
     await waitFor(async () => Number((await fixture.redis.pubsub('NUMSUB', inbox))[1]) === 1);
     const args = ['release', 'order:7', '--yes', '--by', 'ops: incident 12', ...flags()];
     const { code, stdout } = await cli(args);
-    expect(stdout).toMatch(/^Taken from \S+:\d+, which was told\.\nNow held by \S+:\d+\.\n$/);
+    expect(stdout).toMatch(
+      /^Taken from \S+:\d+, which was sent a notice\. If it misses that, it may work on for up to \d[\w ]+\.\nNow held by \S+:\d+\.\n$/,
+    );
     expect(code).toBe(0);
     await expect(lost).resolves.toMatchObject({
       reason: 'forced',

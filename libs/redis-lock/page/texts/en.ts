@@ -129,7 +129,7 @@ export const en = {
     removeConfirm: 'Remove from the queue',
     busy: 'Working…',
     failed: (reason: string) => `That didn’t work: ${reason}`,
-    told: (holder: string) => `The lock was taken from ${holder}. Its process has been told.`,
+    told: (holder: string) => `The lock was taken from ${holder}. Its process was sent a notice.`,
     notTold: (holder: string) =>
       `The lock was taken from ${holder}. Its process couldn’t be told: it notices at its next renewal, or when its lease ends.`,
     removed: (waiter: string) => `${waiter} is no longer in the queue.`,

@@ -119,7 +119,7 @@ export const zh: Texts = {
     removeConfirm: '移出队列',
     busy: '正在处理……',
     failed: (reason) => `没有成功：${reason}`,
-    told: (holder) => `已从 ${holder} 收回锁，并已通知它的进程。`,
+    told: (holder) => `已从 ${holder} 收回锁，并已向它的进程发送通知。`,
     notTold: (holder) => `已从 ${holder} 收回锁，但无法通知它的进程：它会在下次续期时或租约结束时发现。`,
     removed: (waiter) => `${waiter} 已不在队列中。`,
     nothing: (holder) => `没有任何变化：${holder} 已经离开。`,

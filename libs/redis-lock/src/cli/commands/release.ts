@@ -92,8 +92,7 @@ function forcedText(key: string, { released, removed }: ForcedRelease): string {
   return lines.length > 0 ? lines.join('\n') : `Whoever held ${printable(key)} has released it in the meantime.`;
 }
 
-function toldText({ told, noticesWithinMs }: ForcedHolder): string {
-  return told
-    ? 'which was told'
-    : `which couldn't be told, and may work on for up to ${durationText(Math.max(1_000, noticesWithinMs))}`;
+function toldText({ told, remainingMs }: ForcedHolder): string {
+  const risk = `may work on for up to ${durationText(Math.max(1_000, remainingMs))}`;
+  return told ? `which was sent a notice. If it misses that, it ${risk}` : `which couldn't be told, and ${risk}`;
 }

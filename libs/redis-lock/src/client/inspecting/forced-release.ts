@@ -13,9 +13,12 @@ export interface ForcedRelease {
 
 /** A holder that has lost its lock. Its work goes on until it looks at the lock. */
 export interface ForcedHolder extends LockHolding {
-  /** Whether its process was listening, and so has just been told. */
+  /**
+   * Whether a notice was sent to its process, and that was listening. Nobody acknowledges the notice: a process that is
+   * paused, or whose version of the library has no `forceRelease`, may work on for up to `remainingMs`.
+   */
   readonly told: boolean;
-  /** How long it takes at most until its process finds out by itself, in ms; 0 if it was told. */
+  /** How long it takes at most until its process finds out by itself, in ms; 0 if `told` is true. */
   readonly noticesWithinMs: number;
 }
 

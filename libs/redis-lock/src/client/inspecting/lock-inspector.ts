@@ -60,7 +60,7 @@ export abstract class LockInspector extends LockRunner {
   }
 
   /**
-   * Takes a lock away from whoever holds it, and gives it to the next in the queue. The holder is told at once: its
+   * Takes a lock away from whoever holds it, and gives it to the next in the queue. The holder is sent a notice: its
    * signal aborts, and the lock counts as lost with the reason `forced`. Its work doesn't end by itself, so two callers
    * may work at the same time, unless the resource compares fencing tokens.
    * @param options `member`: removes only this holder or waiting member. `by`: who does it, for the logs.

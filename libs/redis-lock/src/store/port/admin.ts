@@ -99,7 +99,7 @@ export interface ForceCommand {
 
 /** What {@link LockAdmin.force} has taken away. */
 export interface ForceReply {
-  /** Who has lost the lock. `told`: the member's inbox was open, so it knows. */
+  /** Who has lost the lock. `told`: the member's inbox was open when the notice was sent. */
   readonly released: readonly (DescribedHolder & { readonly told: boolean })[];
   /** The waiting members that were removed from the queue. */
   readonly removed: readonly string[];
