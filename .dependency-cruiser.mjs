@@ -38,6 +38,12 @@ export default {
       to: { path: `${src}[^/]+$` },
     },
     {
+      name: 'deprecated-forms-stay-at-the-edge',
+      severity: error,
+      from: { path: `${src}(${Object.keys(ROOMS).slice(1).join('|')})/` },
+      to: { path: `${src}compat/` },
+    },
+    {
       name: 'no-room-uses-another-entry',
       severity: error,
       from: { path: `${src}(${Object.keys(ROOMS).join('|')})/` },
@@ -46,7 +52,7 @@ export default {
     {
       name: 'only-nest-knows-nest',
       severity: error,
-      from: { path: src, pathNot: `${src}(nest|terminus|dashboard/module)/` },
+      from: { path: src, pathNot: `${src}((nest|terminus|dashboard/module)/|compat/status-code)` },
       to: { path: '^node_modules/(@nestjs|rxjs|reflect-metadata)/' },
     },
     ...inwardsOnly(['module', 'server', 'board', 'reporting'], `${src}dashboard/`),

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { LockClient } from './client/lock-client.js';
 import { type LockClientParts } from './client/running/lock-runner.js';
+import { adaptStore } from './compat/adapt-store.js';
 import { processWarnings, type LockLogger } from './shared/logger.js';
 import { printable } from './shared/printable.js';
 import type { LockTelemetry } from './shared/telemetry.js';
@@ -115,7 +116,7 @@ export function resolveParts(
     );
   }
   if (store === 'memory') return { ...parts, store: new MemoryLockStore(), ownsStore: true };
-  const theirs = checkStore(store, owner);
+  const theirs = adaptStore(checkStore(store, owner));
   refuseUnsupported(theirs, settings.lock, owner);
   return { ...parts, store: theirs, ownsStore: false };
 }

@@ -51,6 +51,11 @@ export interface LockStore
    * Absent means that everything is supported.
    */
   readonly unsupported?: readonly LockFeature[];
+  /**
+   * The same as `unsupported`. If a store has both lists, both count.
+   * @deprecated Use `unsupported`.
+   */
+  readonly lacks?: readonly LockFeature[];
 }
 
 /**

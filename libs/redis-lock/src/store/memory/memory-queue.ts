@@ -35,10 +35,12 @@ export class MemoryQueues {
   join(
     key: string,
     member: string,
-    { arrival, unseen = false }: QueueRequest,
+    request: QueueRequest,
     nextArrival: () => number,
     share?: Share,
   ): { arrival: number; rejoined: boolean } {
+    const { arrival } = request;
+    const unseen = request.uncountable ?? request.unseen ?? false;
     const queue = this.asked(key);
     const known = queue.waiters.find((waiter) => waiter.member === member);
     if (known) {

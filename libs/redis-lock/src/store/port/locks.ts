@@ -71,6 +71,11 @@ export interface QueueRequest {
    * Whether the store can't see the inbox of this member. It must then not skip the member for having no open inbox.
    */
   readonly unseen?: boolean | undefined;
+  /**
+   * The same as `unseen`.
+   * @deprecated Use `unseen`.
+   */
+  readonly uncountable?: boolean | undefined;
 }
 
 /** The answer of {@link LockStore.acquire}. */
@@ -92,8 +97,12 @@ export interface AcquiredReply {
   readonly remainingMs: number;
   /** Whether this is a grant that the member has been told about, but hasn't confirmed. */
   readonly granted?: boolean;
-  /** Returns how many servers hold the lock by now. More of them may follow after the answer. Absent means one. */
-  readonly nodes?: () => number;
+  /**
+   * How many servers hold the lock: a `number`, or a `() => number` if more of them may follow after the answer. Absent
+   * means one.
+   */
+  // oxlint-disable-next-line typescript/no-explicit-any -- with a union, code that reads either form wouldn't compile
+  readonly nodes?: any;
 }
 
 /** Somebody else has the lock, or comes first. */
@@ -197,7 +206,7 @@ export type RenewReply =
       readonly status: 'renewed';
       readonly remainingMs: number;
       /** As in {@link AcquiredReply}. */
-      readonly nodes?: () => number;
+      readonly nodes?: AcquiredReply['nodes'];
     }
   | { readonly status: 'gone' };
 

@@ -83,7 +83,7 @@ const ANSWER_SCRIPTS = [readResultScript, storeResultScript];
 const TRACE_SCRIPTS = [keepTraceScript, readTraceScript];
 
 /** Locks in one Redis or Cluster. Each lock is a hash, its queue is a sorted set, and each command is one script. */
-export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsupported'>> {
+export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsupported' | 'lacks'>> {
   readonly answers: LockAnswers = {
     read: (key) => this.run(readResultScript, key, []),
     keep: (command) => this.run(storeResultScript, command.key, [holdOf(command), command.answer, command.keepMs]),

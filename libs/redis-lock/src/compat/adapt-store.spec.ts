@@ -1,0 +1,139 @@
+import { describe, expect, jest, test } from '@jest/globals';
+import {
+  MemoryLockStore,
+  type AcquireCommand,
+  type AcquiredReply,
+  type AcquireReply,
+  type JoinCommand,
+  type LockFeature,
+  type LockOptions,
+  type ReleaseCommand,
+  type ReleaseReply,
+  type RenewCommand,
+  type RenewReply,
+} from 'nestjs-redis-lock';
+import { MemoryFixture } from '../../../../test/support/memory-fixture.js';
+import { adaptStore } from './adapt-store.js';
+
+const fixture = MemoryFixture.use();
+const refusal = { code: 'LOCK_ARGUMENT' };
+const command = { key: 'order', leaseMs: 30_000, withinMs: 1_000 };
+
+describe.each(['lacks', 'unsupported'])('A store with `%s`', (name) => {
+  const without = (feature: LockFeature): MemoryLockStore => Object.assign(fixture.store, { [name]: [feature] });
+
+  test.each<[LockFeature, LockOptions]>([
+    ['replicas', { replicas: { ack: 1 } }],
+    ['fair', { fair: true }],
+    ['shares', { permits: 2 }],
+  ])('refuses a call that needs %s', async (feature, options) => {
+    const { client } = fixture.client({ store: without(feature) });
+    await expect(client.acquire('order', options)).rejects.toMatchObject(refusal);
+    expect(await client.run('order', () => 'done')).toBe('done');
+  });
+
+  test('refuses a default that it cannot honour', () => {
+    expect(() => fixture.client({ store: without('fair'), fair: true })).toThrow('"fair"');
+  });
+
+  test('gives out no fencing token without fencing', async () => {
+    const lock = await fixture.client({ store: without('fencing') }).client.acquire('order');
+    expect(() => lock.fencingToken).toThrow(expect.objectContaining(refusal));
+  });
+});
+
+test('`lacks` and `unsupported` add up', () => {
+  const store = Object.assign(fixture.store, { lacks: ['fair'], unsupported: ['replicas'] } as const);
+  expect(adaptStore(store).unsupported).toEqual(['fair', 'replicas']);
+});
+
+describe.each(['number', 'function'])('`nodes` as a %s', (form) => {
+  class Replicated extends MemoryLockStore {
+    count = 3;
+
+    override async acquire(asked: AcquireCommand): Promise<AcquireReply> {
+      return this.counted(await super.acquire(asked));
+    }
+
+    override async release(asked: ReleaseCommand): Promise<ReleaseReply> {
+      const reply = await super.release(asked);
+      return { ...reply, successor: reply.successor && this.counted(reply.successor) };
+    }
+
+    override renew(asked: readonly RenewCommand[]): Promise<RenewReply>[] {
+      return super.renew(asked).map(async (reply) => this.counted(await reply));
+    }
+
+    override async join(asked: JoinCommand): Promise<RenewReply> {
+      return this.counted(await super.join(asked));
+    }
+
+    private counted<Reply>(reply: Reply): Reply {
+      const read = (): number => this.count;
+      const get = form === 'number' ? read : () => read;
+      return Object.freeze(Object.defineProperty(reply, 'nodes', { get, enumerable: true }));
+    }
+  }
+
+  test('counts the servers of a lock, including those that follow later', async () => {
+    const store = new Replicated();
+    const lock = await fixture.client({ store }).client.acquire('order');
+    expect(lock.nodes).toBe(3);
+    store.count = 4;
+    expect(lock.nodes).toBe(4);
+    await lock.extend('1m');
+    expect(lock.nodes).toBe(4);
+    const joined = await fixture.client({ store }).client.join(lock.serialize());
+    expect(joined.nodes).toBe(4);
+  });
+
+  test('counts those of a successor', async () => {
+    const store = adaptStore(new Replicated());
+    await store.acquire({ ...command, member: 'a#1' });
+    const successor = { member: 'a#2', leaseMs: 30_000 };
+    const reply = await store.release({ key: 'order', member: 'a#1', minHoldMs: 0, successor });
+    expect((reply.successor as AcquiredReply).nodes?.()).toBe(3);
+  });
+});
+
+describe('`uncountable`', () => {
+  test('reaches a custom store along with `unseen`', async () => {
+    const [acquire, release] = [jest.spyOn(fixture.store, 'acquire'), jest.spyOn(fixture.store, 'release')];
+    const store = adaptStore(fixture.store);
+    await store.acquire({ ...command, member: 'a#1', queue: { unseen: true } });
+    const successor = { member: 'a#2', leaseMs: 30_000, unseen: true };
+    await store.release({ key: 'order', member: 'a#1', minHoldMs: 0, successor });
+    expect(acquire.mock.lastCall?.[0].queue).toEqual({ unseen: true, uncountable: true });
+    expect(release.mock.lastCall?.[0].successor).toEqual({ ...successor, uncountable: true });
+  });
+
+  test.each([
+    [{ uncountable: true }, 'held'],
+    [{ unseen: false, uncountable: true }, 'held'],
+    [{ uncountable: false }, 'free'],
+  ])('is understood by MemoryLockStore: %j leaves the key %s', async (queue, status) => {
+    const { store } = fixture;
+    await store.acquire({ ...command, member: 'a#1' });
+    await store.acquire({ ...command, member: 'without-inbox#1', queue });
+    await store.release({ key: 'order', member: 'a#1', minHoldMs: 0 });
+    expect(await store.inspect('order')).toMatchObject({ status });
+  });
+});
+
+test('a frozen store with private fields works', async () => {
+  class Private extends MemoryLockStore {
+    readonly #highest = 9;
+
+    override async raiseFence(): Promise<number> {
+      return this.#highest;
+    }
+  }
+  const { client } = fixture.client({ store: Object.freeze(new Private()) });
+  await expect(client.fence('order', 8)).rejects.toMatchObject({ newerToken: 9 });
+});
+
+test('a plain MemoryLockStore is used directly, but not a proxy of one', () => {
+  expect(adaptStore(fixture.store)).toBe(fixture.store);
+  const get = (store: object, name: string): unknown => (name === 'lacks' ? ['fair'] : Reflect.get(store, name));
+  expect(adaptStore(new Proxy<MemoryLockStore>(fixture.store, { get })).unsupported).toEqual(['fair']);
+});

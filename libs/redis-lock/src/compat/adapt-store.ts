@@ -1,0 +1,58 @@
+import { types } from 'node:util';
+import type { AcquireReply, JoinCommand, LockStore, QueueRequest, RenewReply } from '../store/lock-store.js';
+import { MemoryLockStore } from '../store/memory/memory.store.js';
+
+/**
+ * Lets a custom store use the deprecated forms of the port: `lacks`, `uncountable`, and a number in `nodes`. The store
+ * itself isn't changed.
+ */
+export function adaptStore(store: LockStore): LockStore {
+  if (isBuiltIn(store)) return store;
+  const adapted: Pick<LockStore, 'unsupported' | 'acquire' | 'release' | 'renew' | 'join'> = {
+    get unsupported() {
+      return store.lacks ? [...store.lacks, ...(store.unsupported ?? [])] : store.unsupported;
+    },
+    async acquire(command) {
+      const { queue } = command;
+      return adaptReply(await store.acquire(queue?.unseen ? { ...command, queue: uncountable(queue) } : command));
+    },
+    async release(command) {
+      const { successor } = command;
+      const reply = await store.release(
+        successor?.unseen ? { ...command, successor: uncountable(successor) } : command,
+      );
+      return reply.successor ? { status: reply.status, successor: adaptReply(reply.successor) } : reply;
+    },
+    renew: (commands) => store.renew(commands).map(async (reply) => adaptReply(await reply)),
+    get join() {
+      const join = store.join?.bind(store);
+      return join && (async (command: JoinCommand) => adaptReply(await join(command)));
+    },
+  };
+  // Everything else is looked up on each use and runs on the store itself, which may have private fields or spies.
+  return new Proxy(adapted as LockStore, {
+    has: (_, name) => name in store,
+    get: (_, name): unknown => {
+      if (Object.hasOwn(adapted, name)) return Reflect.get(adapted, name);
+      const member: unknown = Reflect.get(store, name);
+      return typeof member === 'function' ? member.bind(store) : member;
+    },
+  });
+}
+
+function isBuiltIn(store: LockStore): boolean {
+  const isPatched = ['lacks', 'acquire', 'release', 'renew', 'join'].some((name) => Object.hasOwn(store, name));
+  // A proxy has the prototype of its target, but not necessarily its behaviour.
+  return Object.getPrototypeOf(store) === MemoryLockStore.prototype && !isPatched && !types.isProxy(store);
+}
+
+function uncountable<Request extends QueueRequest>(request: Request): Request {
+  return { ...request, uncountable: true };
+}
+
+function adaptReply<Reply extends AcquireReply | RenewReply>(reply: Reply): Reply {
+  if (!('nodes' in reply) || typeof reply.nodes !== 'number') return reply;
+  // The store may raise the number after it has answered, and the other fields may be getters.
+  const nodes = (): number => reply.nodes as number;
+  return new Proxy({ ...reply }, { get: (_, name): unknown => (name === 'nodes' ? nodes : Reflect.get(reply, name)) });
+}
