@@ -289,7 +289,7 @@ describe('The contract can fail', () => {
   });
 
   function checksOf(Type: new () => LockStore): ReturnType<typeof storeContract> {
-    return storeContract(async () => opened(new Type()));
+    return storeContract(async () => opened(new Type()), { lacks: [] });
   }
 
   /** The names of the checks that a store fails; they run side by side, each on a store of its own. */

@@ -8,9 +8,12 @@ import { redisStore } from './redis-store.js';
 import { opened, testStoreContract } from './run-contract.js';
 
 describe('The store in memory', () => {
-  test.each(storeContract(async () => opened(new MemoryLockStore())))('keeps the contract: $name', async ({ run }) => {
-    await expect(inNoTime(run)).resolves.toBeUndefined();
-  });
+  test.each(storeContract(async () => opened(new MemoryLockStore()), { lacks: [] }))(
+    'keeps the contract: $name',
+    async ({ run }) => {
+      await expect(inNoTime(run)).resolves.toBeUndefined();
+    },
+  );
 });
 
 describeWithRedis('The Redis store with ioredis 5', () => {
@@ -18,5 +21,5 @@ describeWithRedis('The Redis store with ioredis 5', () => {
     expect(createRequire(import.meta.url)('ioredis/package.json').version).toMatch(/^5\./);
   });
 
-  testStoreContract(storeContract(async () => opened(redisStore(sharedRedisUrl()))));
+  testStoreContract(storeContract(async () => opened(redisStore(sharedRedisUrl())), { lacks: [] }));
 });

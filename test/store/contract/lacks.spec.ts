@@ -1,15 +1,16 @@
 import { describe, expect, test } from '@jest/globals';
-import type { LockStore } from 'nestjs-redis-lock';
+import type { HandOffCommand, JoinCommand, LockStore, RenewReply } from 'nestjs-redis-lock';
 import { storeContract, type StoreCheck, type StorePart } from 'nestjs-redis-lock/testing';
 import { PassThroughLockStore } from '../../../libs/redis-lock/src/store/pass-through/pass-through.store.js';
-import { ClaimsToBeFair, PARTIAL_STORES } from './partial-stores.js';
+import { ClaimsToBeFair, PARTIAL_STORES, RefusesInboxes, SeesNobodyListen } from './partial-stores.js';
+import { GrantsToEverybody } from './broken-grants.js';
 import { Store } from './store.js';
 import { inNoTime } from '../../support/no-time.js';
 import { eachCommand, opened } from './run-contract.js';
 
 type NewStore = new () => LockStore;
 
-function checksOf(Type: NewStore, lacks: readonly StorePart[], asked: string[] = []): StoreCheck[] {
+function checksOf(Type: NewStore, lacks?: readonly StorePart[], asked: string[] = []): StoreCheck[] {
   return storeContract(async () => opened(listening(new Type(), asked)), { lacks });
 }
 
@@ -96,5 +97,51 @@ describe('What a store lacks', () => {
     await expect(inNoTime(async () => first?.run())).rejects.toThrow(
       "The store lacks [], but was said to lack ['joins', 'shares']: write storeContract(open, { lacks: [] }).",
     );
+  });
+});
+
+describe('Without the option `lacks`', () => {
+  async function failures(Type: NewStore, lacks?: readonly StorePart[]): Promise<string[]> {
+    const checks = checksOf(Type, lacks);
+    const outcomes = await inNoTime(async () => Promise.allSettled(checks.map(async ({ run }) => run())));
+    return checks.filter((_, index) => outcomes[index]?.status === 'rejected').map(({ name }) => name);
+  }
+
+  /** Only the required methods, and `holders` although it lacks shares. */
+  class Minimal extends ClaimsToBeFair {
+    readonly lacks = ['shares'] as const;
+
+    constructor() {
+      super();
+      const absent = ['admin', 'answers', 'raiseFence', 'ping', 'problems', 'join', 'handOff', 'peers', 'reduce'];
+      for (const name of absent) Reflect.set(this, name, undefined);
+    }
+  }
+
+  class HandsOffOnce extends Store {
+    private readonly joined = new Set<string>();
+
+    override async join(command: JoinCommand): Promise<RenewReply> {
+      this.joined.add(command.member);
+      return super.join(command);
+    }
+
+    override async handOff(command: HandOffCommand): Promise<boolean> {
+      return !this.joined.has(command.member) && super.handOff(command);
+    }
+  }
+
+  const sound = [Minimal, RefusesInboxes, SeesNobodyListen];
+  test.each(sound.map((Type) => ({ Type, store: Type.name })))('$store passes', async ({ Type }) => {
+    expect(await failures(Type)).toEqual([]);
+  });
+
+  test('what a store has is still checked', async () => {
+    expect(await failures(GrantsToEverybody)).toContain('frees the key when nobody in the queue listens');
+  });
+
+  test('a store need not hand off a lock that was joined', async () => {
+    expect(await failures(HandsOffOnce)).toEqual([]);
+    expect(await failures(HandsOffOnce, [])).toEqual(['hands a lock on from the last member in it to the next']);
   });
 });

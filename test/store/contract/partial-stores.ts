@@ -58,7 +58,7 @@ export class ClaimsToBeFair extends WithoutInbox {
 }
 
 /** Finds out that it cannot tell anybody anything when somebody wants to be told. */
-class RefusesInboxes extends Store {
+export class RefusesInboxes extends Store {
   readonly unsupported: readonly LockFeature[] = ['fair'];
 
   override grants(_: string, listener: GrantListener): GrantInbox {
@@ -79,7 +79,7 @@ class RefusesInboxes extends Store {
 }
 
 /** As a Cluster: tells who has an inbox, but does not see whether anybody listens. */
-class SeesNobodyListen extends Store {
+export class SeesNobodyListen extends Store {
   override async acquire(command: AcquireCommand): Promise<AcquireReply> {
     const { queue } = command;
     return unseen(await super.acquire({ ...command, queue: queue && { ...queue, unseen: true } }));

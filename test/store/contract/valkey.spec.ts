@@ -12,5 +12,5 @@ describeWithValkey('The Redis store with Valkey', () => {
   });
   afterAll(async () => valkey.stop());
 
-  testStoreContract(storeContract(async () => opened(redisStore(valkey.url))));
+  testStoreContract(storeContract(async () => opened(redisStore(valkey.url)), { lacks: [] }));
 });

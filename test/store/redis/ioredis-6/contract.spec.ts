@@ -29,7 +29,7 @@ describeWithRedis('The Redis store with ioredis 6', () => {
     expect(made).toBeInstanceOf(ioredis6.Redis);
   });
 
-  testStoreContract(storeContract(async () => opened(newStore())));
+  testStoreContract(storeContract(async () => opened(newStore()), { lacks: [] }));
 });
 
 describeWithRedis('A library with ioredis 6', () => {

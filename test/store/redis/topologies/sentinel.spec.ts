@@ -21,11 +21,14 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
   });
   afterAll(async () => group.stop());
 
-  const contract = storeContract(async () => {
-    const logger = { warn: () => {} };
-    const { connection } = group;
-    return opened(new RedisLockStore({ connection, prefix: uniquePrefix(), commandTimeoutMs: 10_000, logger }));
-  });
+  const contract = storeContract(
+    async () => {
+      const logger = { warn: () => {} };
+      const { connection } = group;
+      return opened(new RedisLockStore({ connection, prefix: uniquePrefix(), commandTimeoutMs: 10_000, logger }));
+    },
+    { lacks: [] },
+  );
   testStoreContract(eachCommand(contract));
 
   test('is reached through a client of the user, which stays as it is', async () => {

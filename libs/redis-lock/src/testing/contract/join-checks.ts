@@ -99,17 +99,6 @@ export const joinChecks: Checks = {
     assert.deepEqual(await bench.join('b#1', token), GONE);
   },
 
-  'hands a lock on from the last member in it to the next': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
-    await bench.join('b#1', token);
-    assert.deepEqual(await bench.release('a#1', { token }), { status: 'released' });
-    assert.equal(await bench.handOff('b#1', token, LEASE), true);
-    held(await bench.acquire('c#1'));
-    assert.equal((await bench.join('d#1', token)).status, 'renewed');
-    assert.deepEqual(await bench.release('d#1', { token }), { status: 'released' });
-    assert.ok(await bench.isFree());
-  },
-
   'hands nothing off that was joined already': async (bench) => {
     const { token } = acquired(await bench.acquire('a#1'));
     await bench.join('b#1', token);
@@ -156,5 +145,19 @@ export const joinQueueChecks: Checks = {
     const successor = { member: client.member(), leaseMs: LEASE };
     const { successor: answer } = await bench.release('b#1', { token, successor });
     assert.ok(acquiredInFull(answer).token > token);
+  },
+};
+
+/** A lock that passes through several processes. */
+export const repeatedHandOffChecks: Checks = {
+  'hands a lock on from the last member in it to the next': async (bench) => {
+    const { token } = acquired(await bench.acquire('a#1'));
+    await bench.join('b#1', token);
+    assert.deepEqual(await bench.release('a#1', { token }), { status: 'released' });
+    assert.equal(await bench.handOff('b#1', token, LEASE), true);
+    held(await bench.acquire('c#1'));
+    assert.equal((await bench.join('d#1', token)).status, 'renewed');
+    assert.deepEqual(await bench.release('d#1', { token }), { status: 'released' });
+    assert.ok(await bench.isFree());
   },
 };

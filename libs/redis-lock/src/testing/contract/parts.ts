@@ -1,5 +1,5 @@
 import type { LockStore } from '../../store/lock-store.js';
-import { acquired, type Bench } from './bench.js';
+import { acquired, Bench } from './bench.js';
 
 /**
  * What a LockStore may leave out:
@@ -29,9 +29,11 @@ export const WITHOUT: Readonly<Record<StorePart, string>> = {
   shares: 'this store has no shares',
 };
 
-/** Finds out what the store doesn't support. */
-export async function missingParts(bench: Bench): Promise<StorePart[]> {
-  const { store } = bench;
+/** Finds out which of these parts the store doesn't support. Without a queue, `listening` isn't listed. */
+export async function missingParts(
+  store: LockStore,
+  among: readonly StorePart[] = Object.keys(WITHOUT) as StorePart[],
+): Promise<StorePart[]> {
   const missing: StorePart[] = [];
   if (!store.admin) missing.push('admin');
   if (!store.answers) missing.push('answers');
@@ -40,11 +42,22 @@ export async function missingParts(bench: Bench): Promise<StorePart[]> {
   if (!store.join) missing.push('joins');
   if (!store.peers) missing.push('peers');
   if (!hasShares(store)) missing.push('shares');
-  const client = bench.closedClient();
-  if (!(await client.open())) return [...missing, 'queue'];
-  acquired(await bench.acquire('a#1'));
-  const { place } = await bench.wait(client.member());
-  return place.listening === undefined ? [...missing, 'listening'] : missing;
+  if (among.includes('queue')) missing.push(...(await probeQueue(store, among.includes('listening'))));
+  return missing.filter((part) => among.includes(part));
+}
+
+async function probeQueue(store: LockStore, withListening: boolean): Promise<StorePart[]> {
+  const bench = new Bench(store);
+  try {
+    const client = bench.closedClient();
+    if (!(await client.open())) return ['queue'];
+    if (!withListening) return [];
+    acquired(await bench.acquire('a#1'));
+    const { place } = await bench.wait(client.member());
+    return place.listening === undefined ? ['listening'] : [];
+  } finally {
+    await bench.close();
+  }
 }
 
 function hasShares(store: LockStore): boolean {
