@@ -1,3 +1,4 @@
+import type { ErrorStatus } from './error-status.js';
 import { LOSS, type LockLossReason } from './loss.js';
 import { describeHolder, remedyOf, type LockHolder } from './holder-text.js';
 
@@ -21,13 +22,9 @@ export const LOCK_ERROR_CODES = [
 export type LockErrorCode = (typeof LOCK_ERROR_CODES)[number];
 
 /** The base class of every error this library throws. Tell them apart with `instanceof` or {@link LockError.code}. */
+// oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- a subclass sets one status, and compat adds the other
 export abstract class LockError extends Error {
   abstract readonly code: LockErrorCode;
-  /**
-   * The status of the HTTP response. It isn't called `statusCode`, because Nest 11 sends the message of an error that has
-   * one to the client, and ours contains the key.
-   */
-  abstract readonly httpStatus: number;
 
   constructor(
     message: string,
@@ -40,6 +37,8 @@ export abstract class LockError extends Error {
     Object.defineProperty(this, BRAND, { value: true });
   }
 }
+
+export interface LockError extends ErrorStatus {}
 
 /** Whether a value is a {@link LockError}, including one from another copy of this library in the same process. */
 export function isLockError(value: unknown): value is LockError {

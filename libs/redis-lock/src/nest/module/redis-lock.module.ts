@@ -1,7 +1,11 @@
 import { Module, type DynamicModule } from '@nestjs/common';
+import { installStatusCode } from '../../compat/status-code.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseNoObject } from '../../shared/refuse.js';
 import { ConfigurableModuleClass } from './redis-lock.module-definition.js';
+
+// Here rather than in index.ts, which bundlers skip.
+installStatusCode();
 
 type Options = Parameters<typeof ConfigurableModuleClass.forRoot>[0];
 type AsyncOptions = Parameters<typeof ConfigurableModuleClass.forRootAsync>[0];
