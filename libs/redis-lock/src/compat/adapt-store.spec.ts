@@ -1,5 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import {
+  LockUnavailableError,
   MemoryLockStore,
   type AcquireCommand,
   type AcquiredReply,
@@ -136,4 +137,16 @@ test('a plain MemoryLockStore is used directly, but not a proxy of one', () => {
   expect(adaptStore(fixture.store)).toBe(fixture.store);
   const get = (store: object, name: string): unknown => (name === 'lacks' ? ['fair'] : Reflect.get(store, name));
   expect(adaptStore(new Proxy<MemoryLockStore>(fixture.store, { get })).unsupported).toEqual(['fair']);
+});
+
+test('a refusal from another copy of the library keeps its meaning', async () => {
+  await jest.isolateModulesAsync(async () => {
+    const copy = await import('../shared/lock.errors.js');
+    const theirs = new copy.LockUnavailableError('order', 'denied', { retryable: false, mayHaveRun: false });
+    expect(theirs).not.toBeInstanceOf(LockUnavailableError);
+    jest.spyOn(fixture.store, 'acquire').mockRejectedValue(theirs);
+  });
+  const refused = adaptStore(fixture.store).acquire({ ...command, member: 'a#1' });
+  await expect(refused).rejects.toBeInstanceOf(LockUnavailableError);
+  await expect(refused).rejects.toMatchObject({ what: 'denied', retryable: false, mayHaveRun: false });
 });

@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { isLockError, LockUnavailableError } from '../shared/lock.errors.js';
 import type { AcquireReply, JoinCommand, LockStore, QueueRequest, RenewReply } from '../store/lock-store.js';
 import { MemoryLockStore } from '../store/memory/memory.store.js';
 
@@ -12,21 +13,21 @@ export function adaptStore(store: LockStore): LockStore {
     get unsupported() {
       return store.lacks ? [...store.lacks, ...(store.unsupported ?? [])] : store.unsupported;
     },
-    async acquire(command) {
+    acquire(command) {
       const { queue } = command;
-      return adaptReply(await store.acquire(queue?.unseen ? { ...command, queue: uncountable(queue) } : command));
+      return settle(store.acquire(queue?.unseen ? { ...command, queue: uncountable(queue) } : command), adaptReply);
     },
-    async release(command) {
+    release(command) {
       const { successor } = command;
-      const reply = await store.release(
-        successor?.unseen ? { ...command, successor: uncountable(successor) } : command,
+      return settle(
+        store.release(successor?.unseen ? { ...command, successor: uncountable(successor) } : command),
+        (reply) => (reply.successor ? { status: reply.status, successor: adaptReply(reply.successor) } : reply),
       );
-      return reply.successor ? { status: reply.status, successor: adaptReply(reply.successor) } : reply;
     },
-    renew: (commands) => store.renew(commands).map(async (reply) => adaptReply(await reply)),
+    renew: (commands) => store.renew(commands).map((reply) => settle(reply, adaptReply)),
     get join() {
       const join = store.join?.bind(store);
-      return join && (async (command: JoinCommand) => adaptReply(await join(command)));
+      return join && ((command: JoinCommand) => settle(join(command), adaptReply));
     },
   };
   // Everything else is looked up on each use and runs on the store itself, which may have private fields or spies.
@@ -44,6 +45,17 @@ function isBuiltIn(store: LockStore): boolean {
   const isPatched = ['lacks', 'acquire', 'release', 'renew', 'join'].some((name) => Object.hasOwn(store, name));
   // A proxy has the prototype of its target, but not necessarily its behaviour.
   return Object.getPrototypeOf(store) === MemoryLockStore.prototype && !isPatched && !types.isProxy(store);
+}
+
+/** A store may bring its own release of this library, whose errors the engine wouldn't recognize by their class. */
+async function settle<Reply>(reply: Promise<Reply>, adapt: (reply: Reply) => Reply): Promise<Reply> {
+  try {
+    return adapt(await reply);
+  } catch (error) {
+    if (error instanceof LockUnavailableError || !isLockError(error) || error.code !== 'LOCK_UNAVAILABLE') throw error;
+    const theirs = error as LockUnavailableError;
+    throw new LockUnavailableError(theirs.key, theirs.what, theirs);
+  }
 }
 
 function uncountable<Request extends QueueRequest>(request: Request): Request {
