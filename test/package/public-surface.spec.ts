@@ -1,267 +1,28 @@
-// Longer than other specs: most of it is the list of what is public.
-import { existsSync } from 'node:fs';
+// The names and members themselves are in libs/redis-lock/api-report, which is made from the ESM types.
+import { readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import * as main from 'nestjs-redis-lock';
-import * as dashboard from 'nestjs-redis-lock/dashboard';
-import * as otel from 'nestjs-redis-lock/otel';
-import * as terminus from 'nestjs-redis-lock/terminus';
-import * as testing from 'nestjs-redis-lock/testing';
-import * as typeorm from 'nestjs-redis-lock/typeorm';
+import { DEFAULTS } from 'nestjs-redis-lock';
 import ts from 'typescript';
 
-// What users may import. A name that goes, or changes its kind, is a breaking change; a new one is a promise.
-const MAIN = {
-  values: [
-    'CronLocked',
-    'DEFAULTS',
-    'DESCRIBED_WAITERS',
-    'Election',
-    'FENCING_TOKEN_HEADER',
-    'FencedError',
-    'FencedHandler',
-    'GRANT_CONFIRM_MS',
-    'GRANT_LEASE_MS',
-    'Idempotent',
-    'IdempotentHandler',
-    'InjectLockService',
-    'Leadership',
-    'LockAbortedError',
-    'LockAccess',
-    'LockAnswerNotKeptError',
-    'LockArgumentError',
-    'LockBusyError',
-    'LockClient',
-    'LockDefaults',
-    'LockError',
-    'LockGraphqlException',
-    'LockHandle',
-    'LockHttpException',
-    'LockKey',
-    'LockLostError',
-    'LockService',
-    'LockShutdownError',
-    'LockTimeoutError',
-    'LockUnavailableError',
-    'Locked',
-    'LockedHandler',
-    'MemoryLockStore',
-    'NO_INBOX',
-    'POLL_CAP_MS',
-    'RESERVED_SHARE_TOKENS',
-    'RESERVED_TOKENS',
-    'ReadWriteLock',
-    'RedisLockModule',
-    'Semaphore',
-    'createLockClient',
-    'currentLock',
-    'fenceKey',
-    'fencedDel',
-    'fencedSet',
-    'fencingHeaders',
-    'getLockServiceToken',
-    'isLockError',
-    'lockKey',
-  ],
-  types: [
-    'AccessOptions',
-    'AcquireCommand',
-    'AcquirePath',
-    'AcquireReply',
-    'AcquireTelemetry',
-    'Acquired',
-    'AcquiredReply',
-    'AnswerNotKeptReason',
-    'BusyCall',
-    'ClientTelemetry',
-    'CommandObserver',
-    'CronLockedOptions',
-    'DescribedHolder',
-    'DescribedWaiter',
-    'Duration',
-    'ElectionCallbacks',
-    'ElectionOptions',
-    'ExpectedLock',
-    'Fence',
-    'FenceCommand',
-    'FenceOptions',
-    'FencedHandlerOptions',
-    'FencedRedis',
-    'FencedSetOptions',
-    'ForceCommand',
-    'ForceReleaseOptions',
-    'ForceReply',
-    'ForcedHolder',
-    'ForcedNotice',
-    'ForcedRelease',
-    'Grant',
-    'GrantInbox',
-    'GrantListener',
-    'GuardOptions',
-    'HandOffCommand',
-    'HealthOptions',
-    'HeldReply',
-    'HoldEnd',
-    'HoldTelemetry',
-    'Holders',
-    'HotKey',
-    'HttpAnswer',
-    'HttpAnswers',
-    'IdempotencyScope',
-    'IdempotentDecorator',
-    'IdempotentHandlerOptions',
-    'IdempotentMethodOptions',
-    'IdempotentOptions',
-    'JoinCommand',
-    'JoinOptions',
-    'KeepCommand',
-    'KeyValue',
-    'ListCommand',
-    'ListOptions',
-    'ListReply',
-    'LockAdmin',
-    'LockAnswers',
-    'LockClientDefaults',
-    'LockClientOptions',
-    'LockDefaultsOptions',
-    'LockDescription',
-    'LockDetails',
-    'LockErrorCode',
-    'LockEventEmitter',
-    'LockEvents',
-    'LockFeature',
-    'LockHealth',
-    'LockHolder',
-    'LockHolding',
-    'LockKeys',
-    'LockLogger',
-    'LockLossReason',
-    'LockMode',
-    'LockOptions',
-    'LockPage',
-    'LockPeers',
-    'LockProblem',
-    'LockProblemReason',
-    'LockServiceToken',
-    'LockState',
-    'LockStats',
-    'LockStore',
-    'LockTelemetry',
-    'LockWaiter',
-    'LockedDecorator',
-    'LockedHandlerOptions',
-    'LockedOptions',
-    'LockedWork',
-    'MethodKey',
-    'ObservedClient',
-    'ObservedLock',
-    'PeerListener',
-    'PeerSubscription',
-    'PermitOptions',
-    'PingReply',
-    'QueuePlace',
-    'QueueRequest',
-    'ReadWriteState',
-    'RedisClientLike',
-    'RedisClusterClientLike',
-    'RedisClusterNodes',
-    'RedisClusterSource',
-    'RedisConnectionSource',
-    'RedisLockModuleExtras',
-    'RedisLockModuleOptions',
-    'RedisLockOptionsFactory',
-    'RedisServerSource',
-    'ReduceCommand',
-    'Refused',
-    'ReleaseCommand',
-    'ReleaseOutcome',
-    'ReleaseReply',
-    'RenewCommand',
-    'RenewReply',
-    'ReplicaDemand',
-    'ReplicaOptions',
-    'ReturnKind',
-    'RevocationReason',
-    'SemaphoreState',
-    'SerializeOptions',
-    'Share',
-    'ShareHolder',
-    'StoreCommand',
-    'Successor',
-    'TaskOptions',
-    'TaskRun',
-    'TemplateStats',
-    'TraceCommand',
-    'TryRunResult',
-  ],
-};
+type Target = string | Record<'import' | 'require', { types: string }>;
 
-const DASHBOARD = { values: ['LockDashboardModule'], types: ['LockDashboardOptions'] };
-
-const OTEL = {
-  values: ['openTelemetry'],
-  types: ['OpenTelemetryOptions'],
-};
-
-const TERMINUS = {
-  values: ['LockHealthIndicator'],
-  types: ['LockHealthCheckOptions', 'LockHealthDetails'],
-};
-
-const TYPEORM = {
-  values: ['fencedUpdate'],
-  types: ['FencedUpdateOptions', 'FencedValues'],
-};
-
-const TESTING = {
-  values: ['RecordingLockService', 'attachLocks', 'makeBusy', 'makeLost', 'storeContract'],
-  types: ['RecordedCall', 'StoreCheck', 'StoreContractOptions', 'StorePart', 'StoreUnderTest'],
-};
-
-/** What is public of the classes that users hold in their hands; everything else may change. */
-const MEMBERS = {
-  Election: ['isLeader', 'key', 'leadership', 'resign', 'stop'],
-  Leadership: ['assertHeld', 'fencingToken', 'held', 'key', 'remaining', 'signal'],
-  LockAccess: ['acquire', 'key', 'run', 'tryAcquire', 'tryRun'],
-  LockClient:
-    'acquire close drain elect events fence forceRelease guard health idempotent inspect isLocked join list readWrite run semaphore stats tryAcquire tryRun'.split(
-      ' ',
-    ),
-  LockHandle:
-    'assertHeld downgrade extend fencingToken fencingTokens held key keys lost nodes release remaining run serialize signal'.split(
-      ' ',
-    ),
-  ReadWriteLock: ['inspect', 'key', 'read', 'write'],
-  Semaphore: ['acquire', 'inspect', 'key', 'permits', 'run', 'tryAcquire', 'tryRun'],
-};
+const library = fileURLToPath(new URL('../../libs/redis-lock', import.meta.url));
+const targets: Record<string, Target> = JSON.parse(readFileSync(join(library, 'package.json'), 'utf8')).exports;
+const entries = Object.entries(targets).flatMap(([path, target]) =>
+  typeof target === 'string'
+    ? []
+    : {
+        name: posix.join('nestjs-redis-lock', path),
+        esm: join(library, target.import.types),
+        cjs: join(library, target.require.types),
+      },
+);
 
 describe('The public surface', () => {
-  test("of 'nestjs-redis-lock': what can be imported at run time", () => {
-    expect(Object.keys(main).sort()).toEqual(MAIN.values);
-  });
-
-  test("of 'nestjs-redis-lock/otel': what can be imported at run time", () => {
-    expect(Object.keys(otel).sort()).toEqual(OTEL.values);
-  });
-
-  test("of 'nestjs-redis-lock/testing': what can be imported at run time", () => {
-    expect(Object.keys(testing).sort()).toEqual(TESTING.values);
-  });
-
-  test("of 'nestjs-redis-lock/dashboard': what can be imported at run time", () => {
-    expect(Object.keys(dashboard).sort()).toEqual(DASHBOARD.values);
-  });
-
-  test("of 'nestjs-redis-lock/terminus': what can be imported at run time", () => {
-    expect(Object.keys(terminus).sort()).toEqual(TERMINUS.values);
-  });
-
-  test("of 'nestjs-redis-lock/typeorm': what can be imported at run time", () => {
-    expect(Object.keys(typeorm).sort()).toEqual(TYPEORM.values);
-  });
-
   test('the defaults', () => {
-    expect(main.DEFAULTS).toEqual({
+    expect(DEFAULTS).toEqual({
       prefix: 'lock',
       enabled: true,
       ttl: 30_000,
@@ -289,54 +50,22 @@ describe('The public surface', () => {
 });
 
 describe('The public types, as they are built', () => {
-  const dist = (path: string): string => fileURLToPath(new URL(`../../libs/redis-lock/dist/${path}`, import.meta.url));
-  const formats = ['esm', 'cjs'];
   let program: ts.Program;
 
   beforeAll(() => {
-    const entries = formats.flatMap((format) =>
-      ['', 'dashboard/', 'otel/', 'terminus/', 'testing/', 'typeorm/'].map((path) =>
-        dist(`${format}/${path}index.d.ts`),
-      ),
+    program = ts.createProgram(
+      entries.flatMap(({ esm, cjs }) => [esm, cjs]),
+      { module: ts.ModuleKind.NodeNext, noLib: true, types: [] },
     );
-    const missing = entries.filter((entry) => !existsSync(entry));
-    if (missing.length > 0) throw new Error(`Not built (npm run build): ${missing.join(', ')}`);
-    program = ts.createProgram(entries, {
-      module: ts.ModuleKind.NodeNext,
-      target: ts.ScriptTarget.ES2023,
-      strict: true,
-      skipLibCheck: true,
-      types: ['node'],
-    });
   });
 
-  test.each(formats)('%s', (format) => {
-    expect(namesOf(dist(`${format}/index.d.ts`))).toEqual(MAIN);
-    expect(namesOf(dist(`${format}/dashboard/index.d.ts`))).toEqual(DASHBOARD);
-    expect(namesOf(dist(`${format}/otel/index.d.ts`))).toEqual(OTEL);
-    expect(namesOf(dist(`${format}/terminus/index.d.ts`))).toEqual(TERMINUS);
-    expect(namesOf(dist(`${format}/testing/index.d.ts`))).toEqual(TESTING);
-    expect(namesOf(dist(`${format}/typeorm/index.d.ts`))).toEqual(TYPEORM);
-  });
-
-  test.each(Object.entries(MEMBERS))('the members of %s', (name, members) => {
-    const symbol = exportsOf(dist('esm/index.d.ts')).find((each) => each.name === name);
-    if (!symbol) throw new Error(`There is no ${name}`);
-    const checker = program.getTypeChecker();
-    const publicMembers = checker
-      .getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol))
-      .filter((member) => !member.name.startsWith('__@') && isPublic(member))
-      .map((member) => member.name);
-    expect(publicMembers.sort()).toEqual(members);
-  });
-
-  function isPublic(member: ts.Symbol): boolean {
-    const declaration = member.valueDeclaration;
-    return (
-      declaration !== undefined &&
-      (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier) === 0
-    );
-  }
+  test.each(entries)(
+    '$name: both formats declare the same names, and the values that exist at run time',
+    async ({ name, esm, cjs }) => {
+      expect(namesOf(cjs)).toEqual(namesOf(esm));
+      expect(Object.keys(await import(name)).sort()).toEqual(namesOf(esm).values);
+    },
+  );
 
   function exportsOf(entry: string): ts.Symbol[] {
     const checker = program.getTypeChecker();
