@@ -1,0 +1,95 @@
+import { expect, test } from '@jest/globals';
+import { CronTime } from 'cron';
+import type { AcquireTelemetry, LockClient } from 'nestjs-redis-lock';
+import { describeWithRedisServer } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
+import { isSince } from './support/describe-releases.js';
+import { describeBothWays, type Version } from './support/versions.js';
+
+describeWithRedisServer('What is built on locks:', () => {
+  describeBothWays('one Redis', ({ release, first, second, servers, queued }) => {
+    test('templates give the same keys', () => {
+      const values = [7, -1.5, 2n ** 70n, true, 'a:b', '{a}', '100%', 'a\\b', 'A b', '订单', '<id>'];
+      const keysOf = ({ library }: Version): string[] =>
+        values.map((value) => library.lockKey`order:${value}-${value}`.text);
+      expect(keysOf(second)).toEqual(keysOf(first));
+    });
+
+    test('a tick runs once, although the first run is over', async () => {
+      const job = { cronTime: new CronTime(new Date()) };
+      expect(await first.locks.guard('report', () => 'ran').call(job)).toBe('ran');
+      expect(await second.locks.guard('report', () => 'ran').call(job)).toBeUndefined();
+    });
+
+    test('an interval runs once a period', async () => {
+      expect(await first.locks.guard('report', () => 'ran', { every: '1m' })()).toBe('ran');
+      expect(await second.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
+    });
+
+    test('an election has one leader, and the other version follows it', async () => {
+      const leader = first.locks.elect('leader', { onElected: () => {} });
+      const { fencingToken } = await waitFor(() => leader.leadership);
+      const candidate = second.locks.elect('leader', { onElected: () => {} });
+      await queued(leader.key);
+      expect(candidate.isLeader).toBe(false);
+      await leader.stop();
+      expect((await waitFor(() => candidate.leadership)).fencingToken).toBeGreaterThan(fencingToken);
+    });
+
+    test.each([[{ id: 7, items: ['订单'] }], [undefined], [null], ['!tooLarge']])(
+      'the result %j is replayed',
+      async (result) => {
+        await first.locks.idempotent('payment', () => result);
+        expect(await second.locks.idempotent('payment', () => 'ran again')).toEqual(result);
+      },
+    );
+
+    test.each([
+      ['tooLarge', 'x'.repeat(200)],
+      ['notJson', 1n],
+    ])('a result that was %s still counts as done', async (reason, result) => {
+      await Promise.allSettled([first.locks.idempotent('payment', () => result, { maxBytes: 100 })]);
+      await expect(second.locks.idempotent('payment', () => 'ran again')).rejects.toMatchObject({ reason });
+    });
+
+    test('a joined lock is held until both have released it', async () => {
+      const lock = await first.locks.acquire('{user:7}:cart');
+      const joined = await second.locks.join(lock.serialize());
+      expect(joined.fencingToken).toBe(lock.fencingToken);
+      await lock.extend();
+      await lock.release();
+      expect(await first.locks.tryAcquire(lock.key)).toBeNull();
+      expect(await joined.release()).toBe('released');
+      expect(await first.locks.tryAcquire(lock.key)).not.toBeNull();
+    });
+
+    test('a lock that was handed off waits to be joined', async () => {
+      const text = await first.locks.run('key', (lock) => lock.serialize({ keep: '1m' }));
+      expect(await second.locks.tryAcquire('key')).toBeNull();
+      await (await second.locks.join(text)).release();
+      expect(await first.locks.tryAcquire('key')).not.toBeNull();
+    });
+
+    test.each<[string, (version: Version, token: number) => Promise<void>]>([
+      ['fence', ({ locks }, token) => locks.fence('key', token)],
+      ['fencedSet', ({ library }, token) => library.fencedSet(servers[0]!, 'key', 'value', token)],
+      ['fencedDel with a hash tag', ({ library }, token) => library.fencedDel(servers[0]!, '{user:7}:key', token)],
+    ])('%s rejects an older token', async (_, write) => {
+      await write(first, 20);
+      await expect(write(second, 19)).rejects.toMatchObject({ code: 'LOCK_FENCED', newerToken: 20 });
+      await write(second, 21);
+    });
+
+    if (!isSince(release, '8f68022')) return;
+
+    test("a waiter finds the holder's trace", async () => {
+      const observed = (version: Version, caller: AcquireTelemetry): LockClient =>
+        version.client({ telemetry: { observe: () => ({ acquiring: () => caller }) } });
+      let behind: Promise<string | undefined> | undefined;
+      await observed(first, { acquired: () => ({ trace: 'the trace' }) }).acquire('key');
+      const waiter = observed(second, { refused: (how) => void (behind = how.behind) });
+      const trace = await waitFor(() => waiter.acquire('key', { wait: 100 }).catch(() => behind));
+      expect(trace).toBe('the trace');
+    });
+  });
+});

@@ -1,0 +1,5 @@
+/** The released commits, oldest first. Every spec in this folder runs against each of them. */
+export const RELEASES: readonly string[] = [
+  '8073787178b15f018ffbeb8b8b145ad6751d4e3b',
+  '8f68022541bad5fcf530867e358c36555c648894',
+];

@@ -1,0 +1,45 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { beforeAll } from '@jest/globals';
+import { Janitor } from '../../../scripts/lib/janitor.mjs';
+import { root, run } from '../../../scripts/lib/run.mjs';
+import { describeIf } from '../../support/redis.js';
+import { RELEASES } from '../releases.js';
+import { Checkout } from './checkout.js';
+
+const CACHE = join(root, 'node_modules/.cache/releases');
+const BUILD_TIMEOUT_MS = 15 * 60_000;
+
+/** A `describe` for each release, which is built before its tests run. */
+export function describeReleases(tests: (release: Checkout) => void): void {
+  const available = RELEASES.filter(
+    (commit) => spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0,
+  );
+  for (const commit of RELEASES) {
+    const release = new Checkout(commit.slice(0, 7), join(CACHE, commit));
+    if (process.env.CI && !available.includes(commit)) {
+      throw new Error(`CI must test release ${release.name}, which isn't in this clone: run git fetch --unshallow`);
+    }
+    describeIf(available.includes(commit), 'git history')(`release ${release.name}`, () => {
+      beforeAll(() => build(available), BUILD_TIMEOUT_MS);
+      tests(release);
+    });
+  }
+}
+
+/** Whether a release has what came with the release `first`. */
+export function isSince(release: Checkout, first: string): boolean {
+  const indexOf = (name: string): number => RELEASES.findIndex((commit) => commit.startsWith(name));
+  return indexOf(release.name) >= indexOf(first);
+}
+
+/** The first worker builds all releases side by side, and the others wait for it. */
+async function build(commits: readonly string[]): Promise<void> {
+  const janitor = new Janitor();
+  try {
+    await run(process.execPath, [fileURLToPath(new URL('build.mjs', import.meta.url)), CACHE, ...commits], { janitor });
+  } finally {
+    await janitor.finish();
+  }
+}

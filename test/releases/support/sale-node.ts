@@ -1,0 +1,35 @@
+import { join } from 'node:path';
+import { Child } from '../../../scripts/lib/child.mjs';
+import type { Checkout } from './checkout.js';
+
+export interface Answer {
+  readonly status: number;
+  readonly body: Record<string, unknown>;
+}
+
+/** The built example app of a checkout, in a process of its own. */
+export class SaleNode extends Child {
+  private url = '';
+
+  constructor(checkout: Checkout, env: { REDIS_URL: string; DATABASE_URL: string }) {
+    super(process.execPath, [join(checkout.workspace('flash-sale'), 'dist/main.js')], {
+      env: { ...env, PORT: '0', NO_COLOR: '1' },
+    });
+  }
+
+  async listening(): Promise<this> {
+    const [, port] = await this.printed(/Listening on \S+:(\d+)\s/, 120_000);
+    this.url = `http://127.0.0.1:${port}`;
+    return this;
+  }
+
+  async send(method: string, path: string, body?: object, headers: Record<string, string> = {}): Promise<Answer> {
+    const json = body && { body: JSON.stringify(body), headers: { ...headers, 'content-type': 'application/json' } };
+    const response = await fetch(this.url + path, { method, headers, ...json });
+    return { status: response.status, body: JSON.parse((await response.text()) || '{}') as Answer['body'] };
+  }
+
+  buy(user: number, voucher: number, route = ''): Promise<Answer> {
+    return this.send('POST', `/voucher-order/seckill/${voucher}${route}`, undefined, { 'x-user-id': String(user) });
+  }
+}
