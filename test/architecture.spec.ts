@@ -13,9 +13,9 @@ describe('The layering that lint checks', () => {
     const foldersOf = (room: string): string[] =>
       readdirSync(source(room), { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []));
     // Entries of the package, which nothing imports.
-    expect([...Object.keys(ROOMS), 'cli', 'dashboard', 'otel', 'terminus', 'testing', 'typeorm'].sort()).toEqual(
-      foldersOf('.').sort(),
-    );
+    expect(
+      [...Object.keys(ROOMS), 'cli', 'compat', 'dashboard', 'otel', 'terminus', 'testing', 'typeorm'].sort(),
+    ).toEqual(foldersOf('.').sort());
     for (const [room, folders] of Object.entries(ROOMS)) expect([...folders].sort()).toEqual(foldersOf(room).sort());
   });
 });

@@ -119,10 +119,6 @@ describe('the tables of options and errors', () => {
     expect(Object.fromEntries(rows)).toEqual(Object.fromEntries(expected));
     expect(new Set(expected.keys())).toEqual(exportedErrors());
   });
-
-  it('have no error whose message Nest 11 would send to the client', () => {
-    for (const error of exampleErrors()) expect(error).not.toHaveProperty('statusCode');
-  });
 });
 
 describe('docs/lock-service.md', () => {

@@ -1,4 +1,4 @@
-import { describe, expect, jest, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { Catch, Controller, Get, UseGuards, type ArgumentsHost, type Type } from '@nestjs/common';
 import { APP_FILTER, BaseExceptionFilter } from '@nestjs/core';
 import {
@@ -14,6 +14,7 @@ import {
   LockTimeoutError,
   LockUnavailableError,
 } from 'nestjs-redis-lock';
+import { installStatusCode } from '../../../libs/redis-lock/src/compat/status-code.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
@@ -51,6 +52,9 @@ class ReadsStatusCode extends Inherited {
     this.send(host, error.statusCode, error.code);
   }
 }
+
+@Catch()
+class CatchesAll extends ReadsStatusCode {}
 
 describe('statusCode', () => {
   test.each([
@@ -95,15 +99,17 @@ describeWithRedis('statusCode over HTTP', () => {
   describe.each(PLATFORMS)('with %s', (platform) => {
     test.each<[string, Type | undefined, object]>([
       ['is there for a filter of lock errors', ReadsStatusCode, busy],
+      ['is there for a catch-all filter', CatchesAll, busy],
       ["is hidden from Nest's own filter", undefined, unexpected],
       ['is hidden from a catch-all subclass of it', Inherited, unexpected],
       ['is hidden from a subclass of it for lock errors', Delegates, unexpected],
     ])('%s', async (_, useClass, body) => {
       // The rule of Nest 11, which is laxer than that of the installed version.
-      const rule = jest
-        .spyOn(BaseExceptionFilter.prototype, 'isHttpError')
-        .mockImplementation((error): error is never => Boolean(error?.statusCode && error?.message));
-      fixture.closeLater(() => rule.mockRestore());
+      const filter: { isHttpError: unknown } = BaseExceptionFilter.prototype;
+      const { isHttpError } = filter;
+      fixture.closeLater(() => (filter.isHttpError = isHttpError));
+      filter.isHttpError = (error?: Partial<LockError>) => error?.statusCode && error.message;
+      installStatusCode();
       const server = await fixture.server({
         platform,
         lock: { http: false },

@@ -1,9 +1,6 @@
 import { BaseExceptionFilter } from '@nestjs/core/exceptions/base-exception-filter.js';
 import { LockError } from '../shared/lock.errors.js';
 
-/** Errors whose `statusCode` is undefined for now. */
-const hidden = new WeakSet<object>();
-
 /**
  * Adds `statusCode`, the deprecated alias of `httpStatus`, to all lock errors.
  *
@@ -13,22 +10,20 @@ const hidden = new WeakSet<object>();
  * drop both.
  */
 export function installStatusCode(): void {
-  hideFrom(BaseExceptionFilter.prototype, 'handleUnknownError');
-  defineDefault('statusCode', (error) => (hidden.has(error) ? undefined : error.httpStatus));
+  hideFromNest();
+  defineDefault('statusCode', (error) => error.httpStatus);
   // For subclasses that only define `statusCode`.
   defineDefault('httpStatus', (error) => (definesStatusCode(error) ? error.statusCode : undefined));
   // Handlers that follow the package http-errors then keep the message to themselves.
   defineDefault('expose', () => false);
 }
 
-function hideFrom<Name extends string>(
-  prototype: Record<Name, (error: never, ...rest: never[]) => unknown>,
-  name: Name,
-): void {
-  const original = prototype[name];
-  prototype[name] = function (this: unknown, error: unknown, ...rest: unknown[]): unknown {
-    if (error instanceof LockError) hidden.add(error);
-    return Reflect.apply(original, this, [error, ...rest]);
+function hideFromNest(): void {
+  const filter: { isHttpError: (error: unknown) => boolean } = BaseExceptionFilter.prototype;
+  const { isHttpError } = filter;
+  filter.isHttpError = function (error: unknown): boolean {
+    const hasAlias = error instanceof LockError && !definesStatusCode(error);
+    return !hasAlias && isHttpError.call(this, error);
   };
 }
 
