@@ -16,7 +16,6 @@ import { startServers, UnreachableError } from './servers.mjs';
 import { measureTakeover } from './takeover.mjs';
 import { wishes } from './wishes.mjs';
 
-const { NODE_OPTIONS = '' } = process.env;
 const json = process.argv.includes('--json');
 const staysOpen = process.argv.includes('--open');
 const cleanup = new Cleanup();
@@ -54,17 +53,14 @@ async function run() {
   const env = staysOpen ? { ...common, DEMO_CONTROL_URL: await control.listen(cleanup) } : common;
 
   const bare = await createDatabase(database.url, `${name}_a`, cleanup);
-  const nodes = await step('Starting three nodes, without the safety nets of the database', async () => {
-    const patch = `${NODE_OPTIONS} --import ${new URL('unguarded-stock.mjs', import.meta.url).href}`;
-    const started = await Nodes.start(3, { ...env, DATABASE_URL: bare.url, NODE_OPTIONS: patch }, cleanup);
-    await bare.dropIndex();
-    return started;
-  });
+  const nodes = await step('Starting three nodes, without the safety nets of the database', () =>
+    Nodes.start(3, { ...env, DATABASE_URL: bare.url, FLASH_SALE_SAFETY_NETS: 'off' }, cleanup),
+  );
   progress.tell(`Watch it live: ${nodes.urls[0]}`);
   const unprotected = await byEachRoute('The locks alone', (route) => runSale(route, { nodes, database: bare }));
 
   const where = { nodes, database: await createDatabase(database.url, `${name}_b`, cleanup) };
-  const guardedEnv = { DATABASE_URL: where.database.url, NODE_OPTIONS };
+  const guardedEnv = { DATABASE_URL: where.database.url, FLASH_SALE_SAFETY_NETS: 'on' };
   await step('Starting them again, with the safety nets', () => nodes.restart(guardedEnv));
   const guarded = await byEachRoute('With the safety nets', (route) => runSale(route, where));
   const speed = await byEachRoute('How fast', (route) => measureSpeed(route, where));
