@@ -5,7 +5,7 @@ import { npm, root } from '../lib/run.mjs';
 
 const stamp = join(root, 'node_modules/.cache/redis-lock/build');
 const outputs = ['libs/redis-lock/dist/esm', 'libs/redis-lock/dist/cjs', 'apps/flash-sale/dist'];
-const noInput = /(^|\/)(node_modules|dist|api)(\/|$)|\.spec\.ts$|\/page-files\.ts$/;
+const noInput = /(^|\/)(node_modules|dist|api|api-report)(\/|$)|\.spec\.ts$|\/page-files\.ts$/;
 
 /** Changes whenever a file that the build reads is changed, added, removed, or replaced by an older one. */
 function fingerprint() {

@@ -8,7 +8,7 @@ const LONG = [
   'campaigns/siege',
   'campaigns/simulation/(proof|redis|simulation)',
   'cli/conformance-rules',
-  'store/contract/(breaks|lacks)',
+  'store/contract/breaks',
   // Failovers, outages, load, and processes that are stopped or killed
   'client/election/processes',
   'client/health/sentinel',
