@@ -69,6 +69,14 @@ describeWithMariadb('Upgrading the example app', () => {
       await expect(database.buyAsOldNode(7)).rejects.toMatchObject({ code: 'ER_DUP_ENTRY' });
     });
 
+    test('name a foreign key to the orders before they touch the tables', async () => {
+      const database = await newDatabase(`${DATABASE_8073787}
+        CREATE TABLE shipment (orderId INT, FOREIGN KEY (orderId) REFERENCES voucher_order (id))`);
+      const before = await database.tables();
+      await expect(database.migrate()).rejects.toThrow('drop the foreign keys on shipment.orderId');
+      expect(await database.tables()).toMatchObject(before);
+    });
+
     test('name the privileges that 8073787 needs before they touch its tables, and need none elsewhere', async () => {
       const [old, empty] = [await newDatabase(DATABASE_8073787), await newDatabase()];
       await old.query(
@@ -155,6 +163,11 @@ describeWithMariadb('Upgrading the example app', () => {
       expect((await app.buy(1, '', 20)).body.orderId).toBe(10);
       expect(await database.buyAsOldNode(21)).toBe(11);
       expect((await app.buy(1, '', 22)).body.orderId).toBe(12);
+    });
+
+    test('continue numbering after imported orders', async () => {
+      await database.query('INSERT INTO voucher_order (id, userId, voucherId) VALUES (500, 23, 1), (NULL, 24, 1)');
+      expect((await app.buy(1, '', 25)).body.orderId).toBe(502);
     });
 
     test('sell a voucher that was inserted in local time and without a total', async () => {

@@ -13,7 +13,10 @@ export class UnifySale1765900000003 implements MigrationInterface {
         orderIds ENUM('uuid', 'number') NOT NULL,
         timeZone VARCHAR(64) NOT NULL
       ) ENGINE=InnoDB`);
-    if (isNumbered(await columnsOf(runner, 'voucher_order'))) await lockOrders(runner);
+    if (isNumbered(await columnsOf(runner, 'voucher_order'))) {
+      await refuseForeignKeys(runner);
+      await lockOrders(runner);
+    }
     try {
       await convertOrders(runner);
     } finally {
@@ -64,6 +67,18 @@ function isNumbered(columns: Map<string, string>): boolean {
   return columns.get('id') === 'auto_increment';
 }
 
+/** A foreign key would stop the change of the id's type halfway, when old nodes can no longer start. */
+async function refuseForeignKeys(runner: QueryRunner): Promise<void> {
+  const keys = await rows<{ name: string }>(
+    runner,
+    `SELECT CONCAT(TABLE_NAME, '.', COLUMN_NAME) AS name FROM information_schema.KEY_COLUMN_USAGE
+    WHERE REFERENCED_TABLE_SCHEMA = DATABASE() AND REFERENCED_TABLE_NAME = 'voucher_order'`,
+  );
+  if (keys.length === 0) return;
+  const names = keys.map(({ name }) => name).join(', ');
+  throw new Error(`Cannot convert the orders, whose ids become text. First drop the foreign keys on ${names}.`);
+}
+
 /**
  * Keeps running nodes from adding a duplicate or taking an order number between two steps. If a privilege is missing, it
  * fails while the sale's tables are still untouched.
@@ -90,9 +105,11 @@ async function continueNumbering(runner: QueryRunner): Promise<void> {
   if (next > 1) await runner.query('INSERT IGNORE INTO order_number VALUES (?)', [next - 1]);
   await runner.query(`
     CREATE TRIGGER number_order BEFORE INSERT ON voucher_order FOR EACH ROW
-    IF CAST(NEW.id AS CHAR) IN ('', '0') THEN
+    IF NEW.id IS NULL OR CAST(NEW.id AS CHAR) IN ('', '0') THEN
       INSERT INTO order_number VALUES ();
       SET NEW.id = LAST_INSERT_ID(), NEW.insertId = LAST_INSERT_ID();
+    ELSEIF NEW.id REGEXP '^[0-9]{1,15}$' THEN
+      INSERT IGNORE INTO order_number VALUES (NEW.id);
     END IF`);
 }
 
