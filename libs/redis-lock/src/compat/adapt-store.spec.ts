@@ -20,6 +20,11 @@ const fixture = MemoryFixture.use();
 const refusal = { code: 'LOCK_ARGUMENT' };
 const command = { key: 'order', leaseMs: 30_000, withinMs: 1_000 };
 
+test('a store may have a method of its own named `lacks`', async () => {
+  Object.assign(fixture.store, { lacks: () => false });
+  expect(await fixture.client({ store: fixture.store }).client.run('order', () => 'done', { fair: true })).toBe('done');
+});
+
 describe.each(['lacks', 'unsupported'])('A store with `%s`', (name) => {
   const without = (feature: LockFeature): MemoryLockStore => Object.assign(fixture.store, { [name]: [feature] });
 

@@ -1,6 +1,13 @@
 import { types } from 'node:util';
 import { isLockError, LockUnavailableError } from '../shared/lock.errors.js';
-import type { AcquireReply, JoinCommand, LockStore, QueueRequest, RenewReply } from '../store/lock-store.js';
+import type {
+  AcquireReply,
+  JoinCommand,
+  LockFeature,
+  LockStore,
+  QueueRequest,
+  RenewReply,
+} from '../store/lock-store.js';
 import { MemoryLockStore } from '../store/memory/memory.store.js';
 
 /**
@@ -11,7 +18,9 @@ export function adaptStore(store: LockStore): LockStore {
   if (isBuiltIn(store)) return store;
   const adapted: Pick<LockStore, 'unsupported' | 'acquire' | 'release' | 'renew' | 'join'> = {
     get unsupported() {
-      return store.lacks ? [...store.lacks, ...(store.unsupported ?? [])] : store.unsupported;
+      return Array.isArray(store.lacks)
+        ? [...(store.lacks as LockFeature[]), ...(store.unsupported ?? [])]
+        : store.unsupported;
     },
     acquire(command) {
       const { queue } = command;
