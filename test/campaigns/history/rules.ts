@@ -11,8 +11,8 @@ export const RULES = {
   onlyOwnersRelease: {
     rule: 'a release ends only the hold of its owner',
     patch: {
-      find: "if owner ~= member or (ARGV[2] ~= '' and ARGV[2] ~= token) then",
-      put: 'if not field then',
+      find: "if owner ~= member or (ARGV[2] ~= '' and ARGV[2] ~= token) then if not field",
+      put: 'if not field then if not field',
     },
   },
   onlyOwnersReleaseAlone: {

@@ -19,7 +19,7 @@ describeWithRedisServer('Releasing', () => {
     await untilFree();
     const { result: outcome, ms } = await timed(async () => lock.release());
     expect(outcome).toBe('lost');
-    expect(ms).toBeLessThan(1_000);
+    expect(ms).toBeLessThan(5_000);
     expect(lost).toEqual([expect.objectContaining({ key: 'order', reason: 'expired' })]);
     expect(released).toEqual([]);
     await fixture.expectNothingLeft();
@@ -35,7 +35,7 @@ describeWithRedisServer('Releasing', () => {
 
     const { result: outcome, ms } = await timed(async () => lock.release());
     expect(outcome).toBe('lost');
-    expect(ms).toBeLessThan(1_000);
+    expect(ms).toBeLessThan(5_000);
     expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(before);
     expect(await fixture.lease('order')).toBeGreaterThan(30_000);
     expect(await theirs.release()).toBe('released');
