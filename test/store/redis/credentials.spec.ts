@@ -37,6 +37,21 @@ describeWithRedisServer('Credentials', () => {
     },
   );
 
+  test('that Redis refuses are asked for at most once a second', async () => {
+    const asked: number[] = [];
+    const client = fixture.client({
+      connection: at(),
+      credentials: async () => {
+        asked.push(performance.now());
+        return { username: 'nobody', password: 'wrong' };
+      },
+    });
+    void client.isLocked('order').catch(() => undefined);
+    await waitFor(() => asked.length >= 3);
+    const [, second = 0, third = 0] = asked;
+    expect(third - second).toBeGreaterThanOrEqual(1_000);
+  });
+
   test.each(['ioredis 5', 'ioredis 6', 'a getter'])('follow the password of %s', async (kind) => {
     await rotatePassword([fixture.server], 'first');
     const given = { ...at(), username: 'app', password: 'first', lazyConnect: true };

@@ -7,7 +7,7 @@ import type { Result } from 'ioredis';
  * Returns `{ 'reserved', order }`, `{ 'purchased', order }`, or one of `{ 'closed' }`, `{ 'early' }`, `{ 'late' }`, `{ 'soldOut' }`.
  */
 const RESERVE = /* lua */ `
-local server, begins, ends, stock = unpack(redis.call('HMGET', KEYS[1], 'server', 'begin', 'end', 'stock'))
+local server, begins, ends, stock = (table.unpack or unpack)(redis.call('HMGET', KEYS[1], 'server', 'begin', 'end', 'stock'))
 if server ~= ARGV[3] then return { 'closed' } end
 local time = redis.call('TIME')
 local micros = time[1] * 1000000 + time[2]
@@ -37,7 +37,7 @@ return 1`;
 
 /** Lowers the stock of a gate. KEYS: the gate. ARGV: fencing token, the most that is left. Returns 1, or 0 if nothing has changed. */
 const LOWER = /* lua */ `
-local fence, stock = unpack(redis.call('HMGET', KEYS[1], 'fence', 'stock'))
+local fence, stock = (table.unpack or unpack)(redis.call('HMGET', KEYS[1], 'fence', 'stock'))
 if not stock or tonumber(fence) > tonumber(ARGV[1]) or tonumber(stock) <= tonumber(ARGV[2]) then return 0 end
 redis.call('HSET', KEYS[1], 'stock', ARGV[2])
 return 1`;

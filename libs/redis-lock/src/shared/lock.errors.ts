@@ -127,6 +127,11 @@ export class LockUnavailableError extends LockError {
   readonly mayHaveRun: boolean;
   /** Whether the store is available, but received the command too late to run it. */
   readonly late: boolean;
+  /**
+   * Whether the store refused because of a restart or a failover, which is usually over in a moment.
+   * @internal
+   */
+  readonly recovering: boolean;
   /** How many replicas confirmed the lock, if too few did. The lock has then been released. */
   readonly acknowledged: number | undefined;
 
@@ -139,6 +144,8 @@ export class LockUnavailableError extends LockError {
       retryable?: boolean;
       mayHaveRun?: boolean;
       late?: boolean;
+      /** @internal */
+      recovering?: boolean;
       acknowledged?: number;
     } = {},
   ) {
@@ -150,6 +157,7 @@ export class LockUnavailableError extends LockError {
     this.retryable = options.retryable ?? true;
     this.mayHaveRun = options.mayHaveRun ?? true;
     this.late = options.late ?? false;
+    this.recovering = options.recovering ?? false;
     this.acknowledged = options.acknowledged;
   }
 }

@@ -55,7 +55,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     const replica = await fixture.ownRedis('--replicaof', '127.0.0.1', String(fixture.server.port));
     const redis = fixture.userClient({}, replica.url);
     await waitFor(async () => /master_link_status:up/.test(await redis.info('replication')));
-    const client = fixture.client({ connection: replica.url });
+    const client = fixture.client({ connection: replica.url, commandTimeout: '2s' });
     await connected(client);
     expect(await rejection(client.acquire('order', { wait: 0 }))).toMatchObject(
       passing(/is a replica; connect to the master/),
@@ -66,16 +66,17 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     expect(await (await acquiring).release()).toBe('released');
   });
 
-  test('it loads its data behind a connection that is there → says so, and who waits is served after it', async () => {
+  test('it loads its data behind a connection that is there → a single attempt is served after it', async () => {
     const server = await fixture.ownRedis(...WITH_DEBUG, ...SLOW_LOADING);
     const redis = fixture.userClient({}, server.url);
     const client = fixture.client({ connection: server.url });
     await connected(client);
     await redis.call('DEBUG', 'POPULATE', '1000', 'data', VALUE_BYTES);
     const loaded = redis.call('DEBUG', 'RELOAD');
-    expect(await rejection(client.acquire('order', { wait: 0 }))).toMatchObject(passing(/still loading its data/));
-    expect(await (await client.acquire('order', { wait: '30s' })).release()).toBe('released');
+    await waitFor(() => server.output.includes('Loading RDB'));
+    expect(await client.tryRun('order', () => 1)).toEqual({ ran: true, value: 1 });
     await loaded;
+    expect(await redis.info('errorstats')).toContain('errorstat_LOADING');
   });
 
   test.each([
@@ -102,7 +103,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     const { server, restarted } = await loading(['INFO', 'SCRIPT']);
     const client = fixture.client({ connection: server.url });
     const acquiring = client.acquire('order', { wait: '30s' });
-    expect(await rejection(client.isLocked('order'))).toMatchObject(passing(/still loading its data/));
+    expect(await client.isLocked('other')).toBe(false);
     await restarted;
     expect(await (await acquiring).release()).toBe('released');
   });
@@ -178,9 +179,9 @@ describeWithRedisServer('A node of a Cluster that is taken for a single Redis', 
   });
 
   const connect = async (): Promise<void> => {
-    client = fixture.client({ connection: node.url });
+    client = fixture.client({ connection: node.url, commandTimeout: '1s' });
     await waitFor(async () =>
-      client.isLocked('order').then(
+      client.inspect('order').then(
         () => true,
         (error: Error) => !/out of reach/.test(error.message),
       ),

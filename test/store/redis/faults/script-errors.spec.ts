@@ -1,6 +1,7 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { lookScript } from '../../../../libs/redis-lock/src/store/redis/scripts/look.js';
+import { examine } from '../../../cli/support/cli.js';
 import { connected } from '../../../support/connected.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
@@ -62,6 +63,8 @@ describeWithRedisServer('An error inside a script', () => {
     const outcome = await client.run('order', () => 'granted', { wait: 0 }).catch(String);
     const isWarned = warnings.some((line) => line.includes('ignores min-replicas-to-write'));
     expect(outcome).toMatch(isWarned ? /^granted$/ : /too few replicas/);
+    const { all } = await examine(['--url', url, '--timeout', '15s']);
+    expect(all).toContainEqual(expect.stringContaining(`${isWarned ? 'WARN' : 'FAIL'} min-replicas`));
   });
 
   test('a command is missing → says so', async () => {
@@ -89,9 +92,9 @@ describeWithRedisServer('An error inside a script', () => {
       Number(/total_connections_received:(\d+)/.exec(await admin.info('stats'))?.[1]);
     const before = await connections();
     await admin.replicaof('127.0.0.1', fixture.server.port);
-    expect(await rejection(client.tryAcquire('order'))).toMatchObject({ retryable: true });
-    await waitFor(async () => (await connections()) > before);
+    const attempt = client.tryRun('order', () => 1);
+    await waitFor(async () => (await connections()) > before + 2);
     await admin.replicaof('NO', 'ONE');
-    expect(await client.run('order', () => 'ran', { wait: '30s' })).toBe('ran');
+    expect(await attempt).toEqual({ ran: true, value: 1 });
   });
 });

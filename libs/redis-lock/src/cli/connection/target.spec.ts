@@ -11,6 +11,11 @@ describe('The connection flags', () => {
     expect(readTarget({}, env).servers[0]).toMatchObject({ host: 'elsewhere' });
   });
 
+  test('select the database of a Cluster', () => {
+    const { connection } = clientOptions(readTarget({ cluster: 'a:1', db: '3' }, {}));
+    expect(connection).toMatchObject({ cluster: [{ host: 'a', port: 1 }], options: { redisOptions: { db: 3 } } });
+  });
+
   test('name Sentinels, with a password of their own', () => {
     const flags = { sentinel: 'a,[::1]:1', masterName: 'mymaster', tls: true };
     const target = readTarget(flags, { REDIS_SENTINEL_PASSWORD: 'theirs', REDIS_PASSWORD: 'ours' });

@@ -30,7 +30,8 @@ export class Retries {
     if (!mayPass(error)) return undefined;
     const { commandTimeoutMs, forMs } = this;
     const elapsedMs = elapsedSince(this.started);
-    const isRefusal = !error.mayHaveRun && elapsedMs - this.sentMs < UNREACHABLE * commandTimeoutMs;
+    const isRefusal =
+      !error.mayHaveRun && !error.recovering && elapsedMs - this.sentMs < UNREACHABLE * commandTimeoutMs;
     if (isRefusal && this.failures > 0 && forMs === undefined) return undefined;
     const pauseMs = Math.min(backoffDelay(this.failures++, PAUSES), commandTimeoutMs / 4);
     this.sentMs = elapsedMs + pauseMs;

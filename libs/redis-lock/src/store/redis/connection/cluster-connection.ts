@@ -250,5 +250,6 @@ function stillMoving(name: string, kind: Redirection['kind'], error: unknown): u
   return new LockUnavailableError(name, 'the slot of this key is moving to another node of the Cluster', {
     cause,
     mayHaveRun: false,
+    recovering: true,
   });
 }

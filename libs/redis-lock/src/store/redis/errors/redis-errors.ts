@@ -98,6 +98,8 @@ const ANSWERS: readonly Answer[] = [
 
 const REFUSED = lasting(/^[A-Z]+ /, 'Redis refused the command');
 
+const RECOVERING = /^(LOADING|READONLY|MASTERDOWN|CLUSTERDOWN|TRYAGAIN) /;
+
 const REFUSALS: readonly RegExp[] = [
   /^NOPERM /,
   /^(ERR )?un(known|supported) (sub)?command/i,
@@ -119,7 +121,8 @@ export function toUnavailable(key: string, error: unknown, broke?: Error): LockU
   const answer = answerOf(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
   if (!answer) return new LockUnavailableError(key, `Redis is out of reach (${text})`, { cause: error });
   const { retryable, mayHaveRun } = answer;
-  return new LockUnavailableError(key, `${explain(answer)} (${text})`, { cause: error, retryable, mayHaveRun });
+  const options = { cause: error, retryable, mayHaveRun, recovering: RECOVERING.test(unwrapped(text)) };
+  return new LockUnavailableError(key, `${explain(answer)} (${text})`, options);
 }
 
 /** The same for a missing connection. Connecting is retried forever, whatever the reason. */

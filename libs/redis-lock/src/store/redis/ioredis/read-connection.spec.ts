@@ -46,6 +46,7 @@ describe('A connection from the environment', () => {
     ['rediss://a?tls=false', { host: 'a', tls: true }, 'TLS stays on'],
     ['redis://a?tls=require', { host: 'a', tls: true }, '"tls"'],
     [{ port: '7000 # staging' }, { port: 7000 }, '"port"'],
+    [{ ssl: true }, { ssl: true }, 'TLS is off'],
     [{ connectTimeout: NaN }, {}, '"connectTimeout"'],
     [{ host: '' }, { host: '' }, 'localhost'],
   ])('%j works, with a warning', (source, options, what) => {
