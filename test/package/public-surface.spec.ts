@@ -34,6 +34,7 @@ describe('The public surface', () => {
       fair: false,
       reentrant: true,
       onLost: 'throw',
+      release: 'await',
       commandTimeout: 1_000,
       nodeTimeout: 50,
       fencing: true,

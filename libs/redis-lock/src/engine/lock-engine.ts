@@ -17,7 +17,7 @@ import { labelOf, type KeyName } from './common/key-name.js';
 import type { LockEventEmitter } from './common/lock-events.js';
 import { Reentry } from './reentry.js';
 import { Requests } from './requests.js';
-import type { LockSettings } from './common/settings.js';
+import { isQueuing, type LockSettings } from './common/settings.js';
 import type { Asked, Monitor, ObservedCaller } from './observing/monitor.js';
 import { observe } from './observing/observe.js';
 import type { ContenderParts } from './waiting/contender.js';
@@ -31,6 +31,7 @@ import { Shutdown } from './shutdown.js';
 import type { LockScope } from './holding/lock-scope.js';
 import { modeOf } from './common/shares.js';
 import { enlist } from './holding/transaction.js';
+import { BackgroundReleases } from './holding/background-releases.js';
 
 /** Lets callers into locks: into one that they're already inside of, or into one of their own. */
 export class LockEngine {
@@ -46,6 +47,7 @@ export class LockEngine {
   private readonly lone: LoneCallers;
   private readonly requests: Requests;
   readonly shutdown: Shutdown;
+  readonly background = new BackgroundReleases();
   private readonly lasting: LastingProblems;
 
   constructor(
@@ -76,12 +78,12 @@ export class LockEngine {
     const openInbox = (): void => inbox.open();
     this.keeper = new HoldKeeper({ ...this.parts, events, logger, monitor: this.monitor, openInbox, standby });
     this.reentry = new Reentry(this.keeper);
-    const { queues, keeper, monitor } = this;
+    const { queues, keeper, monitor, background } = this;
     const inside = { waiting: this.parts, queues, keeper, monitor };
     const refused = (asked: Asked, error: LockError, waitedMs: number): unknown => this.refused(asked, error, waitedMs);
     this.requests = new Requests({ ...inside, refused });
     this.lone = new LoneCallers({ ...inside, enqueue: (lone) => this.requests.enqueueLone(lone) });
-    this.shutdown = new Shutdown({ settings, keeper, releases, requests: this.requests, lone: this.lone });
+    this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests, lone: this.lone });
   }
 
   /** Whether a shutdown has begun. Locks may still be granted. */
@@ -94,6 +96,12 @@ export class LockEngine {
    * @param quiet emits no event if that fails, because the lock is part of something else.
    */
   acquire(key: KeyName, settings: LockSettings, quiet = false): Promise<ScopeHandle> {
+    // A single attempt must not find the key busy because of a call that has already returned.
+    const releasing = isQueuing(settings) ? undefined : this.background.of(key.text);
+    return releasing ? releasing.then(() => this.enter(key, settings, quiet)) : this.enter(key, settings, quiet);
+  }
+
+  private enter(key: KeyName, settings: LockSettings, quiet: boolean): Promise<ScopeHandle> {
     const isNested = isInsideLockOf(this.keeper);
     const never = this.refusalBeforeQueueing(key, settings, isNested);
     if (never) return Promise.reject(quiet ? never : this.refused({ key, settings }, never, 0));

@@ -2,6 +2,7 @@ import { elapsedSince, now, type Moment } from '../shared/clock.js';
 import { time } from '../shared/time.js';
 import type { Releases } from './common/releases.js';
 import type { ClientSettings } from './common/settings.js';
+import type { BackgroundReleases } from './holding/background-releases.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { LoneCallers } from './lone-callers.js';
 import type { Requests } from './requests.js';
@@ -12,6 +13,7 @@ interface Parts {
   readonly requests: Requests;
   readonly lone: LoneCallers;
   readonly releases: Releases;
+  readonly background: BackgroundReleases;
 }
 
 /** How often a stopping client looks for callers that have waited too long, in ms. */
@@ -62,7 +64,7 @@ export class Shutdown {
 
   /** See LockClient.drain. */
   async drain(): Promise<void> {
-    const { keeper, requests, lone, releases } = this.parts;
+    const { keeper, requests, lone, releases, background } = this.parts;
     this.state = 'draining';
     time.clearTimeout(this.sweeper);
     lone.allJoin();
@@ -70,7 +72,7 @@ export class Shutdown {
     await this.until(() => keeper.holds.size === 0);
     this.state = 'closed';
     requests.reject(() => true);
-    await requests.untilEmpty();
+    await Promise.all([requests.untilEmpty(), background.finish()]);
     keeper.loseAll();
     await releases.stop();
   }

@@ -66,6 +66,14 @@ export interface LockOptions {
    */
   onLost?: 'throw' | 'warn';
   /**
+   * With `'background'`, `run` and the decorators return the result without waiting for the reply to the release, if
+   * the lease is still valid. That saves a round trip. In return, a loss that only the release reveals is a `lost`
+   * event instead of an error, and another node may find the key busy for a moment. Idempotent calls and scheduled
+   * tasks always wait.
+   * @default 'await'
+   */
+  release?: 'await' | 'background';
+  /**
    * Turns the lock into a semaphore with this many permits, from 1 to 1,000,000. Callers are served in order of
    * arrival. A function is called again each time a waiting caller asks, so the number can change at runtime.
    */

@@ -26,6 +26,7 @@ export const LOCK_OPTIONS = {
   fair: { setting: 'fair', parse: parse.flag, default: false },
   reentrant: { setting: 'reentrant', parse: parse.flag, default: true },
   onLost: { setting: 'onLost', parse: parse.onLost, default: 'throw' },
+  release: { setting: 'release', parse: parse.release, default: 'await' },
   replicas: { setting: 'replicas', parse: parse.replicas, default: false },
   permits: TOGETHER,
   take: TOGETHER,

@@ -41,6 +41,9 @@ export const waiters: Parse<number> = (value, option, lock) => {
 export const onLost: Parse<'throw' | 'warn'> = (value, option, lock) =>
   value === 'throw' || value === 'warn' ? value : refuse(option, value, "'throw' or 'warn'", lock);
 
+export const release: Parse<'await' | 'background'> = (value, option, lock) =>
+  value === 'await' || value === 'background' ? value : refuse(option, value, "'await' or 'background'", lock);
+
 export const watchdog: Parse<'main' | 'thread'> = (value, option, client) =>
   value === 'main' || value === 'thread' ? value : refuse(option, value, "'main' or 'thread'", client);
 

@@ -132,6 +132,7 @@ export class LockRunner {
     result?: unknown,
     onLost: LockOptions['onLost'] = this.parts.settings.lock.onLost,
   ): Promise<void> {
+    if (lock.releasesInBackground) return this.engine.background.start(lock);
     if ((await lock.release()) !== 'lost' || onLost === 'warn') return;
     const { key, reason = 'taken', fencingToken = lock.token, cause, by } = lock.lost ?? { key: lock.key };
     throw new LockLostError(key, reason, fencingToken, { cause, by, result });

@@ -43,6 +43,10 @@ export class MultiLockHandle extends LockHandle {
     return this.handles[0]?.token ?? 0;
   }
 
+  override get releasesInBackground(): boolean {
+    return this.handles.every((handle) => handle.releasesInBackground);
+  }
+
   override get lost(): LockLostError | undefined {
     this.loss ??= this.handles.find(({ lost }) => lost)?.lost;
     return this.loss;

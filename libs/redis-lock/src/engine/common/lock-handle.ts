@@ -61,6 +61,12 @@ export abstract class LockHandle implements AsyncDisposable {
   /** @internal */
   abstract get token(): number;
 
+  /**
+   * Whether the result of its work may be returned before the store has confirmed the release.
+   * @internal
+   */
+  abstract get releasesInBackground(): boolean;
+
   /** @internal */
   protected abstract get remainingMs(): number;
 

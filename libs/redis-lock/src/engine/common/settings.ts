@@ -15,6 +15,7 @@ export interface LockSettings {
   readonly fair: boolean;
   readonly reentrant: boolean;
   readonly onLost: 'throw' | 'warn';
+  readonly release: 'await' | 'background';
   readonly replicas: ReplicaDemand | undefined;
   /** The share of a semaphore or read/write lock; undefined for a plain lock. */
   readonly share: Share | undefined;

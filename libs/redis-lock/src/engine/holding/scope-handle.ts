@@ -48,6 +48,13 @@ export class ScopeHandle extends LockHandle {
     return this.scope.hold.token;
   }
 
+  override get releasesInBackground(): boolean {
+    const { hold } = this.scope;
+    const { release, internal } = hold.settings;
+    // Whoever is to join the lock must find it handed off.
+    return release === 'background' && !internal && hold.keepMs === 0 && hold.remainingMs > 0;
+  }
+
   override get lost(): LockLostError | undefined {
     return this.scope.hold.checkLoss();
   }

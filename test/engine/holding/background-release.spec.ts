@@ -1,0 +1,80 @@
+import { expect, test } from '@jest/globals';
+import { Locked, LockLostError } from 'nestjs-redis-lock';
+import { attachLocks } from 'nestjs-redis-lock/testing';
+import { LockFixture } from '../../support/lock-fixture.js';
+import { recordEvents } from '../../support/outcomes.js';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
+
+describeWithRedisServer("release: 'background'", () => {
+  const fixture = LockFixture.use();
+  const background = { release: 'background' } as const;
+  const kinds = [
+    { name: 'a lock', key: 'order', options: {} },
+    { name: 'a fair lock', key: 'order', options: { fair: true } },
+    { name: 'several keys', key: ['order', 'stock'], options: {} },
+    { name: 'a permit', key: 'order', options: { permits: 1 } },
+  ];
+
+  test.each(kinds)('returns before $name is released, and close() waits for that', async ({ key, options }) => {
+    const { client, proxy } = await fixture.clientBehindProxy(background);
+    const released = recordEvents(client, 'released');
+    await client.run(key, () => proxy.hold('commands'), options);
+    expect(released).toEqual([]);
+    const closed = client.close();
+    expect(await fixture.isFree('order')).toBe(false);
+    proxy.release('commands');
+    await closed;
+    expect(released.map(({ outcome }) => outcome)).toEqual([key].flat().map(() => 'released'));
+    expect(fixture.warnings).toEqual([]);
+    await fixture.expectNothingLeft();
+  });
+
+  test.each(kinds)('lets the next call of the same client find $name free', async ({ key, options }) => {
+    const client = fixture.client(background);
+    for (const value of [1, 2, 3]) expect(await client.tryRun(key, () => value, options)).toEqual({ ran: true, value });
+    expect(await client.isLocked('order')).toBe(false);
+    await fixture.expectNothingLeft();
+  });
+
+  test('works on a decorated method', async () => {
+    const { client, proxy } = await fixture.clientBehindProxy();
+    class Orders {
+      @Locked('order', background)
+      async buy(): Promise<string> {
+        proxy.hold('commands');
+        return 'bought';
+      }
+    }
+    const released = recordEvents(client, 'released');
+    expect(await attachLocks(new Orders(), client).buy()).toBe('bought');
+    expect(released).toEqual([]);
+    proxy.release('commands');
+    await fixture.expectNothingLeft();
+  });
+
+  test('reports a loss that only the release reveals as an event', async () => {
+    const client = fixture.client(background);
+    const lost = recordEvents(client, 'lost');
+    expect(await client.run('order', async () => fixture.redis.del(fixture.redisKey('order')))).toBe(1);
+    expect(await waitFor(() => lost[0])).toMatchObject({ key: 'order', reason: 'taken' });
+  });
+
+  test('still throws if the lease ended during the work', async () => {
+    const client = fixture.client({ ...background, ttl: '500ms', renew: false });
+    const work = async (): Promise<unknown> => waitFor(async () => fixture.isFree('order'));
+    await expect(client.run('order', work)).rejects.toThrow(LockLostError);
+  });
+
+  test('does not apply to a handle or an idempotent call', async () => {
+    const client = fixture.client(background);
+    const lock = await client.acquire('order');
+    await fixture.redis.flushall();
+    expect(await lock.release()).toBe('lost');
+    await expect(client.idempotent('pay', async () => fixture.redis.flushall())).rejects.toThrow(LockLostError);
+  });
+
+  test('is the only other value', () => {
+    expect(() => fixture.client({ release: 'later' as never })).toThrow("'await' or 'background'");
+  });
+});
