@@ -6,7 +6,7 @@
  */
 export const ROOMS = {
   nest: ['module', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'service', 'http'],
-  client: ['kinds', 'inspecting', 'running', 'options', 'key'],
+  client: ['tasks', 'kinds', 'inspecting', 'running', 'options', 'key'],
   thread: [],
   engine: ['waiting', 'holding', 'observing', 'common'],
   store: ['redlock', 'redis', 'memory', 'pass-through', 'port'],

@@ -36,7 +36,7 @@ export { currentLock } from './client/current-lock.js';
 export { holdLocks } from './client/hold-locks.js';
 export type { Duration } from './shared/duration.js';
 export { Election, type ElectionOptions } from './client/kinds/election.js';
-export type { GuardOptions } from './client/kinds/guarded-task.js';
+export type { GuardOptions } from './client/tasks/guarded-task.js';
 export type { HealthOptions } from './client/options/health-options.js';
 export type { LockHealth, LockProblem, LockProblemReason } from './shared/health.js';
 export type { IdempotentOptions } from './client/options/idempotent-options.js';
@@ -89,7 +89,7 @@ export { LockAnswerNotKeptError, type AnswerNotKeptReason } from './shared/answe
 export type { LockHolder } from './shared/holder-text.js';
 export { ReadWriteLock, type ReadWriteState } from './client/kinds/read-write-lock.js';
 export { Semaphore, type PermitOptions, type SemaphoreState } from './client/kinds/semaphore.js';
-export type { TaskOptions } from './client/kinds/scheduled-task.js';
+export type { TaskOptions } from './client/tasks/scheduled-task.js';
 export type { ElectionCallbacks, RevocationReason } from './client/kinds/leader-term.js';
 export type { TryRunResult } from './client/running/try-run.js';
 export { getLockServiceToken, InjectLockService, type LockServiceToken } from './nest/service/lock-service-token.js';

@@ -6,7 +6,7 @@ import { LockKey } from './key/lock-key.js';
 import { StoredResults } from './kinds/stored-results.js';
 import type { Election, ElectionOptions } from './kinds/election.js';
 import { Elections, resolveElectionSettings } from './kinds/elections.js';
-import { guardTask, type GuardOptions } from './kinds/guarded-task.js';
+import { guardTask, type GuardOptions } from './tasks/guarded-task.js';
 import { runIdempotent } from './kinds/idempotent.js';
 import { ReadWriteLock } from './kinds/read-write-lock.js';
 import { Semaphore } from './kinds/semaphore.js';

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import { LockKey } from '../../client/key/lock-key.js';
-import type { ScheduledTask } from '../../client/kinds/scheduled-task.js';
+import type { ScheduledTask } from '../../client/tasks/scheduled-task.js';
 import type { LockService } from '../service/lock.service.js';
 import type { DecoratedMethod } from './decorated-method.js';
 

@@ -1,4 +1,4 @@
-import { ScheduledTask, type TaskOptions } from '../../client/kinds/scheduled-task.js';
+import { ScheduledTask, type TaskOptions } from '../../client/tasks/scheduled-task.js';
 import { promiseOf } from '../locked/locked-kinds.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/locked-method.js';

@@ -1,5 +1,5 @@
 import type { ModulesContainer } from '@nestjs/core';
-import { isCronTime, NO_TICK, tickOf, type CronTimeLike, type ScheduledCall } from '../../client/kinds/tick.js';
+import { isCronTime, NO_TICK, tickOf, type CronTimeLike, type ScheduledCall } from '../../client/tasks/tick.js';
 import type { LockService } from '../service/lock.service.js';
 import { scheduleOf, type CronMetadata } from './schedule.js';
 import { now } from '../../shared/clock.js';
