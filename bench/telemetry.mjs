@@ -11,7 +11,7 @@ import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { startRedis } from '../scripts/lib/servers.mjs';
 
 const ROUNDS = Number(process.argv[2] ?? 20);
-/** Histograms take every value at first, and a sample later: see docs/telemetry.md. */
+/** Histograms take every value at first, and a sample later: see docs/monitoring.md. */
 const WARM_UP_MS = 600;
 const MEASURED_MS = 700;
 

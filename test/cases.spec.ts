@@ -20,8 +20,8 @@ function numbersIn(texts: readonly string[]): number[] {
   return [...new Set(texts.map(Number))].sort((one, other) => one - other);
 }
 
-it('docs/cases.md has the cases that are tested, and no others', () => {
-  const rows = [...readPage('docs/cases.md').matchAll(/^\| (?<number>\d+) +\|/gmu)];
+it('docs/how-it-is-tested.md has the cases that are tested, and no others', () => {
+  const rows = [...readPage('docs/how-it-is-tested.md').matchAll(/^\| (?<number>\d+) +\|/gmu)];
   expect(numbersIn(rows.map(({ groups }) => groups?.['number'] ?? ''))).toEqual(tested());
   expect(rows.length).toBe(tested().length);
 });

@@ -31,8 +31,8 @@ function quoted(message: string): string[] {
 }
 
 test.each(PLACES)('every message to look up under $title is one that the library has', ({ title, inChinese }) => {
-  const all = messages('docs/what-can-go-wrong.md', title);
+  const all = messages('docs/errors.md', title);
   expect(all.length).toBeGreaterThan(10);
   expect(all.flatMap(quoted).filter((text) => !source.includes(text))).toEqual([]);
-  expect(messages('docs/zh/what-can-go-wrong.md', inChinese)).toEqual(all);
+  expect(messages('docs/zh/errors.md', inChinese)).toEqual(all);
 });

@@ -22,7 +22,7 @@ import { describeWithRedisServer } from './support/redis.js';
 import { waitFor } from './support/wait-for.js';
 
 const { scripts } = publishedScripts();
-const reference = sections(readPage('docs/protocol-reference.md'));
+const reference = sections(readPage('docs/protocol.md'));
 
 /** What is in backticks. */
 const names = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, name = '']) => name);
@@ -91,7 +91,7 @@ describe('The page on the protocol', () => {
 });
 
 test('The page on other servers has every feature', () => {
-  const page = sections(readPage('docs/conformance.md'));
+  const page = sections(readPage('docs/dashboard-and-cli.md'));
   const documented = tableRows(page.get('Features') ?? '').map(([feature]) => names(feature)[0]);
   expect(documented).toEqual(FEATURES.map(({ name }) => name));
 });

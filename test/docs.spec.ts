@@ -170,9 +170,9 @@ describe('links, commands and licences', () => {
   });
 });
 
-describeWithRedisServer('the user that docs/permissions.md creates in Redis', () => {
+describeWithRedisServer('the user that docs/deployment.md creates in Redis', () => {
   it('may do everything that a lock needs', async () => {
-    const page = 'docs/permissions.md';
+    const page = 'docs/deployment.md';
     const command = codeBlocks(page, read(page)).find(({ code }) => code.startsWith('ACL SETUSER'));
     const [name = '', ...args] = command?.code.trim().split(' ') ?? [];
     const redis = await startRedis();

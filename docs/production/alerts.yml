@@ -1,4 +1,4 @@
-# Alerts for Prometheus on the locks of nestjs-redis-lock: see docs/telemetry.md.
+# Alerts for Prometheus on the locks of nestjs-redis-lock: see docs/monitoring.md.
 # Some exporters append the unit to a name, so "(_seconds)?" stands where there may be one.
 groups:
   - name: nestjs-redis-lock

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// A flash sale on four nodes, while nodes, servers and networks fail as drawn from a seed. See docs/siege.md.
+// A flash sale on four nodes, while nodes, servers and networks fail as drawn from a seed. See docs/how-it-is-tested.md.
 import { runCommand } from '../lib/campaign/command.mjs';
 import { readOptions, USAGE } from './options.mjs';
 import { figuresOf } from './report.mjs';

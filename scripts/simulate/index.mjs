@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Real clients on simulated servers, with time, chance and network drawn from a seed. See docs/simulation.md.
+// Real clients on simulated servers, with time, chance and network drawn from a seed. See docs/how-it-is-tested.md.
 import { runCommand } from '../lib/campaign/command.mjs';
 import { readOptions, USAGE } from './options.mjs';
 import { run } from './run.mjs';

@@ -6,7 +6,7 @@ import { examine } from './support/cli.js';
 const addresses = (servers: readonly { port: number }[]): string =>
   servers.map(({ port }) => `127.0.0.1:${port}`).join(',');
 
-/** What docs/cli.md and docs/topologies.md recommend. */
+/** What docs/dashboard-and-cli.md and docs/deployment.md recommend. */
 const KEPT = ['--appendonly', 'yes', '--appendfsync', 'everysec'];
 const REPLICATED = [...KEPT, '--min-replicas-to-write', '1', '--min-replicas-max-lag', '10'];
 

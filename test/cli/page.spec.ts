@@ -7,7 +7,7 @@ import { createProgram } from '../../libs/redis-lock/src/cli/program.js';
 import { sections, tableRows } from '../docs/markdown.js';
 import { readPage } from '../docs/pages.js';
 
-const page = sections(readPage('docs/cli.md'));
+const page = sections(readPage('docs/dashboard-and-cli.md'));
 const program = createProgram();
 
 /** The cells of the first columns of a table, without backticks. */

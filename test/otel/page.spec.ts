@@ -4,7 +4,7 @@ import { sections, tableRows } from '../docs/markdown.js';
 import { readPage } from '../docs/pages.js';
 import { alertQueries } from './promql.js';
 
-const page = sections(readPage('docs/telemetry.md'));
+const page = sections(readPage('docs/monitoring.md'));
 const rowsOf = (heading: string): string[][] => tableRows(page.get(heading) ?? '');
 
 /** The name that OpenTelemetry's exporter gives a metric in Prometheus. */

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import type { RedisServer } from '../../scripts/lib/servers.mjs';
 
-/** The rights that docs/permissions.md lists for a user of Redis, for another prefix than `lock`. */
+/** The rights that docs/deployment.md lists for a user of Redis, for another prefix than `lock`. */
 export function documentedRights(prefix: string): string[] {
-  const page = readFileSync(new URL('../../docs/permissions.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/deployment.md', import.meta.url), 'utf8');
   const [, rights = ''] = /ACL SETUSER locks on >password (.*)/.exec(page) ?? [];
   return rights.replaceAll('lock:*', `${prefix}:*`).split(' ');
 }

@@ -60,7 +60,7 @@ describeWithRedis('The recipe for BullMQ, with a job that has one attempt', () =
   };
 
   test('is the one in the manual', () => {
-    expect(read('../../../docs/entry-points.md')).toContain(read('bullmq-recipe.ts'));
+    expect(read('../../../docs/decorators.md')).toContain(read('bullmq-recipe.ts'));
   });
 
   test.each([

@@ -20,7 +20,7 @@ const WAITS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 2.5, 5.5, 10, 30, 60];
 const HOLDS = [...WAITS, 300, 600, 1_800, 3_600];
 const COMMANDS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1];
 
-/** All metrics. docs/telemetry.md has the same table. */
+/** All metrics. docs/monitoring.md has the same table. */
 export const METRICS = {
   acquireDuration: {
     name: 'acquire.duration',

@@ -114,7 +114,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     const client = fixture.client({
       connection: { host: '127.0.0.1', port: fixture.server.port, username, password: 'secret' },
     });
-    const says = /lacks a permission; see the ACL in docs\/permissions.md \(NOPERM/;
+    const says = /lacks a permission; see the ACL in docs\/deployment.md \(NOPERM/;
     const expected = unavailable({ says, retryable: false, mayHaveRun: true });
     const { ms, result } = await timed(async () => rejection(client.acquire('order', { wait: '30s' })));
     expect(result).toMatchObject(expected);
@@ -189,7 +189,7 @@ describeWithRedisServer('A node of a Cluster that is taken for a single Redis', 
   };
 
   const askForCluster = unavailable({
-    says: /is a node of a Cluster; connect to it as a Cluster \(see docs\/topologies\.md\)/,
+    says: /is a node of a Cluster; connect to it as a Cluster \(see docs\/deployment\.md\)/,
     retryable: false,
     mayHaveRun: false,
   });

@@ -27,7 +27,7 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
     const server = await newNode();
     await makeUser([server], 'locks', documentedRights('lock'));
     const connection = { cluster: [`redis://locks:secret@127.0.0.1:${server.port}`] };
-    const remedy = /lacks a permission; see the ACL in docs\/permissions.md \(NOPERM .*cluster\|slots/;
+    const remedy = /lacks a permission; see the ACL in docs\/deployment.md \(NOPERM .*cluster\|slots/;
     expect(await reasonsOf(fixture, connection, false)).toEqual(saidForGood(/NOPERM/, remedy));
   });
 

@@ -59,7 +59,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     expect(await log.scripts()).toEqual(['acquire']);
   });
 
-  test('the user of docs/permissions.md may be told as well', async () => {
+  test('the user of docs/deployment.md may be told as well', async () => {
     const { server } = fixture;
     await makeUser([server], 'limited', documentedRights(fixture.prefix));
     const client = fixture.client({ connection: server.url.replace('//', '//limited:secret@') });

@@ -87,7 +87,7 @@ describeWithRedisServer('A Cluster', () => {
     }
   });
 
-  test('case 47: works for the user that docs/permissions.md describes, and asks for nothing more', async () => {
+  test('case 47: works for the user that docs/deployment.md describes, and asks for nothing more', async () => {
     const rights = [...documentedRights(fixture.prefix), '+cluster|slots', '+asking', '+readonly', '+client|setname'];
     await makeUser(fixture.cluster.nodes, fixture.prefix, rights);
     const redisOptions = { username: fixture.prefix, password: 'secret' };

@@ -90,7 +90,7 @@ describeWithRedisServer('Replicas that acknowledge', () => {
     }
   });
 
-  test('case 47: works for the user that docs/permissions.md describes, with WAIT', async () => {
+  test('case 47: works for the user that docs/deployment.md describes, with WAIT', async () => {
     await makeUser([master], fixture.prefix, [...documentedRights(fixture.prefix), '+wait']);
     const client = fixture.client({ connection: { port: master.port, username: fixture.prefix, password: 'secret' } });
     for (const ack of [1, 'quorum'] as const)

@@ -11,7 +11,7 @@ import type { ConnectionFlags } from './flags.js';
 /** The options of ioredis, for one server or for the master that Sentinels name. */
 export type ServerOptions = ReturnType<typeof optionsIn>;
 
-/** The kinds of Redis setups; see docs/topologies.md. */
+/** The kinds of Redis setups; see docs/deployment.md. */
 export type Topology = 'redis' | 'sentinel' | 'cluster' | 'redlock';
 
 /** The Redis that a command is about. */

@@ -17,7 +17,7 @@ const queue =
   (...args: readonly (string | number)[]) =>
   (scratch: Scratch): readonly (string | number)[] => [...scratch.keysOf(['queue']), ...args];
 
-/** The commands of docs/permissions.md, on the keys of a scratch lock, in an order in which each finds what it needs. */
+/** The commands of docs/deployment.md, on the keys of a scratch lock, in an order in which each finds what it needs. */
 export const NEEDED: readonly Needed[] = [
   { name: 'eval', args: ({ lock }) => ['return 1', 1, lock] },
   // The digest of "return 1".

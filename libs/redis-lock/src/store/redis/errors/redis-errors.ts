@@ -24,7 +24,7 @@ function lasting(begins: RegExp, means: string, remedy?: string): Answer {
 const NO_CLUSTER = lasting(
   /^ERR This instance has cluster support disabled/,
   'this Redis is no Cluster',
-  'connect to it without { cluster: … } (see docs/topologies.md)',
+  'connect to it without { cluster: … } (see docs/deployment.md)',
 );
 
 const CROSS_SLOT: Answer = {
@@ -64,19 +64,19 @@ const ANSWERS: readonly Answer[] = [
     ...lasting(
       /^(MOVED|ASK) /,
       'this Redis is a node of a Cluster',
-      'connect to it as a Cluster (see docs/topologies.md)',
+      'connect to it as a Cluster (see docs/deployment.md)',
     ),
     mayHaveRun: false,
   },
   lasting(
     /^(NOPERM |ERR The user executing the script can't |ERR ACL failure in script)/,
     'the user of this connection lacks a permission',
-    'see the ACL in docs/permissions.md',
+    'see the ACL in docs/deployment.md',
   ),
   lasting(
     /^ERR Unknown (\w+ )?command called from (Lua )?script/i,
     'this Redis lacks a command that the locks are made of',
-    'they are in the ACL in docs/permissions.md',
+    'they are in the ACL in docs/deployment.md',
   ),
   lasting(/^ERR .*command [`'"]?eval/i, 'this Redis runs no scripts, which the locks are made of'),
   lasting(
@@ -87,7 +87,7 @@ const ANSWERS: readonly Answer[] = [
   lasting(
     /^ERR bad lua script for redis cluster/,
     'the proxy of this Redis rejects the scripts of the locks',
-    'turn its script check off (see docs/topologies.md)',
+    'turn its script check off (see docs/deployment.md)',
   ),
   CROSS_SLOT,
   NO_CLUSTER,
