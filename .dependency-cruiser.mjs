@@ -47,7 +47,7 @@ export default {
       name: 'no-room-uses-another-entry',
       severity: error,
       from: { path: `${src}(${Object.keys(ROOMS).join('|')})/` },
-      to: { path: `${src}(cli|dashboard|otel|terminus|testing|typeorm)/` },
+      to: { path: `${src}(cli|core|dashboard|otel|terminus|testing|typeorm)/` },
     },
     {
       name: 'only-nest-knows-nest',

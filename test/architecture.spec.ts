@@ -14,7 +14,7 @@ describe('The layering that lint checks', () => {
       readdirSync(source(room), { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []));
     // Entries of the package, which nothing imports.
     expect(
-      [...Object.keys(ROOMS), 'cli', 'compat', 'dashboard', 'otel', 'terminus', 'testing', 'typeorm'].sort(),
+      [...Object.keys(ROOMS), 'cli', 'compat', 'core', 'dashboard', 'otel', 'terminus', 'testing', 'typeorm'].sort(),
     ).toEqual(foldersOf('.').sort());
     for (const [room, folders] of Object.entries(ROOMS)) expect([...folders].sort()).toEqual(foldersOf(room).sort());
   });

@@ -1,4 +1,4 @@
-export { createLockClient, type LockClientOptions } from './create-lock-client.js';
+export * from './core/index.js';
 export { CronLocked, type CronLockedOptions } from './nest/schedule/cron-locked.decorator.js';
 export { FencedHandler, type FencedHandlerOptions } from './nest/fencing/fenced-handler.decorator.js';
 export {
@@ -16,82 +16,8 @@ export { LockedHandler, type LockedHandlerOptions } from './nest/handlers/locked
 export type { ReturnKind } from './nest/locked/locked-kinds.js';
 export { Locked, type BusyCall, type LockedDecorator, type LockedOptions } from './nest/locked/locked.decorator.js';
 export type { MethodKey } from './nest/locked/method-key.js';
-export type { Fence } from './shared/fence.js';
-export type { FenceOptions } from './client/options/fence-options.js';
-export {
-  fencedDel,
-  fencedSet,
-  fenceKey,
-  type FencedRedis,
-  type FencedSetOptions,
-} from './store/redis/fenced-writes.js';
-export { FENCING_TOKEN_HEADER, fencingHeaders } from './nest/fencing/fencing-headers.js';
 export type { HttpAnswer, HttpAnswers } from './nest/http/http-answers.js';
 export { LockGraphqlException, LockHttpException } from './nest/http/lock-http.interceptor.js';
-export type { ForcedHolder, ForcedRelease } from './client/inspecting/forced-release.js';
-export type { LockDetails, LockHolding, LockWaiter } from './client/inspecting/lock-details.js';
-export type { LockPage } from './client/inspecting/lock-page.js';
-export type { ForceReleaseOptions, ListOptions } from './client/options/admin-options.js';
-export { currentLock } from './client/current-lock.js';
-export { holdLocks } from './client/hold-locks.js';
-export type { Duration } from './shared/duration.js';
-export { Election, type ElectionOptions } from './client/kinds/election.js';
-export type { GuardOptions } from './client/tasks/guarded-task.js';
-export type { HealthOptions } from './client/options/health-options.js';
-export type { LockHealth, LockProblem, LockProblemReason } from './shared/health.js';
-export type { IdempotentOptions } from './client/options/idempotent-options.js';
-export type { JoinOptions } from './client/options/join-options.js';
-export type { SerializeOptions } from './engine/common/lock-handle.js';
-export { Leadership } from './client/kinds/leadership.js';
-export { LockAccess } from './client/running/lock-access.js';
-export { type AccessOptions } from './client/options/lock-options.js';
-export { LockClient } from './client/lock-client.js';
-export { type LockedWork } from './client/running/lock-runner.js';
-export type { LockEventEmitter, LockEvents } from './engine/common/lock-events.js';
-export type { LockLogger } from './shared/logger.js';
-export type {
-  Acquired,
-  AcquirePath,
-  AcquireTelemetry,
-  ClientTelemetry,
-  ExpectedLock,
-  HoldEnd,
-  HoldTelemetry,
-  LockMode,
-  LockTelemetry,
-  ObservedClient,
-  ObservedLock,
-  Refused,
-  StoreCommand,
-  TaskRun,
-} from './shared/telemetry.js';
-export type { HotKey } from './engine/observing/hot-keys.js';
-export type { LockStats, TemplateStats } from './client/inspecting/lock-stats.js';
-export { LockHandle, type ReleaseOutcome } from './engine/common/lock-handle.js';
-export { LockKey, lockKey, type KeyValue, type LockKeys } from './client/key/lock-key.js';
-export type { LockClientDefaults, LockOptions, ReplicaOptions } from './client/options/lock-options.js';
-export { DEFAULTS } from './client/options/option-table.js';
-export {
-  FencedError,
-  isLockError,
-  LockAbortedError,
-  LockArgumentError,
-  LockBusyError,
-  LockError,
-  LockLostError,
-  LockShutdownError,
-  LockTimeoutError,
-  LockUnavailableError,
-  type LockErrorCode,
-  type LockLossReason,
-} from './shared/lock.errors.js';
-export { LockAnswerNotKeptError, type AnswerNotKeptReason } from './shared/answer-not-kept.error.js';
-export type { LockHolder } from './shared/holder-text.js';
-export { ReadWriteLock, type ReadWriteState } from './client/kinds/read-write-lock.js';
-export { Semaphore, type PermitOptions, type SemaphoreState } from './client/kinds/semaphore.js';
-export type { TaskOptions } from './client/tasks/scheduled-task.js';
-export type { ElectionCallbacks, RevocationReason } from './client/kinds/leader-term.js';
-export type { TryRunResult } from './client/running/try-run.js';
 export { getLockServiceToken, InjectLockService, type LockServiceToken } from './nest/service/lock-service-token.js';
 export { LockService } from './nest/service/lock.service.js';
 export { RedisLockModule } from './nest/module/redis-lock.module.js';
@@ -100,64 +26,3 @@ export type {
   RedisLockModuleOptions,
   RedisLockOptionsFactory,
 } from './nest/service/module-options.js';
-export {
-  DESCRIBED_WAITERS,
-  GRANT_CONFIRM_MS,
-  GRANT_LEASE_MS,
-  NO_INBOX,
-  POLL_CAP_MS,
-  RESERVED_SHARE_TOKENS,
-  RESERVED_TOKENS,
-  type AcquireCommand,
-  type AcquiredReply,
-  type AcquireReply,
-  type CommandObserver,
-  type DescribedHolder,
-  type DescribedWaiter,
-  type FenceCommand,
-  type ForceCommand,
-  type ForcedNotice,
-  type ForceReply,
-  type Grant,
-  type GrantInbox,
-  type GrantListener,
-  type HandOffCommand,
-  type HeldReply,
-  type Holders,
-  type JoinCommand,
-  type KeepCommand,
-  type ListCommand,
-  type ListReply,
-  type LockAdmin,
-  type LockAnswers,
-  type LockDescription,
-  type LockFeature,
-  type LockPeers,
-  type LockState,
-  type LockStore,
-  type PeerListener,
-  type PeerSubscription,
-  type PingReply,
-  type QueuePlace,
-  type QueueRequest,
-  type ReduceCommand,
-  type ReleaseCommand,
-  type ReleaseReply,
-  type RenewCommand,
-  type RenewReply,
-  type ReplicaDemand,
-  type Share,
-  type ShareHolder,
-  type Successor,
-  type TraceCommand,
-} from './store/lock-store.js';
-export { MemoryLockStore } from './store/memory/memory.store.js';
-export type { RedisCredentials, RedisCredentialsProvider } from './store/redis/ioredis/credentials.js';
-export type {
-  RedisClientLike,
-  RedisClusterClientLike,
-  RedisClusterNodes,
-  RedisClusterSource,
-  RedisConnectionSource,
-  RedisServerSource,
-} from './store/redis/ioredis/redis-options.js';

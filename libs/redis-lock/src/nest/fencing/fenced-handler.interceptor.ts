@@ -8,7 +8,7 @@ import {
 } from '@nestjs/common';
 import { defer, from, switchMap, type Observable } from 'rxjs';
 import type { FenceOptions } from '../../client/options/fence-options.js';
-import { FENCING_TOKEN_HEADER } from './fencing-headers.js';
+import { FENCING_TOKEN_HEADER } from '../../client/fencing-headers.js';
 import type { KeyTemplate } from '../../client/key/key-template.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { InjectLockService } from '../service/lock-service-token.js';

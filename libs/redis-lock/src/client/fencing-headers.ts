@@ -1,4 +1,4 @@
-import { tokenOf, type Fence } from '../../shared/fence.js';
+import { tokenOf, type Fence } from '../shared/fence.js';
 
 /** The HTTP header that carries a fencing token, in lower case, as Node's servers see it. */
 export const FENCING_TOKEN_HEADER = 'x-fencing-token';
