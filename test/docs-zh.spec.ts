@@ -3,7 +3,7 @@ import { describe, expect, it } from '@jest/globals';
 import { codeBlocks, links } from './docs/markdown.js';
 import { originals, pages, readPage, translationOf, untranslated } from './docs/pages.js';
 
-/** The pages that have a counterpart in Chinese. The page on npm is a part of README.md. */
+/** The pages that have a counterpart in Chinese. The page on npm has none. */
 const translated = originals.filter((page) => !untranslated.includes(page) && !page.startsWith('libs/'));
 
 /** How a page is built, less its words: its headings, tables, lists, blocks and paragraphs in their order, each as a sign. */

@@ -21,9 +21,6 @@ function section(page: string, title: string): string {
   return text;
 }
 
-/** A text whose links into the repository are their words. */
-const unlinked = (text: string): string => text.replace(/\[([^\]]*)\]\((?!#|https?:)[^)]*\)/g, '$1');
-
 /** The text in backticks of a cell, or the cell. */
 const plain = (cell = ''): string => /`(.+?)`/.exec(cell)?.[1] ?? cell;
 
@@ -49,7 +46,7 @@ describe('code blocks', () => {
     expect([...languages].sort()).toEqual(['mermaid', 'sh', 'text', 'ts', 'yaml']);
   });
 
-  it.each(['README.md', npmPage, 'docs/choosing.md'])('were found in %s', (page) => {
+  it.each(['README.md', npmPage, 'docs/decorators.md'])('were found in %s', (page) => {
     const found = blocks.filter((block) => block.page === page && block.language === 'ts');
     expect(found).toHaveLength(read(page).match(/```(?:[jt]sx?|javascript|typescript)\b/g)?.length ?? 0);
     expect(found.length).toBeGreaterThan(1);
@@ -130,17 +127,6 @@ describe('docs/lock-service.md', () => {
 });
 
 describe('the page on npm', () => {
-  const page = sections(read(npmPage));
-  const ofItsOwn = ['More', 'Licence'];
-  const originalPages = ['docs/errors.md', 'docs/options.md', 'README.md'];
-  const texts = new Map(originalPages.flatMap((original) => [...sections(read(original))]));
-  const copied = [...page.keys()].filter((title) => !ofItsOwn.includes(title));
-
-  it.each(copied)('has the text of README.md, docs/options.md or docs/errors.md: %s', (title) => {
-    const original = texts.get(title)?.replace(/^\[中文\]\([^)]*\)\n\n/, '') ?? 'There is no such section';
-    expect(page.get(title)).toBe(unlinked(original));
-  });
-
   it('leads nowhere outside of itself', () => {
     expect(links(read(npmPage)).filter((target) => !/^(#|https:)/.test(target))).toEqual([]);
   });
@@ -163,6 +149,11 @@ describe('links, commands and licences', () => {
       ([, run, known]) => run ?? known,
     );
     expect(named.filter((name) => name === undefined || !(name in scripts))).toEqual([]);
+  });
+
+  it('README.md leads to every page of the manual', () => {
+    const listed = links(section('README.md', 'Documentation'));
+    expect(originals.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
   });
 
   it('the package has the licence of the repository', () => {
