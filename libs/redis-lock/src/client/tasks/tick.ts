@@ -52,7 +52,22 @@ export function tickOf(time: CronTimeLike, now: number): ScheduledCall {
     }
     if (last !== undefined) return { tick: last, periodMs: periodsAfter(time, last, 1)[0] };
   }
-  return NO_TICK;
+  const tick = movedTick(time, now);
+  return tick === undefined ? NO_TICK : { tick, periodMs: periodsAfter(time, tick, 1)[0] };
+}
+
+/**
+ * A tick of the last minute that a clock change has moved, such as a skipped 02:30 that fires at 03:30. The schedule
+ * only yields it when asked from just before the change. Clocks change on a quarter hour, by two hours at most.
+ */
+function movedTick(time: CronTimeLike, now: number): number | undefined {
+  const quarterMs = 15 * 60_000;
+  for (let back = 0; back <= 8; back++) {
+    const change = (Math.floor(now / quarterMs) - back) * quarterMs;
+    const tick = nextAfter(time, change - 1, zoneOf(time));
+    if (tick === undefined || (tick <= now && now - tick < TICK_WINDOW_MS)) return tick;
+  }
+  return undefined;
 }
 
 /** The lengths of the next `count` periods, in ms. */

@@ -1,0 +1,78 @@
+import { afterEach, describe, expect, it, jest } from '@jest/globals';
+import { CronTime } from 'cron';
+import fc from 'fast-check';
+import { tickOf } from './tick.js';
+
+const MINUTE = 60_000;
+const HOUR = 60 * MINUTE;
+
+/** Both hemispheres, changes at midnight, by half an hour and by two hours, and offsets that aren't whole hours. */
+const ZONES = [
+  'Africa/Casablanca',
+  'America/Havana',
+  'America/Santiago',
+  'America/St_Johns',
+  'Antarctica/Troll',
+  'Australia/Adelaide',
+  'Australia/Lord_Howe',
+  'Europe/Berlin',
+  'Pacific/Chatham',
+];
+
+/** The two clock changes of 2025, each as the last full UTC hour before it and the local hour at that time. */
+function clockChanges(timeZone: string): { at: number; hour: number }[] {
+  const format = new Intl.DateTimeFormat('en-GB', { timeZone, timeStyle: 'short' });
+  const changes: { at: number; hour: number }[] = [];
+  const day = 24 * HOUR;
+  for (let at = Date.UTC(2025, 0); at < Date.UTC(2026, 0); at += day) {
+    if (format.format(at) === format.format(at + day)) continue;
+    while (format.format(at + HOUR) === format.format(at + HOUR - day)) at += HOUR;
+    changes.push({ at, hour: Number.parseInt(format.format(at), 10) });
+  }
+  return changes;
+}
+
+describe('around a clock change', () => {
+  afterEach(() => void jest.restoreAllMocks());
+
+  it.each(ZONES)('every time at which cron fires in %s has a tick', (zone) => {
+    // cron resolves an ambiguous local time by the current time.
+    const clock = jest.spyOn(Date, 'now');
+    const changes = clockChanges(zone);
+    expect(changes).toHaveLength(2);
+    const some = (min: number, max: number): fc.Arbitrary<number[]> =>
+      fc.uniqueArray(fc.integer({ min, max }), { minLength: 1, maxLength: 2 });
+    const nights = fc.record({
+      change: fc.constantFrom(...changes),
+      second: fc.constantFrom(0, 30, 59),
+      minutes: some(0, 59),
+      hours: fc.option(some(0, 2)),
+      startedMinutes: fc.integer({ min: -120, max: 90 }),
+      lateMs: fc.constantFrom(0, 5, 1_500, 59_000),
+    });
+    fc.assert(
+      fc.property(nights, ({ change, second, minutes, hours, startedMinutes, lateMs }) => {
+        const localHours = hours?.map((hour) => (change.hour + hour) % 24).join() ?? '*';
+        const time = new CronTime(`${second} ${minutes.join()} ${localHours} * * *`, zone);
+        // Like a job, which computes its next time when it starts and whenever it fires.
+        for (let fired = change.at + startedMinutes * MINUTE; ;) {
+          clock.mockReturnValue(fired);
+          const next = time.sendAt().toMillis();
+          expect(next).toBeGreaterThan(fired);
+          if (next > change.at + 4 * HOUR) return;
+          fired = next;
+          clock.mockReturnValue(fired + lateMs);
+          expect(tickOf(time, fired + lateMs).tick).toBe(fired);
+        }
+      }),
+      { seed: Number(process.env['PROPERTY_SEED'] ?? 1), numRuns: 12 },
+    );
+  });
+
+  it('a skipped 02:30 in Sydney has its tick at 03:30, for one minute', () => {
+    const time = new CronTime('30 2 * * *', 'Australia/Sydney');
+    const tick = Date.parse('2025-10-05T03:30:00+11:00');
+    expect(tickOf(time, tick)).toEqual({ tick, periodMs: 23 * HOUR });
+    expect([tick - 1, tick + MINUTE].map((now) => tickOf(time, now).tick)).toEqual([undefined, undefined]);
+  });
+});
