@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { time } from '../shared/time.js';
 import type { Login } from '../store/redis/ioredis/login.js';
@@ -28,8 +29,7 @@ export class StandbyThread {
 
   private constructor() {
     this.beat();
-    // In a bundle, `here` is another folder, and a file with a common name may be another program.
-    this.worker = new Worker(new URL('./lock-watchdog.js', here), {
+    this.worker = new Worker(threadFile(), {
       workerData: this.pulse,
       // Flags such as --import, also in NODE_OPTIONS, would load what the application needs, and the thread doesn't.
       execArgv: [],
@@ -140,4 +140,13 @@ export class StandbyThread {
   private tell(message: ThreadMessage): void {
     this.worker.postMessage(message);
   }
+}
+
+/** In a user's bundle, `here` is undefined or another folder, where a file with a common name may be another program. */
+function threadFile(): URL {
+  const file = URL.canParse(here) ? new URL('./lock-watchdog.js', here) : undefined;
+  if (file && existsSync(file)) return file;
+  throw new Error(
+    'lock-watchdog.js was not found, probably because the app is bundled. Mark nestjs-redis-lock as external in your bundler.',
+  );
 }

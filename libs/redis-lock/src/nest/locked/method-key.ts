@@ -6,6 +6,7 @@ import { KeyTemplate } from '../../client/key/key-template.js';
 import { isLockError, LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
 import type { Method } from './decorated-method.js';
 import { parametersOf, type Parameter } from './parameters.js';
+import { positionalTemplate } from './positional-template.js';
 
 /**
  * The key of a method: a template, several templates, or a function of the method's arguments that returns one key or
@@ -135,10 +136,14 @@ function rootReader(
   const index = parameters?.findIndex(({ name }) => name === root) ?? -1;
   if (index < 0) {
     const names = parameters?.map(({ name, rest }) => (rest ? '...' : '') + (name ?? '{…}')).join(', ');
+    const positional = positionalTemplate(template, parameters ?? []);
+    const remedy = positional
+      ? `A bundler seems to have renamed it. Use positions, which survive bundling: ${inspect(positional)}.`
+      : 'Destructuring, a bundler, a minifier or another decorator below can hide names: ' +
+        'use their position, as <0> or <0.id>, or a function of the arguments as the key.';
     throw new LockArgumentError(
       `${where}: there is no parameter "${root}" for "${template}"; ` +
-        `${names === undefined ? 'its source cannot be read' : `the method has (${names})`}. Parameters that are destructured, renamed by a minifier ` +
-        'or hidden by another decorator below have no name here: use their position, as <0> or <0.id>, or a function of the arguments as the key.',
+        `${names === undefined ? 'its source cannot be read' : `the method has (${names})`}. ${remedy}`,
       template,
     );
   }

@@ -1,0 +1,22 @@
+import type { Parameter } from './parameters.js';
+
+/** What bundlers and compilers append to a name that another scope uses: `id2`, `id$1`, `id_1`. */
+const SUFFIX = /^[$_]?\d+$/;
+
+/**
+ * Rewrites a valid key template with positions instead of names, for a method whose parameters were renamed. Returns
+ * undefined unless each name clearly belongs to one parameter.
+ */
+export function positionalTemplate(template: string, parameters: readonly Parameter[]): string | undefined {
+  let isClear = true;
+  const rewritten = template.replace(/<<|<([^.?:>]+)/g, (text, root: string | undefined) => {
+    if (root === undefined || /^\d+$/.test(root)) return text;
+    const [match, other] = parameters.filter(
+      ({ name }) => name === root || (name?.startsWith(root) && SUFFIX.test(name.slice(root.length))),
+    );
+    if (match && !other && !match.rest) return `<${parameters.indexOf(match)}`;
+    isClear = false;
+    return text;
+  });
+  return isClear ? rewritten : undefined;
+}

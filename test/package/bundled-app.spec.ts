@@ -1,0 +1,53 @@
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, test } from '@jest/globals';
+import { describeWithRedis, sharedRedisUrl } from '../support/redis.js';
+
+const run = promisify(execFile);
+const modules = join(import.meta.dirname, '../../node_modules');
+
+const APP = `
+  import { createLockClient, Locked } from 'nestjs-redis-lock';
+  const id = 'bundled-' + process.pid;
+  try {
+    class Orders {
+      @Locked('order:<id>:<user.name>')
+      async pay(user, id) {}
+    }
+  } catch (error) {
+    console.log(error.message);
+  }
+  const locks = createLockClient({ connection: process.argv[2], prefix: id, watchdog: 'thread', commandTimeout: '20s', logger: { warn: console.log } });
+  locks.run('order', () => console.log('ran under the lock')).finally(() => locks.close());
+`;
+
+describeWithRedis('An app that esbuild has bundled with the library', () => {
+  test.each([
+    ['cjs', 'app.cjs'],
+    ['esm', 'app.mjs'],
+  ])('locks, and is told what bundling broke: %s', async (format, name) => {
+    await mkdir(join(modules, '.cache'), { recursive: true });
+    const folder = await mkdtemp(join(modules, '.cache/bundle-'));
+    try {
+      const bundling = run(join(modules, '.bin/esbuild'), [
+        '--bundle',
+        '--platform=node',
+        '--loader=ts',
+        '--tsconfig-raw={"compilerOptions":{"experimentalDecorators":true}}',
+        `--format=${format}`,
+        `--outfile=${join(folder, name)}`,
+        ...['@nestjs/*', 'ioredis', 'rxjs'].map((peer) => `--external:${peer}`),
+      ]);
+      bundling.child.stdin?.end(APP);
+      await bundling;
+      const { stdout } = await run(process.execPath, [join(folder, name), sharedRedisUrl()]);
+      expect(stdout).toContain("Use positions, which survive bundling: 'order:<1>:<0.name>'");
+      expect(stdout).toContain('Mark nestjs-redis-lock as external');
+      expect(stdout).toContain('ran under the lock');
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  });
+});
