@@ -16,7 +16,7 @@ import { MemoryLockStore } from './store/memory/memory.store.js';
 import { PassThroughLockStore } from './store/pass-through/pass-through.store.js';
 import { loginsOf, type RedisCredentialsProvider } from './store/redis/ioredis/credentials.js';
 import { portableSource } from './store/redis/ioredis/portable-source.js';
-import { readConnection } from './store/redis/ioredis/read-connection.js';
+import { keyPrefixOf, readConnection } from './store/redis/ioredis/read-connection.js';
 import type { RedisConnectionSource } from './store/redis/ioredis/redis-options.js';
 import { RedisLockStore } from './store/redis/redis.store.js';
 import { REDLOCK_UNSUPPORTED, RedlockLockStore } from './store/redlock/redlock.store.js';
@@ -143,13 +143,25 @@ export function resolveParts(
 }
 
 /** @throws LockArgumentError for a value in `connection` or `nodes` that can't work. */
-function readServers({ connection, nodes }: LockClientOptions, owner: string, logger: LockLogger): LockClientOptions {
+function readServers(
+  { connection, nodes, prefix }: LockClientOptions,
+  owner: string,
+  logger: LockLogger,
+): LockClientOptions {
   const read = (source: RedisConnectionSource, option: string): RedisConnectionSource =>
     readConnection(source, (what) => logger.warn(`${owner}: option "${option}": ${what}`));
-  return {
+  const servers = {
     connection: connection && read(connection, 'connection'),
     nodes: Array.isArray(nodes) ? nodes.map((node, index) => read(node, `nodes[${index}]`)) : nodes,
   };
+  const keyPrefix = prefix === undefined && [servers.connection, servers.nodes].flat().map(keyPrefixOf).find(Boolean);
+  if (keyPrefix) {
+    logger.warn(
+      `${owner}: locks ignore the ioredis keyPrefix ${inspect(keyPrefix)}, so other apps on this Redis share them. ` +
+        `Set "prefix" to keep them apart, or to 'lock' to keep the keys that your running nodes use.`,
+    );
+  }
+  return servers;
 }
 
 /** What another thread needs to renew the locks of this client. Undefined if it can't reach them. */

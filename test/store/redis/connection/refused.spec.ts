@@ -33,8 +33,13 @@ describe('A connection that is none', () => {
     expect((refusal(connection) as Error).message).toContain(`"connection" is ${what}, but must be a URL (redis://…`);
   });
 
-  test('names ioredis to whoever gives the client of another library', () => {
-    expect((refusal(nodeRedis) as Error).message).toMatch(/node-redis, are not supported; .* make an ioredis client/);
+  test('names node-redis, and what to pass instead', () => {
+    expect((refusal(nodeRedis) as Error).message).toMatch(/is a node-redis client, .* Pass its URL instead/);
+  });
+
+  test('points from ioredis-mock to the memory store', () => {
+    const mock = { options: {}, shaScripts: {}, duplicate: () => {}, defineCommand: () => {} };
+    expect((refusal(mock) as Error).message).toMatch(/is an ioredis-mock client, .* store: 'memory'/);
   });
 
   test('does not tell its password', () => {

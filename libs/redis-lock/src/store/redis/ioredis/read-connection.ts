@@ -1,8 +1,9 @@
-import type { ClusterNode, RedisOptions } from 'ioredis';
+import type { ClusterNode, ClusterOptions, RedisOptions } from 'ioredis';
 import { readValues, refusedValue, type Warn } from './option-values.js';
 import { isClient, isCluster, type RedisClusterNodes, type RedisConnectionSource } from './redis-options.js';
 import { isRedisUrl, optionsIn } from './redis-url.js';
 import { flagFromText } from '../../../shared/from-text.js';
+import { LockArgumentError } from '../../../shared/lock.errors.js';
 
 /**
  * Checks the values of a connection once, before anything is opened, and converts those that came as strings.
@@ -15,10 +16,28 @@ export function readConnection(source: RedisConnectionSource, warn: Warn): Redis
     return url;
   }
   if (typeof source !== 'object' || source === null) return source;
+  refuseOtherClient(source);
   // A client's options keep the meaning that they have for the client itself, so they are only checked.
   if (isClient(source)) readValues(source.options, () => undefined);
   if ('duplicate' in source) return source;
   return isCluster(source) ? readCluster(source, warn) : readServer(source, warn);
+}
+
+/** Recognizes clients by their members, because their class names say nothing: `Class`, `Commander`, or none. */
+function refuseOtherClient(source: object): void {
+  if ('shaScripts' in source && !('sendCommand' in source)) {
+    throw new LockArgumentError(
+      `Option "connection" is an ioredis-mock client, which cannot hold locks. In tests, use store: 'memory' instead.`,
+      'connection',
+    );
+  }
+  if ('isOpen' in source && 'sendCommand' in source && !('defineCommand' in source)) {
+    throw new LockArgumentError(
+      'Option "connection" is a node-redis client, but must be a URL, ioredis options or an ioredis client. ' +
+        "Pass its URL instead: connection: 'redis://…', or for a Cluster, { cluster: [{ host, port }] }.",
+      'connection',
+    );
+  }
 }
 
 function readServer(source: RedisOptions, warn: Warn): RedisOptions {
@@ -36,4 +55,12 @@ function readCluster({ cluster, options }: RedisClusterNodes, warn: Warn): Redis
     cluster: cluster.map((node) => readConnection(node as RedisConnectionSource, warn) as ClusterNode),
     options: { ...options, redisOptions: readValues(options?.redisOptions ?? {}, warn, false) },
   };
+}
+
+/** The ioredis `keyPrefix` of a connection, wherever it's set. */
+export function keyPrefixOf(source: unknown): string | undefined {
+  if (typeof source === 'string') return isRedisUrl(source) ? keyPrefixOf(optionsIn(source)) : undefined;
+  if (typeof source !== 'object' || source === null) return undefined;
+  const { keyPrefix, options, redisOptions } = source as ClusterOptions & { options?: unknown };
+  return keyPrefix?.toString() || (keyPrefixOf(options) ?? keyPrefixOf(redisOptions));
 }
