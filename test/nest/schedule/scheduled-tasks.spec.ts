@@ -56,12 +56,15 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
   test('two tasks with one name → a warning at the start; not where they are of two instances', async () => {
     @Injectable()
     class Jobs {
+      @Cron('0 0 1 1 *')
       @CronLocked('report')
       async one(): Promise<void> {}
 
+      @Cron('0 0 1 1 *')
       @CronLocked('report')
       async other(): Promise<void> {}
 
+      @Cron('0 0 1 1 *')
       @CronLocked('report', { instance: 'payments' })
       async elsewhere(): Promise<void> {}
     }
@@ -79,6 +82,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
   test('a subclass that is a provider beside its base → the task is there twice, and warned of', async () => {
     @Injectable()
     class Base {
+      @Cron('0 0 1 1 *')
       @CronLocked('report')
       async report(): Promise<void> {}
     }

@@ -8,13 +8,14 @@ import { classesIn } from '../service/classes-in.js';
 import type { LockService } from '../service/lock.service.js';
 import { callerWithoutInterceptors } from '../locked/without-interceptors.js';
 import { sharedResultWarnings } from '../idempotent/shared-results.js';
+import { isScheduled } from '../schedule/schedule.js';
 
 /** The decorators that work through an interceptor. */
 const INTERCEPTORS = ['@LockedHandler', '@IdempotentHandler'];
 
 /**
  * Logs at startup, at debug level, which methods are locked, with their keys and options, and tells the telemetry. Logs a warning for methods
- * that Nest calls without the interceptor that would lock them.
+ * that Nest calls without the interceptor that would lock them, and for tasks without a schedule.
  */
 export class LockReport implements OnApplicationBootstrap {
   private readonly logger = new Logger('RedisLock');
@@ -34,6 +35,12 @@ export class LockReport implements OnApplicationBootstrap {
         for (const lock of own) {
           const isTask = lock.task !== undefined;
           const options: LockOptions = lock.options;
+          if (isTask && !options.minHold && !isScheduled(type.prototype as object, name)) {
+            this.logger.warn(
+              `${placeOf(lock.decorator, type, name)}: the method has no @Cron, @Interval or @Timeout, so several nodes can run it ` +
+                'for the same tick. Move @CronLocked to the scheduled method, or set "minHold".',
+            );
+          }
           const mode = options.mode ?? (options.permits === undefined ? 'lock' : 'semaphore');
           for (const template of templatesOf(lock, lockDefaultsOf(type)))
             this.locks.engine.monitor.expect({ template, mode, isTask });

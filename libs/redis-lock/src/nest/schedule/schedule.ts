@@ -3,6 +3,7 @@ import 'reflect-metadata';
 // The metadata that @nestjs/schedule puts on methods. The package doesn't have to be installed.
 const CRON = 'SCHEDULE_CRON_OPTIONS';
 const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';
+const TIMEOUT = 'SCHEDULE_TIMEOUT_OPTIONS';
 
 /** What was passed to `@Cron`. */
 export interface CronMetadata {
@@ -24,4 +25,10 @@ export function scheduleOf(target: object, name: PropertyKey): Schedule {
   if (typeof method !== 'function') return { cron: undefined, intervalMs: undefined };
   const interval = Reflect.getMetadata(INTERVAL, method) as { timeout?: number } | undefined;
   return { cron: Reflect.getMetadata(CRON, method) as CronMetadata | undefined, intervalMs: interval?.timeout };
+}
+
+/** Whether @nestjs/schedule calls a method itself. */
+export function isScheduled(target: object, name: PropertyKey): boolean {
+  const method: unknown = Reflect.get(target, name);
+  return typeof method === 'function' && [CRON, INTERVAL, TIMEOUT].some((key) => Reflect.hasMetadata(key, method));
 }
