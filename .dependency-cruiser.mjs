@@ -5,7 +5,7 @@
  * @type {Record<string, readonly string[]>}
  */
 export const ROOMS = {
-  nest: ['module', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'service', 'http'],
+  nest: ['module', 'leader', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'service', 'http'],
   client: ['tasks', 'kinds', 'inspecting', 'running', 'options', 'key'],
   thread: [],
   engine: ['waiting', 'holding', 'observing', 'common'],

@@ -11,6 +11,7 @@ export {
   type IdempotencyScope,
   type IdempotentHandlerOptions,
 } from './nest/idempotent/idempotent-handler.decorator.js';
+export { Leader, type LeaderOptions } from './nest/leader/leader.decorator.js';
 export { LockDefaults, type LockDefaultsOptions } from './nest/locked/lock-defaults.decorator.js';
 export { LockedHandler, type LockedHandlerOptions } from './nest/handlers/locked-handler.decorator.js';
 export type { ReturnKind } from './nest/locked/locked-kinds.js';

@@ -38,6 +38,11 @@ export function attachLockService(self: object, locks: unknown, instance?: strin
   Reflect.set(self, property, locks);
 }
 
+/** The service that Nest has injected for the decorators of an object, if it built the object. */
+export function injectedService(self: object, instance: string | undefined): unknown {
+  return Reflect.get(self, serviceProperty(instance));
+}
+
 function serviceProperty(instance: string | undefined): symbol {
   const known = serviceProperties.get(instance);
   if (known) return known;
@@ -47,7 +52,7 @@ function serviceProperty(instance: string | undefined): symbol {
 }
 
 /** Makes Nest inject a lock service into the instances of a class. */
-function receiveService(target: object, instance: string | undefined): void {
+export function receiveService(target: object, instance: string | undefined): void {
   const property = serviceProperty(instance);
   if (Object.hasOwn(target, property)) return;
   if (!(property in target)) Inject(getLockServiceToken(instance))(target, property);

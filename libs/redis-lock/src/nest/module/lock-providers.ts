@@ -9,6 +9,7 @@ import { ScheduledTasks } from '../schedule/scheduled-tasks.js';
 import type { RedisLockModuleOptions } from '../service/module-options.js';
 import { LockInstances } from './lock-instances.js';
 import { RedisLockLastModule } from './shutdown.modules.js';
+import { Leaders } from '../leader/leaders.js';
 
 /**
  * Adds the providers of an instance to a module.
@@ -38,6 +39,11 @@ export function withLockProviders(
       provide: ScheduledTasks,
       inject: [ModulesContainer, token],
       useFactory: (modules: ModulesContainer, locks: LockService) => new ScheduledTasks(modules, locks, name),
+    },
+    {
+      provide: Leaders,
+      inject: [ModulesContainer, token],
+      useFactory: (modules: ModulesContainer, locks: LockService) => new Leaders(modules, locks, name),
     },
     {
       // A provider of its own, so that it also sees a service that a test has put in place of ours.

@@ -1,16 +1,21 @@
 import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
+import type { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
 
 /** The classes of all providers and controllers, without duplicates. */
 export function classesIn(modules: ModulesContainer): Set<Type> {
-  const classes = new Set<Type>();
+  return new Set([...providersIn(modules)].map(([type]) => type));
+}
+
+/** All providers and controllers, each with its class. */
+export function* providersIn(modules: ModulesContainer): Generator<[Type, InstanceWrapper]> {
   for (const { providers, controllers } of modules.values()) {
-    for (const { metatype, instance } of [...providers.values(), ...controllers.values()]) {
-      const type = isClass(metatype) ? metatype : (instance as object | undefined)?.constructor;
-      if (isClass(type)) classes.add(type);
+    for (const wrapper of [...providers.values(), ...controllers.values()]) {
+      const { metatype, instance, isFactory } = wrapper;
+      const type = isClass(metatype) && !isFactory ? metatype : (instance as object | undefined)?.constructor;
+      if (isClass(type)) yield [type, wrapper];
     }
   }
-  return classes;
 }
 
 /** A factory is a function too. */

@@ -2,8 +2,9 @@ import { isPromise } from 'node:util/types';
 import { LockClient } from '../../client/lock-client.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockService } from './lock.service.js';
+import { Election } from '../../client/kinds/election.js';
 
-/** The methods that decorators rely on to acquire a lock and to run the work. All of them return promises. */
+/** The methods that decorators rely on to acquire a lock and to run the work. All but `elect` return promises. */
 const NEEDED: readonly unknown[] = [
   'acquire',
   'acquireOptional',
@@ -11,6 +12,7 @@ const NEEDED: readonly unknown[] = [
   'takeTick',
   'complete',
   'idempotent',
+  'elect',
 ] satisfies (keyof LockService)[];
 
 /**
@@ -27,7 +29,7 @@ export function refuseEmptyMock(locks: LockService, called: string): LockService
       if (!NEEDED.includes(name)) return member;
       return (...args: unknown[]): unknown => {
         const result: unknown = typeof member === 'function' ? member.apply(mock, args) : undefined;
-        if (isPromise(result)) return result;
+        if (isPromise(result) || result instanceof Election) return result;
         throw new LockArgumentError(
           `${called} did not run, because its LockService is a mock. Import RedisLockModule.forRoot({ store: 'memory' }) ` +
             "in the testing module, or provide a RecordingLockService from 'nestjs-redis-lock/testing' instead of the mock.",

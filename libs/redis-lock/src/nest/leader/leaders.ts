@@ -1,0 +1,50 @@
+import type { OnApplicationBootstrap } from '@nestjs/common';
+import type { ModulesContainer } from '@nestjs/core';
+import type { ElectionCallbacks } from '../../client/kinds/leader-term.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
+import { injectedService } from '../locked/locked-method.js';
+import { providersIn } from '../service/classes-in.js';
+import type { LockService } from '../service/lock.service.js';
+import { refuseEmptyMock } from '../service/mocked-service.js';
+import { candidacyOf, type Candidacy } from './leader.decorator.js';
+
+/** Starts the elections of an instance's `@Leader` providers. The service ends them when it shuts down. */
+export class Leaders implements OnApplicationBootstrap {
+  constructor(
+    private readonly modules: ModulesContainer,
+    private readonly locks: LockService,
+    /** The name of the instance. */
+    private readonly instance: string | undefined,
+  ) {}
+
+  onApplicationBootstrap(): void {
+    // A provider with an alias is listed twice.
+    for (const [provider, { key, options }] of new Map(this.candidates())) {
+      refuseEmptyMock(this.locks, `${provider.constructor.name}.onElected`).elect(key, {
+        ...options,
+        onElected: (leadership) => provider.onElected(leadership),
+        onRevoked: (reason, leadership) => provider.onRevoked?.(reason, leadership),
+      });
+    }
+  }
+
+  private *candidates(): Generator<[ElectionCallbacks, Candidacy]> {
+    for (const [type, wrapper] of providersIn(this.modules)) {
+      const candidacy = candidacyOf(type);
+      if (!candidacy || candidacy.instance !== this.instance) continue;
+      const where = `@Leader on ${type.name}`;
+      if (wrapper.isTransient || !wrapper.isDependencyTreeStatic()) {
+        throw new LockArgumentError(
+          `${where}: the provider must be a singleton. Remove its scope and any request-scoped dependencies.`,
+          where,
+        );
+      }
+      const provider = wrapper.instance as ElectionCallbacks;
+      if (typeof provider.onElected !== 'function') {
+        throw new LockArgumentError(`${where}: the class needs an onElected(leadership) method.`, where);
+      }
+      // Modules that aren't global can each have a service of the same name.
+      if ((injectedService(provider, this.instance) ?? this.locks) === this.locks) yield [provider, candidacy];
+    }
+  }
+}

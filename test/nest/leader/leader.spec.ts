@@ -1,0 +1,122 @@
+import { expect, jest, test } from '@jest/globals';
+import { Inject, Injectable, Scope, type Provider } from '@nestjs/common';
+import { REQUEST } from '@nestjs/core';
+import { Test } from '@nestjs/testing';
+import {
+  currentLock,
+  getLockServiceToken,
+  Leader,
+  LockService,
+  RedisLockModule,
+  type ElectionCallbacks,
+  type Leadership,
+  type RevocationReason,
+} from 'nestjs-redis-lock';
+import { describeWithRedis } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
+import { locksOf, NestFixture } from '../support/nest-fixture.js';
+
+@Injectable()
+@Leader('feed', { ttl: '10s' })
+class Feed implements ElectionCallbacks {
+  readonly calls: string[] = [];
+  leadership: Leadership | undefined;
+
+  onElected(leadership: Leadership): void {
+    this.leadership = leadership;
+    this.calls.push(`elected inside ${currentLock()?.key}`);
+  }
+
+  onRevoked(reason: RevocationReason): void {
+    this.calls.push(reason);
+  }
+}
+
+async function elected(feed: Feed): Promise<Leadership> {
+  await waitFor(() => feed.leadership !== undefined);
+  return feed.leadership as Leadership;
+}
+
+describeWithRedis('@Leader', () => {
+  const fixture = NestFixture.use();
+
+  test('elects one node, and the next one when that shuts down', async () => {
+    const app = await fixture.module({ providers: [Feed] });
+    const first = app.get(Feed);
+    const term = await elected(first);
+    expect(term.remaining).toBeLessThanOrEqual(10_000);
+    const { asked } = await fixture.watchAsking('feed');
+    const second = (await fixture.module({ providers: [Feed] })).get(Feed);
+    await asked();
+    expect(second.calls).toEqual([]);
+
+    await app.close();
+    expect(first.calls).toEqual(['elected inside feed', 'shutdown']);
+    expect((await elected(second)).fencingToken).toBeGreaterThan(term.fencingToken);
+  });
+
+  test.each<[string, Provider[]]>([
+    ['a subclass', [{ provide: Feed, useClass: class extends Feed {} }]],
+    ['the result of a factory', [{ provide: Feed, useFactory: () => new Feed() }]],
+    ['a provider with an alias', [Feed, { provide: 'alias', useExisting: Feed }]],
+  ])('makes %s one candidate', async (_, providers) => {
+    const app = await Test.createTestingModule({ imports: [fixture.lockModule()], providers }).compile();
+    fixture.closeLater(() => app.close());
+    const elect = jest.spyOn(locksOf(app), 'elect');
+    await app.init();
+    await elected(app.get(Feed));
+    expect(elect).toHaveBeenCalledTimes(1);
+  });
+
+  test('uses the instance that it names', async () => {
+    @Leader('other', { instance: 'local' })
+    class Local extends Feed {}
+    const imports = [RedisLockModule.forRoot({ name: 'local', store: 'memory' })];
+    const app = await fixture.module({ imports, providers: [Local] });
+    await elected(app.get(Local));
+    expect(await app.get<LockService>(getLockServiceToken('local')).isLocked('other')).toBe(true);
+    expect(await locksOf(app).isLocked('other')).toBe(false);
+  });
+
+  test('fails to start without its module', async () => {
+    await expect(fixture.compile({ providers: [Feed] })).rejects.toThrow('import RedisLockModule.forRoot');
+  });
+
+  @Injectable()
+  class PerRequest extends Feed {
+    constructor(@Inject(REQUEST) readonly request: unknown) {
+      super();
+    }
+  }
+  const inMemory = (provider: Provider): ReturnType<typeof Test.createTestingModule> =>
+    Test.createTestingModule({ imports: [RedisLockModule.forRoot({ store: 'memory' })], providers: [provider] });
+
+  test.each<[string, Provider, string]>([
+    ['a request-scoped dependency', PerRequest, '@Leader on PerRequest: the provider must be a singleton'],
+    ['a transient provider', { provide: Feed, useClass: Feed, scope: Scope.TRANSIENT }, 'must be a singleton'],
+    ['no hook', { provide: Feed, useValue: Object.assign(new Feed(), { onElected: null }) }, 'needs an onElected'],
+  ])('fails to start with %s', async (_, provider, message) => {
+    const app = await inMemory(provider).compile();
+    await expect(app.init()).rejects.toThrow(message);
+  });
+
+  test('fails to start with an empty mock of the service', async () => {
+    const app = await inMemory(Feed).overrideProvider(LockService).useValue({ elect: jest.fn() }).compile();
+    await expect(app.init()).rejects.toThrow(/Feed\.onElected .* mock/);
+  });
+
+  test.each<[string, unknown, RegExp]>([
+    ['', {}, /key/],
+    ['feed', null, /@Leader on Bad/],
+    ['feed', { ttl: 'soon' }, /@Leader on Bad.*"ttl"/],
+    ['feed', { wait: 0 }, /"wait"/],
+    ['feed', { instance: '' }, /instance/],
+  ])('refuses %j with %j when the class is defined', (key, options, message) => {
+    expect(() => Leader(key, options as never)(class Bad extends Feed {})).toThrow(message);
+  });
+
+  test('refuses a method, and a second election', () => {
+    expect(() => Reflect.apply(Leader('feed'), undefined, [Feed.prototype, 'onElected'])).toThrow('class decorator');
+    expect(() => Leader('second')(Feed)).toThrow('only one');
+  });
+});
