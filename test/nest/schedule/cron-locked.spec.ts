@@ -95,7 +95,9 @@ describeWithRedis('@CronLocked', () => {
       expect({ tick, ran: ran.length, skipped: at(tick).length - ran.length }).toEqual({ tick, ran: 1, skipped: 2 });
     }
     expect(fixture.logs.of('error')).toEqual([]);
-    expect(fixture.logs.of('warn')).toEqual([]);
+    expect(fixture.logs.of('warn')).toEqual(
+      Array(3).fill(expect.stringContaining('ByHand.failing: the method has no @Cron')),
+    );
   });
 
   test('while one node runs → another skips at once, with the reason; its lock stays for minHold', async () => {
