@@ -135,7 +135,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
 
   test('cannot be found out if the server is away', async () => {
     const { code, stdout, stderr } = await cli(['conformance', '--url', 'redis://127.0.0.1:1']);
-    expect(stderr).toMatch(/^error: Redis is out of reach \(connect ECONNREFUSED 127\.0\.0\.1:1\)/);
+    expect(stderr).toMatch(/^error: Redis is unreachable \(connect ECONNREFUSED 127\.0\.0\.1:1\)/);
     expect([code, stdout]).toEqual([2, '']);
   });
 });

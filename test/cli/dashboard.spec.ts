@@ -61,7 +61,7 @@ describe('The page of the command line', () => {
       expect(await ask(url, `${name}:${port}`)).toMatchObject({ status: 200 });
     }
     for (const host of [`evil.example:${port}`, `localhost.evil.example:${port}`, 'localhost', 'localhost:1']) {
-      const refused = { status: 403, body: `This page answers only at ${url}\n` };
+      const refused = { status: 403, body: `This dashboard is only available at ${url}\n` };
       expect(await ask(url, host)).toEqual(refused);
       expect(await ask(url, host, 'POST')).toEqual(refused);
     }
@@ -80,14 +80,18 @@ describe('The page of the command line', () => {
   test('is there while Redis is away, and says so', async () => {
     const program = await serve([], NOWHERE);
     const page = await watch(program.url);
-    expect(await page.until('it has a problem', ({ problems }) => problems?.[0])).toContain('Redis is out of reach');
+    expect(await page.until('it has a problem', ({ problems }) => problems?.[0])).toContain('Redis is unreachable');
     expect(await program.end()).toBe(0);
-    expect(program.stderr).toMatch(/^warning: Redis is out of reach, .* ECONNREFUSED 127\.0\.0\.1:1\n$/);
+    expect(program.stderr).toMatch(/^warning: Redis is unreachable, .* ECONNREFUSED 127\.0\.0\.1:1\n$/);
   });
 
   test.each([
-    ['a wrong password', ['--user', 'nobody'], /^error: Redis refuses the password/],
-    ['a port that is no number', ['--port', 'http'], /^error: --port takes a number up to 65535\nWrite --port 7420/],
+    ['a wrong password', ['--user', 'nobody'], /^error: Redis rejected the password/],
+    [
+      'a port that is no number',
+      ['--port', 'http'],
+      /^error: --port must be a number from 0 to 65535\nUse --port 7420/,
+    ],
   ])('exits with 2 for %s', async (_, args, says) => {
     const program = ['dashboard', '--port', '0', '--url', fixture.server.url, ...args];
     const { code, stdout, stderr } = await cli(program, { REDIS_PASSWORD: 'hunter2' });
@@ -98,7 +102,9 @@ describe('The page of the command line', () => {
   test('exits with 2 if the port is taken, and says what to do', async () => {
     const { port } = new URL((await serve()).url);
     const { code, stderr } = await cli(['dashboard', '--port', port, '--url', fixture.server.url]);
-    expect(stderr).toBe(`error: Port ${port} is taken\nGive another one, or --port 0 for any that is free.\n`);
+    expect(stderr).toBe(
+      `error: Port ${port} is already in use\nChoose another port, or use --port 0 to pick a free one.\n`,
+    );
     expect(code).toBe(2);
   });
 });

@@ -70,7 +70,7 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
     fixture.closeLater(() => redis.disconnect());
     expect(await redis.persist('lock:{order:7}')).toBe(1);
     expect(withoutTimes((await examine(['--url', server.url])).findings)).toEqual([
-      'FAIL endless locks: No expiry, so nobody ever gets them: lock:{order:7}',
+      'FAIL endless locks: No expiry, so they can never be acquired: lock:{order:7}',
     ]);
   });
 
@@ -78,11 +78,11 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
     const findings = await withData(async (redis) =>
       redis.hset('lock:{order:7}', 'app-1-ab#1/1797534070370000', '1797534100370'),
     );
-    expect(findings).toEqual(['FAIL endless locks: No expiry, so nobody ever gets them: lock:{order:7}']);
+    expect(findings).toEqual(['FAIL endless locks: No expiry, so they can never be acquired: lock:{order:7}']);
   });
 
   test("somebody who waits and doesn't listen", async () => {
     const findings = await withData(async (redis) => redis.zadd('lock:{order:7}:queue', 1, 'app-1-ab#1'));
-    expect(findings).toEqual(["WARN queues: Wait but don't listen, so they are passed over: app-1-ab"]);
+    expect(findings).toEqual(['WARN queues: Waiting but not subscribed, so they are skipped: app-1-ab']);
   });
 });

@@ -33,7 +33,7 @@ describeWithRedisServer('The doctor finds', () => {
 
   test('a policy that evicts locks', async () => {
     const findings = await findingsOf(['--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru']);
-    expect(findings).toEqual(['FAIL eviction: maxmemory-policy allkeys-lru: a full memory evicts locks']);
+    expect(findings).toEqual(['FAIL eviction: maxmemory-policy allkeys-lru: locks are evicted when memory is full']);
   });
 
   test('a full memory', async () => {
@@ -43,7 +43,7 @@ describeWithRedisServer('The doctor finds', () => {
 
   test('a restart that forgets all locks', async () => {
     expect(await findingsOf(['--appendonly', 'no'])).toEqual([
-      'WARN persistence: Nothing is on disk: a restart forgets all locks while their holders work',
+      'WARN persistence: Persistence is off: a restart loses all locks while their holders are still running',
     ]);
   });
 
@@ -51,13 +51,13 @@ describeWithRedisServer('The doctor finds', () => {
     const server = await fixture.ownRedis('--appendonly', 'no');
     const { stdout } = await cli(['doctor', '--url', server.url]);
     expect(stdout).toMatch(
-      /→ Run redis-cli config set appendonly yes, then redis-cli config rewrite, or .*redis\.conf/,
+      /→ Run redis-cli config set appendonly yes, then redis-cli config rewrite \(or .*redis\.conf/,
     );
   });
 
   test('a restart that forgets the latest locks', async () => {
     expect(await findingsOf(['--appendonly', 'no', '--save', '60 1'])).toEqual([
-      'WARN persistence: Snapshots only: a restart forgets the locks since the last one',
+      'WARN persistence: Snapshots only: a restart loses the locks acquired since the last one',
     ]);
   });
 
@@ -71,15 +71,15 @@ describeWithRedisServer('The doctor finds', () => {
   test('a command that was renamed', async () => {
     expect(await findingsOf(['--rename-command', 'ZPOPMIN', 'hidden'])).toEqual([
       'FAIL renamed commands: Unknown to this server: zpopmin',
-      expect.stringMatching(/^FAIL scripts: .*this Redis lacks a command that the locks are made of/),
+      expect.stringMatching(/^FAIL scripts: .*this Redis lacks a command that locks need/),
     ]);
   });
 
   test('a renamed command that locks can do without, and says what it costs', async () => {
     const findings = await findingsOf(['--rename-command', 'PUBSUB', 'hidden']);
     expect(findings).toContainEqual(
-      'WARN renamed commands: Unknown to this server: pubsub|numsub. Without, a process that dies while it ' +
-        'waits delays the next one by 3 s',
+      'WARN renamed commands: Unknown to this server: pubsub|numsub. As a result, a process that dies while ' +
+        'waiting delays the next waiter by 3 s',
     );
   });
 
@@ -95,20 +95,20 @@ describeWithRedisServer('The doctor finds', () => {
   test('a user of another prefix', async () => {
     const { findings } = await asUser([...documentedRights('lock'), '+config|get'], ['--prefix', 'orders']);
     expect(findings).toContainEqual('FAIL permissions: User locks may not use the keys orders:*');
-    expect(findings).toContainEqual(expect.stringMatching(/^WARN messages: Nobody can be told that it's their turn/));
+    expect(findings).toContainEqual(expect.stringMatching(/^WARN messages: Waiters cannot be notified/));
   });
 
   test('no fault with the user that the documentation makes, and skips what that one may not ask', async () => {
     const { code, findings } = await asUser(documentedRights('lock'));
     expect(findings.filter((line) => !line.startsWith('SKIP'))).toEqual([]);
-    expect(findings).toContainEqual(expect.stringMatching(/^SKIP persistence: Redis doesn't tell: NOPERM/));
+    expect(findings).toContainEqual(expect.stringMatching(/^SKIP persistence: Not reported by Redis: NOPERM/));
     expect(code).toBe(0);
   });
 
   test('a wrong password, and keeps it to itself', async () => {
     const server = await fixture.ownRedis('--requirepass', 'right');
     const { code, all } = await examine(['--url', `redis://:hunter2@127.0.0.1:${server.port}`]);
-    expect(all).toEqual([expect.stringMatching(/^FAIL connection: Redis refuses the password/)]);
+    expect(all).toEqual([expect.stringMatching(/^FAIL connection: Redis rejected the password/)]);
     expect(all.join()).not.toContain('hunter2');
     expect(code).toBe(1);
   });
@@ -118,14 +118,14 @@ describeWithRedisServer('The doctor finds', () => {
     const findings = await findingsOf(['--replicaof', `127.0.0.1 ${master.port}`]);
     const moot = ['permissions', 'renamed commands', 'scripts', 'min-replicas'];
     expect(findings).toEqual([
-      'FAIL role: This is a replica, which takes no locks',
-      ...moot.map((check) => `SKIP ${check}: Only a master can tell: this is a replica`),
+      'FAIL role: This is a replica, which cannot grant locks',
+      ...moot.map((check) => `SKIP ${check}: Cannot be checked on a replica`),
     ]);
   });
 
   test('a node of a Cluster in place of one Redis', async () => {
     const findings = await findingsOf(['--cluster-enabled', 'yes']);
-    expect(findings).toContainEqual('FAIL role: This is a node of a Cluster');
+    expect(findings).toContainEqual('FAIL role: This is a Cluster node');
   });
 
   test('a server that hangs', async () => {
@@ -134,7 +134,7 @@ describeWithRedisServer('The doctor finds', () => {
     fixture.closeLater(() => server.resume());
     const { code, findings } = await examine(['--url', server.url, '--timeout', '200ms']);
     expect(findings).toEqual([
-      expect.stringMatching(/^FAIL connection: .*it takes the connection, but does not answer/),
+      expect.stringMatching(/^FAIL connection: .*it accepts the connection but does not respond/),
     ]);
     expect(code).toBe(1);
   });
@@ -172,7 +172,7 @@ describeWithFaketime('The doctor finds', () => {
     await using server = await startRedis({ args: KEPT, clockOffset: '-90s' });
     const { findings } = await examine(['--url', server.url]);
     expect(withoutTimes(findings)).toEqual([
-      expect.stringMatching(/^WARN clock: The clock of the server is 1m \d+s behind ours$/),
+      expect.stringMatching(/^WARN clock: The server clock is 1m \d+s behind ours$/),
     ]);
   });
 });

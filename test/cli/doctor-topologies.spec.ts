@@ -23,7 +23,7 @@ describeWithRedisServer('The doctor finds', () => {
   test('two nodes that are one server', async () => {
     const [one, two] = [await fixture.ownRedis(...ALWAYS), await fixture.ownRedis(...ALWAYS)];
     expect(await redlock(one.url, two.url, `redis://localhost:${one.port}`)).toEqual([
-      `FAIL independence: 127.0.0.1:${one.port} and localhost:${one.port} are one server`,
+      `FAIL independence: 127.0.0.1:${one.port} and localhost:${one.port} are the same server`,
     ]);
   });
 
@@ -41,7 +41,7 @@ describeWithRedisServer('The doctor finds', () => {
     await away.stop();
     expect(await redlock(one.url, two.url, away.url)).toEqual([
       expect.stringMatching(/^FAIL connection: .*ECONNREFUSED/),
-      'WARN persistence: appendfsync everysec: a node that restarts without its locks breaks exclusion',
+      'WARN persistence: appendfsync everysec: a node that restarts without its locks breaks mutual exclusion',
     ]);
   });
 
@@ -56,7 +56,7 @@ describeWithRedisServer('The doctor finds', () => {
     ]);
     expect(withoutTimes(findings)).toEqual([
       'WARN min-replicas: A master that is cut off from its replicas still grants locks',
-      'WARN sentinels: 1 Sentinel, quorum 1: if one fails, nobody replaces the master',
+      'WARN sentinels: 1 Sentinel, quorum 1: if one fails, failover is impossible',
     ]);
   });
 
@@ -71,7 +71,7 @@ describeWithRedisServer('The doctor finds', () => {
       what: 'the others know that the third node has failed',
     });
     const { findings } = await examine(['--cluster', `127.0.0.1:${first.port}`]);
-    expect(findings).toContainEqual('FAIL slots: 1 of 16384 slots are served by nobody, and their locks refused');
+    expect(findings).toContainEqual('FAIL slots: 1 of 16384 slots are not served, so their locks are unavailable');
     expect(findings).toContainEqual(expect.stringMatching(/^WARN nodes: Failing: 127\.0\.0\.1:\d+ \(master,fail\)$/));
     expect(findings).toContainEqual(expect.stringMatching(/^FAIL connection: .*ECONNREFUSED/));
   });

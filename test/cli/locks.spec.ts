@@ -88,7 +88,7 @@ describeWithRedisServer('On the command line', () => {
     const args = ['release', 'order:7', '--yes', '--by', 'ops: incident 12', ...flags()];
     const { code, stdout } = await cli(args);
     expect(stdout).toMatch(
-      /^Taken from \S+:\d+, which was sent a notice\. If it misses that, it may work on for up to \d[\w ]+\.\nNow held by \S+:\d+\.\n$/,
+      /^Taken from \S+:\d+, which was sent a notice\. If it misses the notice, it may keep working for up to \d[\w ]+\.\nNow held by \S+:\d+\.\n$/,
     );
     expect(code).toBe(0);
     await expect(lost).resolves.toMatchObject({
@@ -111,7 +111,7 @@ describeWithRedisServer('On the command line', () => {
   test('release refuses without a terminal, unless it is told not to ask', async () => {
     await fixture.client().acquire('order:7');
     const { code, stderr } = await cli(['release', 'order:7', ...flags()]);
-    expect(stderr).toBe('error: There is no terminal to ask you\nGive --yes.\n');
+    expect(stderr).toBe('error: Cannot ask for confirmation without a terminal\nPass --yes.\n');
     expect(code).toBe(2);
     expect(await fixture.isFree('order:7')).toBe(false);
   });

@@ -31,7 +31,7 @@ describeWithTerminal('In a terminal', () => {
     const terminal = run(['watch', '--interval', '100ms', '--timeout', '300ms']);
     await terminal.shows(/order:7/);
     fixture.server.pause();
-    await terminal.shows(/not answered|out of reach|did not answer|no answer/i);
+    await terminal.shows(/no response|timed out|unreachable|did not respond/i);
     fixture.server.resume();
     const { length } = terminal.shown;
     await terminal.shows(/1 locked, by waiting/, length);
@@ -43,7 +43,7 @@ describeWithTerminal('In a terminal', () => {
   test('release names the holder and what follows, and takes no for an answer', async () => {
     await fixture.client().acquire('order:7');
     const terminal = run(['release', 'order:7']);
-    await terminal.shows(new RegExp(`:${process.pid} [^]*two callers work at the same time[^]*Take order:7 away\\? `));
+    await terminal.shows(new RegExp(`:${process.pid} [^]*two callers run at the same time[^]*Take order:7 away\\? `));
     terminal.type('n\n');
     expect(await terminal.exit()).toBe(1);
     expect(await fixture.isFree('order:7')).toBe(false);
@@ -66,7 +66,7 @@ describeWithTerminal('In a terminal', () => {
     const second = await fixture.client().acquire('order:7');
     terminal.type('y\n');
     expect(await terminal.exit()).toBe(1);
-    expect(terminal.shown).toContain('Whoever held order:7 has released it in the meantime.');
+    expect(terminal.shown).toContain('The holder of order:7 has already released it.');
     expect(await fixture.holds('order:7')).toEqual([expect.stringContaining(String(second.fencingToken))]);
   });
 

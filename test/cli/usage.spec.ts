@@ -12,18 +12,21 @@ describe('A command line that is wrong exits with 2, and says what to write', ()
     [[...REDIS, 'list'], /unknown option '--url'[^]*Flags follow the command/],
     [['inspect', ...REDIS], /missing required argument 'key'/],
     [['release', 'order:7', 'order:8', '--yes', ...REDIS], /too many arguments/],
-    [['list'], /Which Redis\?\nGive --url redis:\/\/localhost:6379, or set REDIS_URL/],
-    [['list', '--url', 'localhost:6379'], /--url is no URL of a Redis\nWrite redis:\/\/host:port/],
-    [['list', '--url', 'redis://a', '--cluster', 'b:1'], /--url and --cluster exclude each other/],
-    [['list', '--sentinel', 'a:1'], /--sentinel and --master-name belong together/],
-    [['list', '--cluster', 'redis://:hunter2@a'], /--cluster takes addresses\nWrite --cluster host:port,host:port/],
+    [['list'], /No Redis server specified\nPass --url redis:\/\/localhost:6379, or set REDIS_URL/],
+    [['list', '--url', 'localhost:6379'], /--url is not a valid Redis URL\nUse redis:\/\/host:port/],
+    [['list', '--url', 'redis://a', '--cluster', 'b:1'], /--url and --cluster cannot be used together/],
+    [['list', '--sentinel', 'a:1'], /--sentinel and --master-name must be used together/],
+    [
+      ['list', '--cluster', 'redis://:hunter2@a'],
+      /--cluster must be a list of addresses\nUse --cluster host:port,host:port/,
+    ],
     [['list', '--node', 'redis://a,redis://b'], /odd number/],
-    [['list', '--limit', '0', ...REDIS], /--limit takes a number from 1/],
-    [['list', '--timeout', 'soon', ...REDIS], /"--timeout" is 'soon', but must be a duration/],
-    [['list', '--prefix', 'a b', ...REDIS], /"--prefix" is 'a b'/],
+    [['list', '--limit', '0', ...REDIS], /--limit must be a positive integer/],
+    [['list', '--timeout', 'soon', ...REDIS], /"--timeout" must be a duration.*\(got 'soon'\)/],
+    [['list', '--prefix', 'a b', ...REDIS], /"--prefix" may only .*\(got 'a b'\)/],
     [['list', '--tls-ca', '/nowhere.pem', ...REDIS], /--tls-ca can't be read/],
-    [['watch', ...REDIS], /A live table needs a terminal\nGive --json, or use list/],
-    [['completion', 'tcsh'], /No completion for this shell\nWrite bash, zsh, fish/],
+    [['watch', ...REDIS], /A live table needs a terminal\nPass --json, or use list/],
+    [['completion', 'tcsh'], /Unsupported shell\nUse bash, zsh, fish/],
   ])('%j', async (args, says) => {
     const { code, stdout, stderr } = await cli(args);
     expect(stderr).toMatch(says);
@@ -55,7 +58,7 @@ describe('A command line that is wrong exits with 2, and says what to write', ()
 
 test('no connection exits with 2', async () => {
   const { code, stderr } = await cli(['list', ...REDIS]);
-  expect(stderr).toMatch(/^error: Redis is out of reach \(connect ECONNREFUSED 127\.0\.0\.1:1\)/);
+  expect(stderr).toMatch(/^error: Redis is unreachable \(connect ECONNREFUSED 127\.0\.0\.1:1\)/);
   expect(code).toBe(2);
 });
 

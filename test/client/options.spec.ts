@@ -101,7 +101,7 @@ describeWithRedisServer('Input: options', () => {
       for (const [given, message] of [
         [null, 'the options must be an object'],
         ['10s', 'the options must be an object'],
-        [{ waitt: 1 }, 'there is no option "waitt"'],
+        [{ waitt: 1 }, 'unknown option "waitt"'],
       ]) {
         const error = await rejection((async () => call(client, given as never))());
         expect(error).toBeInstanceOf(LockArgumentError);
@@ -129,8 +129,8 @@ describeWithRedisServer('Input: options', () => {
 
   test('a telemetry or logger that is none → an error when the client is made', () => {
     const make = (options: object) => () => createLockClient({ store: 'memory', ...options });
-    expect(make({ telemetry: {} })).toThrow('option "telemetry" is {}, but must be an object with observe');
-    expect(make({ logger: null })).toThrow('option "logger" is null, but must be an object with warn');
+    expect(make({ telemetry: {} })).toThrow('option "telemetry" must be an object with observe (got {})');
+    expect(make({ logger: null })).toThrow('option "logger" must be an object with warn (got null)');
   });
 
   test.each([

@@ -175,7 +175,7 @@ describeWithRedisServer('Shared holds', () => {
   test.each([
     ['a semaphore', { permits: 2 }, 'cannot be joined'],
     ['a reader', { mode: 'read' }, 'cannot be joined'],
-    ['minHold', { minHold: '1s' }, 'it has "minHold"'],
+    ['minHold', { minHold: '1s' }, 'it uses "minHold"'],
   ] as const)('%s is not handed over, and says why', async (_, options, why) => {
     const [mine] = twoNodes();
     const lock = await mine.acquire('order', options);
@@ -191,7 +191,7 @@ describeWithRedisServer('Shared holds', () => {
     await released.release();
     expect(() => released.serialize()).toThrow(LockArgumentError);
     await using both = await mine.acquire(['order', 'stock']);
-    expect(() => both.serialize()).toThrow('serialize each, with currentLock(key)');
+    expect(() => both.serialize()).toThrow('Serialize each one with currentLock(key)');
     const text = both.run(() => currentLock('stock').serialize());
     await using joined = await mine.join(text);
     expect(joined.key).toBe('stock');
@@ -203,13 +203,13 @@ describeWithRedisServer('Shared holds', () => {
     async (text) => {
       await expect(fixture.client().join(text as string)).rejects.toMatchObject({
         code: 'LOCK_ARGUMENT',
-        message: expect.stringContaining('is no lock that was handed over'),
+        message: expect.stringContaining('is not a serialized lock'),
       });
     },
   );
 
   test.each([
-    [{ wait: '1s' }, 'join: there is no option "wait"'],
+    [{ wait: '1s' }, 'join: unknown option "wait"'],
     [{ ttl: 0 }, 'option "ttl"'],
   ])('%j is refused', async (options, message) => {
     await expect(fixture.client().join('lock:1:12:0:order', options as never)).rejects.toThrow(message);

@@ -13,7 +13,7 @@ describe('LockDashboardModule', () => {
   ])('refuses to show the locks to everybody %s', (_, options) => {
     expect(thrownBy(() => LockDashboardModule.forRoot(options))).toMatchObject({
       code: 'LOCK_ARGUMENT',
-      message: expect.stringMatching(/give "guards".*set "insecure" to true/),
+      message: expect.stringMatching(/set "guards".*set "insecure" to true/),
     });
   });
 });

@@ -31,7 +31,7 @@ describeWithRedis('The page for locks survives', () => {
     for (const text of ['', 'null', '5', '{', '{"ask":1}']) await fixture.redis.publish(channel(), text);
     await fixture.lockElsewhere('order:7');
     await page.until('it goes on', ({ locks }) => locks?.changed.some(({ key }) => key === 'order:7'));
-    expect(fixture.logs.of('warn').filter((line) => line.includes('brought up to date'))).toEqual([]);
+    expect(fixture.logs.of('warn').filter((line) => line.includes('failed to refresh'))).toEqual([]);
   });
 
   test.each(PLATFORMS)('somebody who leaves while a guard takes its time, on %s', async (platform) => {

@@ -27,7 +27,7 @@ describeWithRedis('The page of one lock', () => {
       await page.getByRole('rowheader').getByRole('link', { name: 'order:7' }).click();
       await page.getByRole('heading', { level: 1, name: 'order:7' }).waitFor();
       expect(await textOf(page.locator('.verdict', { hasText: '1 caller' }))).toBe(
-        'Held by web-2 (pid 411) for 4 minutes. 1 caller waits for it.',
+        'Held by web-2 (pid 411) for 4 minutes. 1 caller is waiting for it.',
       );
       expect(await textOf(table(page, 'Holders'))).toMatch(/^web-2 \(pid 411\) 4m .*since .* Release…$/);
       expect(await textOf(table(page, 'Queue'))).toMatch(new RegExp(`^1 .*\\(pid ${process.pid}\\) .* Remove…$`));

@@ -24,15 +24,15 @@ describeWithRedis('The list of locks', () => {
       await lockOnHost(fixture, 'order:7', { heldMs: 240_000 });
       const calm = await fixture.lockElsewhere('report');
       const page = await openLocks(browser, `${url}/locks`);
-      await page.getByRole('heading', { level: 1, name: '2 locks held · 0 callers wait' }).waitFor();
+      await page.getByRole('heading', { level: 1, name: '2 locks held · 0 callers waiting' }).waitFor();
       expect(await textOf(page.locator('.verdict:not(.trouble)'))).toBe('No lock keeps its callers waiting for long.');
       const waiting = locks.run('order:7', () => 'done', { wait: '1m' });
       const verdict = await textOf(page.locator('.verdict.trouble'));
-      expect(verdict).toBe('⚠ order:7 has been held for 4 minutes by web-2 (pid 411), and 1 caller waits for it.');
+      expect(verdict).toBe('⚠ order:7 has been held for 4 minutes by web-2 (pid 411), and 1 caller is waiting for it.');
       expect(await page.title()).toBe('(1) Locks');
       expect(await textOf(rowOf(page, 'order:7'))).toMatch(/^order:7 order:<> ⚠ 1 .* web-2 \(pid 411\) for 4m/);
       await calm.release();
-      await page.getByRole('heading', { name: '1 lock held · 1 caller waits' }).waitFor();
+      await page.getByRole('heading', { name: '1 lock held · 1 caller waiting' }).waitFor();
       await locks.forceRelease('order:7');
       expect(await waiting).toBe('done');
       expect(await textOf(page.locator('.nothing'))).toBe('Nobody holds a lock right now.');

@@ -9,11 +9,11 @@ import { acquire, ask, busy, healthy, immediate, oneLock, order, released } from
 
 describe('openTelemetry', () => {
   test.each([
-    [{ keys: true }, 'there is no option "keys"; known are client, key, spans'],
-    [{ client: ' ' }, `option "client" is ' ', but must be a name`],
-    [{ key: 'yes' }, `option "key" is 'yes', but must be true or false`],
-    [{ tracerProvider: {} }, 'option "tracerProvider" is {}, but must be a TracerProvider'],
-    [{ meterProvider: null }, 'option "meterProvider" is null, but must be a MeterProvider'],
+    [{ keys: true }, 'unknown option "keys". Valid options: client, key, spans'],
+    [{ client: ' ' }, `option "client" must be a name (got ' ')`],
+    [{ key: 'yes' }, `option "key" must be true or false (got 'yes')`],
+    [{ tracerProvider: {} }, /option "tracerProvider" must be a TracerProvider.*\(got \{\}\)/],
+    [{ meterProvider: null }, /option "meterProvider" must be a MeterProvider.*\(got null\)/],
     [null, 'the options must be an object'],
   ])('refuses %j', (options, message) => {
     const call = (): unknown => openTelemetry(options as never);

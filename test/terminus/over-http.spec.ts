@@ -33,7 +33,7 @@ describeWithRedisServer('A health check over HTTP', () => {
     redis.pause();
     await untilReady(server, 'error');
     const { result, ms } = await timed(async () => server.get('/ready'));
-    const message = 'Redis is out of reach; check Redis and the way to it (the log says why).';
+    const message = 'Redis is unreachable. Check Redis and the network; the log has details.';
     const down = { locks: { status: 'down', problems: [{ reason: 'unreachable', message }] } };
     expect(result).toMatchObject({ status: 503 });
     expect(result.json).toEqual({ status: 'error', info: {}, error: down, details: down });

@@ -178,9 +178,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       for (const key of [busy.key, 'free']) {
         const error = await rejection(makeLost(locks, key));
         expect(error).toBeInstanceOf(LockArgumentError);
-        expect((error as Error).message).toMatch(
-          new RegExp(`makeLost: nobody holds lock "${key}" through this client`),
-        );
+        expect((error as Error).message).toMatch(new RegExp(`makeLost: this client does not hold lock "${key}"`));
       }
       expect(busy.held).toBe(true);
       const lock = await locks.acquire('released');

@@ -3,7 +3,7 @@ import { Test } from '@nestjs/testing';
 import { createLockClient, MemoryLockStore, RedisLockModule, type LockClientOptions } from 'nestjs-redis-lock';
 import { Logs } from '../nest/support/nest-fixture.js';
 
-const WARNING = /within this process only; other nodes are not excluded.*"connection"/;
+const WARNING = /within this process; other nodes are not excluded.*"connection"/;
 
 describe('The store in memory, where NODE_ENV is', () => {
   const before = process.env['NODE_ENV'];

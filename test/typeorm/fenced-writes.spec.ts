@@ -139,9 +139,9 @@ describeWithMariadb('What is written with TypeORM under a fencing token', () => 
     test.each([
       [Unfenced, { id: 1 }, 5, 'unfenced has no column "fence"'],
       [Item, { id: 1 }, 5, 'item has no column "fence"'],
-      [Item, {}, 5, 'name the rows of item'],
-      [Item, { id: undefined }, 5, 'name the rows of item'],
-      [Item, { id: 1 }, -1, 'the fencing token is -1'],
+      [Item, {}, 5, 'select the rows of item'],
+      [Item, { id: undefined }, 5, 'select the rows of item'],
+      [Item, { id: 1 }, -1, 'the fencing token must be a positive integer (got -1)'],
     ])('%# is refused before anything is sent', async (entity, where, lock, message) => {
       const options = message.includes('no column') ? {} : column;
       const refused = fencedUpdate(

@@ -111,7 +111,7 @@ export function resolveParts(
   const parts = { settings, logger, observers: { name, telemetry }, standby };
   if (!settings.enabled) return { ...parts, store: new PassThroughLockStore(), ownsStore: true };
   if ([connection, nodes, store].filter((each) => each !== undefined).length !== 1) {
-    throw new LockArgumentError(`${owner}: give exactly one of "connection", "nodes" and "store".`, owner);
+    throw new LockArgumentError(`${owner}: set exactly one of "connection", "nodes" and "store".`, owner);
   }
   if (connection !== undefined) {
     const { prefix, commandTimeoutMs } = settings;
@@ -132,8 +132,8 @@ export function resolveParts(
   }
   if ((store === 'memory' || store instanceof MemoryLockStore) && process.env['NODE_ENV'] === 'production') {
     logger.warn(
-      `${owner}: the store in memory has locks within this process only; other nodes are not excluded. ` +
-        'Give "connection" where there may be others.',
+      `${owner}: the in-memory store only locks within this process; other nodes are not excluded. Set ` +
+        '"connection" if you run more than one process.',
     );
   }
   if (store === 'memory') return { ...parts, store: new MemoryLockStore(), ownsStore: true };
@@ -188,7 +188,7 @@ function checkMethods(value: unknown, option: string, methods: readonly string[]
   const given = value as Record<string, unknown> | null | undefined;
   if (value === undefined || methods.every((name) => typeof given?.[name] === 'function')) return;
   throw new LockArgumentError(
-    `${owner}: option "${option}" is ${inspect(value, { depth: 0 })}, but must be an object with ${methods.join(', ')}.`,
+    `${owner}: option "${option}" must be an object with ${methods.join(', ')} (got ${inspect(value, { depth: 0 })}).`,
     owner,
   );
 }
@@ -223,7 +223,8 @@ function checkStore(store: unknown, owner: string): LockStore {
   if (typeof candidate === 'object' && methods.every((name) => typeof candidate?.[name] === 'function'))
     return store as LockStore;
   throw new LockArgumentError(
-    `${owner}: option "store" is ${inspect(store, { depth: 0 })}, but must be 'memory' or an object with ${methods.join(', ')}.`,
+    `${owner}: option "store" must be 'memory' or an object with ${methods.join(', ')} (got ` +
+      `${inspect(store, { depth: 0 })}).`,
     owner,
   );
 }

@@ -28,17 +28,21 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     { EXISTS: '0' },
     'asking twice gives two tokens',
   ),
-  'a lock that is held is refused, and the answer names the holder': inScript(
+  'a held lock is refused, and the reply names the holder': inScript(
     'acquire',
     { EXISTS: '0' },
     'two members hold one lock',
   ),
-  'of many that ask at the same time, one gets the lock': inScript(
+  'exactly one of many concurrent callers gets the lock': inScript(
     'acquire',
     { EXISTS: '0' },
     'several members hold one lock',
   ),
-  'tokens grow, also if the clock goes back': inScript('acquire', { SET: 'false' }, 'a token is not above the highest'),
+  'tokens increase even if the clock goes back': inScript(
+    'acquire',
+    { SET: 'false' },
+    'a token is not above the highest',
+  ),
   'a renewal extends a lease, and never shortens it': inScript(
     'renew',
     { HMGET: '{"0", false, false}' },
@@ -49,7 +53,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     { HMGET: '{"1", false, false}' },
     'somebody else renews the lock',
   ),
-  'a lease that nobody renews ends, but not before its time': inScript(
+  'an unrenewed lease expires, but not early': inScript(
     'acquire',
     { PEXPIRE: 'server.call("PEXPIRE", (...), 100)' },
     'the lease ended too early',
@@ -57,9 +61,9 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'a command that arrives too late does nothing': inScript(
     'acquire',
     { TIME: '{"0", "0"}' },
-    'a late command locks for nobody',
+    'a late command acquires the lock',
   ),
-  'a time that is no whole number closes no lock forever': inScript(
+  'a non-integer duration never blocks a lock forever': inScript(
     'acquire',
     { PEXPIRE: '1' },
     'such a lease is granted',
@@ -67,16 +71,12 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'minHold keeps a released lock closed for its time': inScript(
     'release',
     { HSET: '0' },
-    'somebody gets a lock that rests',
+    'a lock is granted during its cooldown',
   ),
-  'what somebody else has stored stays as it is': inScript(
-    'acquire',
-    { EXISTS: '0' },
-    'nobody is told that it is no lock',
-  ),
-  'a script that the server does not know is NOSCRIPT': {
+  'unrelated data is left untouched': inScript('acquire', { EXISTS: '0' }, 'unrelated data is not reported'),
+  'an unknown script returns NOSCRIPT': {
     wire: { EVALSHA: () => Promise.reject(new Error('ERR there is no such script')) },
-    sees: 'nobody learns that the script has to be sent in full',
+    sees: 'the client cannot tell that it must send the full script',
   },
   'a server that could hold locks answers the ping': inScript(
     'ping',
@@ -88,7 +88,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     { ZPOPMIN: 'server.call("ZPOPMAX", ...)' },
     'somebody else got the released lock, or nobody: can a script run PUBLISH?',
   ),
-  'the next caller of the releasing process gets the lock in the answer': inScript(
+  'the release reply grants the lock to the next caller in the same process': inScript(
     'release',
     { PTTL: '100', ZPOPMIN: '{}', EXISTS: '1' },
     'it has to ask for the lock once more',
@@ -96,17 +96,17 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'a member that comes back with its number keeps its place': inScript(
     'acquire',
     { ZADD: `server.call("ZADD", (...), ${NOW}, select(3, ...))` },
-    'it is the last now',
+    'it moved to the back of the queue',
   ),
   'nobody overtakes the queue of a lock whose lease has ended': inScript(
     'acquire',
     { PUBLISH: '{err = "ERR no"}' },
     'a newcomer was first',
   ),
-  'a grant that nobody confirms is void after 3 s, with all that its client waits for': inScript(
+  "an unconfirmed grant expires after 3 s, along with its client's queue entries": inScript(
     'release',
     { TIME: '{server.call("TIME")[1] - 2, "0"}' },
-    'the grant was void too early',
+    'the grant expired too early',
   ),
   'a grant is announced in the inbox of its client': inScript(
     'release',
@@ -118,7 +118,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     { PUBLISH: IN_CAPITALS },
     'the message is about something else',
   ),
-  'whoever loses a lock to an operator is told': inScript(
+  'the holder of a force-released lock is notified': inScript(
     'force',
     { PUBLISH: IN_CAPITALS },
     'the message is about something else',
@@ -126,9 +126,9 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'a member is told whether its inbox is open': inScript(
     'acquire',
     { PUBSUB: '{"", 1}' },
-    'an inbox is seen where none is',
+    'a closed inbox is reported as open',
   ),
-  'a client that does not listen is passed over': inScript(
+  'an unsubscribed client is skipped': inScript(
     'release',
     { PUBSUB: '{"", 1}' },
     'the lock goes to a client that is gone',
@@ -136,19 +136,19 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'there are as many permits as the limit says': inScript(
     'share-acquire',
     { HGET: 'false', ZRANGE: '{}' },
-    'there is a permit too many',
+    'one permit too many is granted',
   ),
-  'each permit has a lease of its own': inScript('share-renew', { ZADD: '0' }, 'a permit ends before its time'),
+  'each permit has its own lease': inScript('share-renew', { ZADD: '0' }, 'a permit expires early'),
   'nobody overtakes a request for many permits': inScript('share-acquire', { EXISTS: '0' }, 'a small request is first'),
-  'readers share, and a writer is alone': inScript(
+  'readers share the lock, and a writer is exclusive': inScript(
     'share-acquire',
     { EXISTS: '0' },
     'new readers keep a writer waiting',
   ),
-  'a writer can go on as a reader': inScript('share-reduce', { HSET: '0' }, 'permits that are free are refused'),
+  'a writer can downgrade to a reader': inScript('share-reduce', { HSET: '0' }, 'free permits are refused'),
   'a write with an older token is refused': inScript('fenced-write', { GET: 'false' }, 'a former holder writes'),
-  'the highest token that was seen is kept, for a time': inScript('fence', { GET: 'false' }, 'an older token counts'),
-  'the owner of a lock stores a result, for a time': inScript(
+  'the highest token seen is stored with an expiry': inScript('fence', { GET: 'false' }, 'an older token is accepted'),
+  'the owner of a lock stores a result with an expiry': inScript(
     'store-result',
     { SET: WITHOUT_EXPIRY },
     'FOREIGN KEYS[1]',
@@ -161,23 +161,31 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'a joined lock lasts until everybody has left it': inScript(
     'release',
     { HKEYS: '{server.call("HKEYS", ...)[1]}' },
-    'the lock is free while somebody is in it',
+    'the lock is free while a member still holds it',
   ),
   'a lock that was handed off waits for whoever joins it': inScript('hand-off', { HSET: '0' }, 'somebody else gets it'),
   'SCAN finds a lock by its prefix': { wire: { SCAN: () => ['0', []] }, sees: 'it finds something else' },
-  'a lock is described with its holder and who waits': inScript('describe', { ZCARD: '0' }, 'somebody else waits'),
-  'the trace of a holder can be kept and read': inScript('keep-trace', { SET: WITHOUT_EXPIRY }, 'it stays forever'),
+  "a lock's description lists its holder and waiters": inScript(
+    'describe',
+    { ZCARD: '0' },
+    'the wrong waiter is reported',
+  ),
+  "a holder's trace context can be stored and read": inScript(
+    'keep-trace',
+    { SET: WITHOUT_EXPIRY },
+    'it never expires',
+  ),
   'a lock is taken from its holder': inScript('force', { DEL: '0' }, 'it is still held'),
   'permits are taken from one holder': inScript(
     'share-force',
     { ZREM: '0' },
     'it still has them, or the other holder has lost its own',
   ),
-  'WAIT counts the replicas that have a renewal': { wire: { WAIT: () => 'OK' }, sees: 'the answer is no number' },
+  'WAIT counts the replicas that have a renewal': { wire: { WAIT: () => 'OK' }, sees: 'the reply is not a number' },
   'a node grants a free lock under the proposed token': inScript(
     'redlock/acquire',
     { SET: 'false' },
-    "the answer isn't the highest number so far",
+    "the reply isn't the highest number so far",
   ),
   'a node marks a token that it does not accept, until it is agreed on': inScript(
     'redlock/acquire',
@@ -196,13 +204,13 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     'the message is about something else',
   ),
   'all keys of a lock are in one slot': { wire: { CLUSTER: Math.random }, sees: 'they are in several' },
-  'a node says which other one has a lock': {
+  'a node redirects to the node that owns a lock': {
     others: (wire) => [{ ...wire }],
-    sees: "a node answers for another one's slot",
+    sees: "a node serves another node's slot",
   },
   'a message reaches subscribers at every node': {
     others: (wire) => [{ ...wire, subscribe: async () => async () => undefined }],
-    sees: 'a node does not pass it on',
+    sees: 'a node does not forward it',
   },
 };
 

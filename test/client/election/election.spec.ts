@@ -119,7 +119,7 @@ describeWithRedisServer('Leader election', () => {
     await waitFor(() => refused.length >= 3);
     await a.stop();
     expect(refused[0]).toMatchObject({ key: 'scheduler', code: 'LOCK_UNAVAILABLE' });
-    expect(fixture.warnings.filter((text) => text.includes('cannot be won now'))).toHaveLength(1);
+    expect(fixture.warnings.filter((text) => text.includes('cannot be won right now'))).toHaveLength(1);
     expect(fixture.history).toEqual([]);
     await fixture.expectNothingLeft();
   });

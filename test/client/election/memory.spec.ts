@@ -41,7 +41,7 @@ describe('Leader election in memory', () => {
     await jest.advanceTimersByTimeAsync(9_000);
     expect(warnings).toEqual([]);
     await jest.advanceTimersByTimeAsync(2_000);
-    expect(warnings).toEqual([expect.stringContaining('Election "scheduler": it stands again only when')]);
+    expect(warnings).toEqual([expect.stringContaining('Election "scheduler": this node cannot be re-elected until ')]);
     const closed = client.close();
     await jest.advanceTimersByTimeAsync(10);
     await closed;

@@ -139,7 +139,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     expect(health.problems).toEqual([
       {
         reason: 'replicas_missing',
-        message: '0 of the 1 replicas that locks wait for are connected; bring the others back.',
+        message: '0 of the 1 required replicas are connected; reconnect the others.',
       },
     ]);
     const replica = await fixture.ownRedis(...follow);
@@ -168,7 +168,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     const client = fixture.client();
     expect(await rejection(client.health({ timeout: 0 }))).toMatchObject({ code: 'LOCK_ARGUMENT' });
     expect(await rejection(client.health({ limit: 5 } as never))).toMatchObject({
-      message: 'health: there is no option "limit"; known are timeout.',
+      message: 'health: unknown option "limit". Valid options: timeout.',
     });
   });
 });

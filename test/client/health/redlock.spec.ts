@@ -25,7 +25,7 @@ describeWithRedisServer('The health of a client of three nodes', () => {
     expect(down.problems).toEqual([
       {
         reason: 'unreachable',
-        message: expect.stringMatching(/^Only 1 of 3 Redis servers can keep locks, and 2 must/),
+        message: expect.stringMatching(/^Only 1 of 3 Redis servers are available \(2 required/),
       },
     ]);
     const { ms } = await timed(async () => client.health());

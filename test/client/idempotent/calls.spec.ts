@@ -108,7 +108,7 @@ describeWithRedisServer('Idempotent calls', () => {
     expect(await client.idempotent('fits', work)).toHaveLength(50);
     expect(fixture.warnings).toEqual([]);
     expect(await client.idempotent('pay', work, { maxBytes: 101 })).toHaveLength(50);
-    expect(fixture.warnings).toEqual([expect.stringMatching(/"pay" has 102 bytes, and "maxBytes" is 101/)]);
+    expect(fixture.warnings).toEqual([expect.stringMatching(/"pay" is 102 bytes, but "maxBytes" is 101/)]);
     for (let times = 0; times < 2; times++) {
       const error = await rejection(fixture.client().idempotent('pay', work));
       expect(error).toBeInstanceOf(LockAnswerNotKeptError);
@@ -189,16 +189,16 @@ describeWithRedisServer('Idempotent calls', () => {
   });
 
   const refused: [what: string, options: unknown, named: RegExp][] = [
-    ['keep 0', { keep: 0 }, /option "keep" is 0/],
-    ['keep in words', { keep: 'a day' }, /option "keep" is 'a day'/],
+    ['keep 0', { keep: 0 }, /option "keep" must be .*\(got 0\)/],
+    ['keep in words', { keep: 'a day' }, /option "keep" must be .*\(got 'a day'\)/],
     ['a keep of over 100 years', { keep: '36526d' }, /option "keep"/],
     ['keep for ever', { keep: Infinity }, /option "keep"/],
-    ['maxBytes 0', { maxBytes: 0 }, /option "maxBytes" is 0/],
-    ['half a byte', { maxBytes: 1.5 }, /option "maxBytes" is 1\.5/],
+    ['maxBytes 0', { maxBytes: 0 }, /option "maxBytes" must be .*\(got 0\)/],
+    ['half a byte', { maxBytes: 1.5 }, /option "maxBytes" must be .*\(got 1\.5\)/],
     ['17 MB', { maxBytes: 17_000_000 }, /option "maxBytes"/],
-    ['maxBytes as a text', { maxBytes: '64KB' }, /option "maxBytes" is '64KB'/],
-    ['a semaphore', { permits: 2 }, /option "permits" is 2.*left out/],
-    ['a reader', { mode: 'read' }, /option "mode" is 'read'.*left out/],
+    ['maxBytes as a text', { maxBytes: '64KB' }, /option "maxBytes" must be .*\(got '64KB'\)/],
+    ['a semaphore', { permits: 2 }, /option "permits" must be omitted.*\(got 2\)/],
+    ['a reader', { mode: 'read' }, /option "mode" must be omitted.*\(got 'read'\)/],
     ['another option', { keepFor: '1h' }, /no option "keepFor"/],
     ['a bad lease', { ttl: -1 }, /option "ttl"/],
     ['null', null, /options must be an object/],
@@ -220,7 +220,7 @@ describeWithRedisServer('Idempotent calls', () => {
     const client = fixture.client();
     const several = await rejection(client.idempotent(['a', 'b'] as never, () => 1));
     expect(several).toBeInstanceOf(LockArgumentError);
-    expect((several as Error).message).toMatch(/one key.*not several/);
+    expect((several as Error).message).toMatch(/only one key is allowed/);
     expect(await rejection(client.idempotent('pay', { keep: 1 } as never))).toBeInstanceOf(LockArgumentError);
     expect(await rejection(client.idempotent('', () => 1))).toBeInstanceOf(LockArgumentError);
   });

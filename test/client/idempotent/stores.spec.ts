@@ -34,7 +34,7 @@ describe('Idempotent calls on other stores', () => {
       const { work, runs } = counted(() => 1);
       const error = await rejection(client.idempotent('pay', work));
       expect(error).toBeInstanceOf(LockArgumentError);
-      expect((error as Error).message).toMatch(/keeps no answers.*Use one Redis/);
+      expect((error as Error).message).toMatch(/cannot store results.*Use a single Redis/);
       expect(runs()).toBe(0);
     }
     await sound.close();

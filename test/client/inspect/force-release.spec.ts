@@ -30,7 +30,7 @@ describeWithRedisServer('forceRelease', () => {
     expect(forced).toEqual([event]);
     expect([...fixture.warnings].sort()).toEqual([
       `Ann 😀 (support) took lock "order:7" away from ${member}.`,
-      expect.stringMatching(/^Lock "order:7".*was lost: it was taken away with "forceRelease" by Ann 😀 \(support\)/),
+      expect.stringMatching(/^Lock "order:7".*was lost: it was released with "forceRelease" by Ann 😀 \(support\)/),
     ]);
 
     const successor = await waiting;
@@ -63,7 +63,7 @@ describeWithRedisServer('forceRelease', () => {
     const noticesWithinMs = early.released[0]?.noticesWithinMs;
     expect(noticesWithinMs).toBeGreaterThan(30_000);
     expect(noticesWithinMs).toBeLessThanOrEqual(60_000);
-    expect(fixture.warnings.at(-1)).toMatch(/could not be told, and may work on for up to 60 s\.$/);
+    expect(fixture.warnings.at(-1)).toMatch(/could not be told, and may keep working for up to 60 s\.$/);
     expect(await lock.release()).toBe('lost');
 
     const second = await holder.acquire('order', { ttl: '1m' });
@@ -187,7 +187,7 @@ describeWithRedisServer('forceRelease', () => {
 
   test.each([
     [{ by: '' }, /"by"/],
-    [{ by: 7 as never }, /"by" is 7/],
+    [{ by: 7 as never }, /"by" must be .*\(got 7\)/],
     [{ by: '\ud83d' }, /"by"/],
     [{ member: '' }, /"member"/],
     [{ member: 'a b' }, /"member"/],

@@ -138,11 +138,11 @@ describeWithRedisServer('list', () => {
   });
 
   test.each([
-    [{ limit: 0 }, /"limit" is 0.*from 1 to 1000/],
+    [{ limit: 0 }, /"limit" must be .*from 1 to 1000 \(got 0\)/],
     [{ limit: 1_001 }, /"limit"/],
     [{ limit: '5' as never }, /"limit"/],
     [{ match: '' }, /"match"/],
-    [{ cursor: 'none' }, /"cursor" is "none".*leave it out/],
+    [{ cursor: 'none' }, /"cursor" must be .*\(got "none"\)\. Omit it/],
     [{ cursor: Buffer.from('["","x"]').toString('base64url') }, /"cursor"/],
     [{ cursor: 7 as never }, /"cursor"/],
     [{ pattern: 'order:*' } as never, /no option "pattern"/],

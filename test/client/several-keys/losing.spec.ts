@@ -61,7 +61,7 @@ describeWithRedisServer('Several keys of which one is lost, or whose time is ove
     expect(await lock.extend('1m')).toBeGreaterThan(50_000);
     for (const key of lock.keys) expect(await fixture.lease(key)).toBeGreaterThan(50_000);
     expect(await lock.release()).toBe('released');
-    expect(() => lock.assertHeld()).toThrow('released already');
+    expect(() => lock.assertHeld()).toThrow('already released');
   });
 
   test('maxHold → given back, signal aborted', async () => {

@@ -30,7 +30,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     }
   }
 
-  const TOGETHER = (keys: string): string => `. Take ${keys}: two callers that take them in opposite order wait`;
+  const TOGETHER = (keys: string): string => `. Take ${keys}: two callers that take them in opposite order deadlock`;
 
   test('two that take two keys in opposite order → each is told what it holds, and to take both at once', async () => {
     await using client = createLockClient({ store: 'memory' });
@@ -48,7 +48,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     const { key, holding, message } = reason as LockTimeoutError;
     expect([key, ...holding].sort()).toEqual(['a', 'b']);
     expect(message).toContain(
-      `while it holds "${holding[0]}"${TOGETHER(`both at once, run(['${holding[0]}', '${key}'], …)`)}`,
+      `while it holds "${holding[0]}"${TOGETHER(`both at once with run(['${holding[0]}', '${key}'], …)`)}`,
     );
   });
 
@@ -59,7 +59,7 @@ describe('A caller that waits for one lock while it holds another', () => {
       ),
     );
     expect(holding).toEqual(['a', 'x']);
-    expect(message).toContain(`while it holds "a" and "x"${TOGETHER("all at once, run(['a', 'x', 'b'], …)")}`);
+    expect(message).toContain(`while it holds "a" and "x"${TOGETHER("all at once with run(['a', 'x', 'b'], …)")}`);
   });
 
   test('where several keys are wanted, all of them are to be taken at once', async () => {
@@ -67,7 +67,7 @@ describe('A caller that waits for one lock while it holds another', () => {
       client.run('a', async () => client.run(['d', 'b'], () => 1, BRIEFLY)),
     );
     expect([key, holding]).toEqual(['b', ['a']]);
-    expect(message).toContain(`while it holds "a"${TOGETHER("all at once, run(['a', 'd', 'b'], …)")}`);
+    expect(message).toContain(`while it holds "a"${TOGETHER("all at once with run(['a', 'd', 'b'], …)")}`);
     expect(waitedMs).toBeGreaterThanOrEqual(49);
   });
 
@@ -80,7 +80,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     ['a scheduled task', async (client) => client.guard('a', async () => client.run('b', () => 1, BRIEFLY))()],
   ])('what cannot be taken together is to be taken in one order: %s', async (_, work) => {
     expect((await told(work)).message).toMatch(
-      /while it holds "(scheduler:)?a"\. Take them in one order everywhere: two/,
+      /while holding "(scheduler:)?a"\. Always take them in the same order: two/,
     );
   });
 
@@ -116,13 +116,12 @@ describe('A caller that waits for one lock while it holds another', () => {
   ])('nothing is said of others to who %s', async (_, work) => {
     const { holding, message } = await told(work);
     expect(holding).toEqual([]);
-    expect(message).toMatch(/1 caller waits for it\. Raise "wait"/);
+    expect(message).toMatch(/1 caller is waiting for it\. Raise "wait"/);
   });
 });
 
 describe('A caller that wants the lock that it is inside of, with reentrant: false', () => {
-  const TOLD =
-    /The caller holds it itself: let it enter its own lock with "reentrant: true", or do the inner work without a lock\.$/;
+  const TOLD = /The caller already holds this lock\. Set "reentrant: true", or do the inner work without a lock\.$/;
 
   test.each<[what: string, key: string | string[], outer: LockOptions, inner: LockOptions]>([
     ['waits', 'a', {}, BRIEFLY],

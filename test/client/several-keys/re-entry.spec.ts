@@ -116,7 +116,7 @@ describeWithRedisServer('Several keys inside of locks', () => {
     await client.run(['a', 'b'], async (lock) => {
       expect(await currentLock('a').release()).toBe('released');
       expect(lock.held).toBe(false);
-      expect(() => lock.assertHeld()).toThrow('"a": this handle was released already');
+      expect(() => lock.assertHeld()).toThrow('"a": this handle was already released');
       expect(currentLock('b').held).toBe(true);
     });
     await fixture.expectNothingLeft();

@@ -171,7 +171,7 @@ describeWithRedisServer('A read/write lock', () => {
     const reader = await mine.read.acquire();
     await expect(reader.downgrade()).rejects.toMatchObject({
       code: 'LOCK_ARGUMENT',
-      message: expect.stringContaining('only a writer can'),
+      message: expect.stringContaining('it is not a write lock'),
     });
     await reader.release();
     await mine.write.run(async (writer) => {
@@ -198,7 +198,7 @@ describeWithRedisServer('A read/write lock', () => {
       const reader = await theirs.read.acquire({ wait: '50s' });
       expect(await waits).toMatchObject({
         code: 'LOCK_ARGUMENT',
-        message: expect.stringContaining('a reader cannot become a writer'),
+        message: expect.stringContaining('a read lock cannot be upgraded to a write lock'),
       });
       // The turn goes on to the next one, who reads.
       expect(await mine.read.run(() => 'read')).toBe('read');
@@ -222,7 +222,9 @@ describeWithRedisServer('A read/write lock', () => {
       await mine.read.run(async () => {
         await expect(mine.write.acquire({ wait: '50s', reentrant })).rejects.toMatchObject({
           code: 'LOCK_ARGUMENT',
-          message: expect.stringMatching(/^Lock "doc": a reader cannot become a writer: it would wait .* each other/),
+          message: expect.stringMatching(
+            /^Lock "doc": a read lock cannot be upgraded to a write lock.* would deadlock/,
+          ),
         });
       });
     }

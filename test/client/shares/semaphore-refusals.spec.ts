@@ -11,7 +11,7 @@ describeWithRedisServer('What a semaphore refuses', () => {
     await semaphore.run(
       async () => {
         await expect(semaphore.acquire({ take: 3, wait: '50s' })).rejects.toThrow(
-          'Lock "pool": it takes 3 permits more inside of 1, and there are only 3.',
+          'Lock "pool": a nested call needs 3 more permits while holding 1, but the limit is 3.',
         );
         await semaphore.run(async () => expect((await semaphore.inspect()).available).toBe(0), { take: 2 });
       },
@@ -50,7 +50,7 @@ describeWithRedisServer('What a semaphore refuses', () => {
   test('what is settled already is refused at a call', async () => {
     const client = fixture.client();
     const [semaphore, { read }] = [client.semaphore('pool', { permits: 2 }), client.readWrite('doc')];
-    const settled = { code: 'LOCK_ARGUMENT', message: expect.stringContaining('is settled already') };
+    const settled = { code: 'LOCK_ARGUMENT', message: expect.stringContaining('cannot be overridden here') };
     await expect(semaphore.acquire({ permits: 9 } as never)).rejects.toMatchObject(settled);
     await expect(semaphore.run(() => 1, { mode: 'read' } as never)).rejects.toMatchObject(settled);
     await expect(read.tryAcquire({ take: 2 } as never)).rejects.toMatchObject(settled);
@@ -77,7 +77,7 @@ describeWithRedisServer('What a semaphore refuses', () => {
     const nodes = ['redis://localhost:1', 'redis://localhost:2', 'redis://localhost:3'];
     const client = fixture.client({ connection: undefined, nodes });
     const semaphore = client.semaphore('pool', { permits: 2 });
-    const message = expect.stringContaining('no semaphores or read/write locks');
+    const message = expect.stringContaining('does not support semaphores or read/write locks');
     await expect(semaphore.acquire()).rejects.toMatchObject({ code: 'LOCK_ARGUMENT', message });
     await expect(semaphore.inspect()).rejects.toMatchObject({ code: 'LOCK_ARGUMENT', message });
     await expect(client.readWrite('doc').read.acquire()).rejects.toMatchObject({ code: 'LOCK_ARGUMENT', message });

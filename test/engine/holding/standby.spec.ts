@@ -12,7 +12,11 @@ describeWithRedisServer('A watchdog whose thread cannot run', () => {
 
   test.each<[why: string, options: Partial<LockClientOptions>, reason: string]>([
     ['has no file', {}, 'lock-watchdog.js'],
-    ['cannot reach a store in memory', { connection: undefined, store: 'memory' }, 'only "connection" and "nodes"'],
+    [
+      'cannot reach a store in memory',
+      { connection: undefined, store: 'memory' },
+      'the thread only supports "connection" and "nodes"',
+    ],
     [
       'cannot get a function',
       { connection: { host: '127.0.0.1', lookup: () => undefined } as RedisOptions },
@@ -25,7 +29,7 @@ describeWithRedisServer('A watchdog whose thread cannot run', () => {
     const outcomes = [await (await client.acquire('a')).release(), await (await client.acquire('b')).release()];
     expect(outcomes).toEqual(['released', 'released']);
     await waitFor(() => fixture.warnings.some((warning) => warning.includes(reason)));
-    const about = fixture.warnings.filter((warning) => warning.includes('The watchdog has no thread of its own'));
+    const about = fixture.warnings.filter((warning) => warning.includes('The watchdog thread is unavailable'));
     expect(about).toEqual([expect.stringContaining(reason)]);
   });
 

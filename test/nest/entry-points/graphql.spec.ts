@@ -217,7 +217,7 @@ describeWithRedis('Locked resolvers of GraphQL', () => {
     const { ask } = await start();
     expect((await ask('mutation { byText(id: "x") }')).errors).toEqual([
       expect.objectContaining({
-        message: 'No valid lock key: check args.id:int',
+        message: 'Invalid lock key: check args.id:int',
         extensions: { code: 'LOCK_ARGUMENT', statusCode: 400 },
       }),
     ]);

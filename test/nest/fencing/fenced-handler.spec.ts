@@ -108,10 +108,10 @@ describeWithRedis('A request with a fencing token', () => {
   });
 
   test.each([
-    ['report:<id>', {}, 'does not begin with one of'],
+    ['report:<id>', {}, 'must start with one of'],
     ['report', { keep: 0 }, 'option "keep"'],
     ['report', { required: 'no' }, 'option "required"'],
-    ['report', { ttl: '1s' }, 'there is no option "ttl"'],
+    ['report', { ttl: '1s' }, 'unknown option "ttl"'],
   ])('@FencedHandler(%j, %j) is refused when the class is defined', (key, options, message) => {
     const error = thrownBy(() => {
       class Wrong {

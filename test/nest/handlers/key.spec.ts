@@ -177,9 +177,9 @@ describeWithRedis('The key of @LockedHandler', () => {
     ['a root that no request has', 'order:<session.id>', /<session\.id>.*user, params, query, body, headers/],
     ['no placeholder', 'order:<>', /@LockedHandler on Bad\.get/],
     ['an open bracket', 'order:<params.id', /@LockedHandler on Bad\.get/],
-    ['another type', 'order:<params.id:float>', /write ":int", ":uuid" or ":lower"/],
-    ['null', null as never, /a key template must be a string, but it is null/],
-    ['an empty list', [] as never, /there is no key/],
+    ['another type', 'order:<params.id:float>', /Use ":int", ":uuid" or ":lower"/],
+    ['null', null as never, /a key template must be a string \(got null/],
+    ['an empty list', [] as never, /the list of keys is empty/],
   ])('%s → the class cannot be defined', (_what, key, message) => {
     const error = thrownBy(() => {
       class Bad {

@@ -65,8 +65,8 @@ describeWithRedis('The parts of a request that @LockedHandler may name', () => {
     const { client } = await microservice(fixture, 'TCP', { controllers: [Mixed] });
     await rejection(firstValueFrom(client.send(`${service}:params`, { id: 7 })));
     expect(lastError().message).toBe(
-      '@LockedHandler on Mixed.ofHttp: <params.id> of "order:<params.id>" is no part of a message of a microservice, ' +
-        'which has data, context. Name one of them, or use @Locked.',
+      '@LockedHandler on Mixed.ofHttp: <params.id> of "order:<params.id>" is not available in a microservice ' +
+        'message, which has data, context. Change the placeholder, or use @Locked.',
     );
     expect(lastError().httpStatus).toBe(500);
     expect(await firstValueFrom(client.send(`${service}:data`, { id: 7 }))).toBe('done');
@@ -87,7 +87,9 @@ describeWithRedis('The parts of a request that @LockedHandler may name', () => {
         .create(mixed, mixed[name], name, undefined, undefined, undefined, undefined, undefined, 'bot')();
     expect(await call('static')).toBe('static');
     expect(await rejection(call('ofGraphql'))).toBe(lastError());
-    expect(lastError().message).toContain('no part of a handler of the kind "bot", which has no parts for a key');
+    expect(lastError().message).toContain(
+      'not available in a handler of type "bot", which has nothing to build a key from',
+    );
     await fixture.expectNothingLocked();
   });
 
@@ -97,7 +99,11 @@ describeWithRedis('The parts of a request that @LockedHandler may name', () => {
       'order:<session.id>',
       /<session\.id>.*user, params.*data, context, client, args, parent/,
     ],
-    ['roots that nothing has together', 'order:<params.id>:<data.id>', /no kind of handler has all.*params, data/],
+    [
+      'roots that nothing has together',
+      'order:<params.id>:<data.id>',
+      /no handler type provides everything .*params, data/,
+    ],
   ])('%s → the class cannot be defined', (_what, key, message) => {
     const error = thrownBy(() => {
       class Bad {

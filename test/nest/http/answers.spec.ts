@@ -69,7 +69,7 @@ describeWithRedis('The option http', () => {
     expect((await server.get('/lost')).json).toMatchObject({ statusCode: 503, error: 'LOCK_LOST' });
     expect((await server.get('/busy/x')).json).toMatchObject({
       statusCode: 422,
-      message: 'No valid lock key: check params.id:int',
+      message: 'Invalid lock key: check params.id:int',
     });
     expect((await server.get('/wrong')).status).toBe(500);
   });
@@ -77,7 +77,7 @@ describeWithRedis('The option http', () => {
   test.each<[unknown, RegExp]>([
     [null, /"http" has null/],
     ['never', /"http" has 'never'/],
-    [{ LOCK_BUZY: {} }, /"http" has 'LOCK_BUZY', but must have one of LOCK_BUSY, /],
+    [{ LOCK_BUZY: {} }, /"http": expected one of LOCK_BUSY, .*\(got 'LOCK_BUZY'\)/],
     [{ LOCK_BUSY: 409 }, /"http\.LOCK_BUSY" has 409.*\{ status, message \}/],
     [{ LOCK_BUSY: { state: 409 } }, /"http\.LOCK_BUSY" has 'state'/],
     [{ LOCK_BUSY: { status: 200 } }, /"http\.LOCK_BUSY\.status" has 200.*from 400 to 599/],
@@ -98,7 +98,7 @@ describeWithRedis('The option http', () => {
         status: 400,
         json: {
           error: 'LOCK_ARGUMENT',
-          message: 'No valid lock key: check body.id (a number this large is not exact: send it as text)',
+          message: 'Invalid lock key: check body.id (a number this large loses precision: send it as a string)',
         },
       });
       expect(await sent('"9007199254740993"')).toMatchObject({ status: 201 });

@@ -156,7 +156,7 @@ describe('@Idempotent when the class is defined', () => {
     ['permits', 'pay:<id>', { permits: 3 }, /@Idempotent on Bad\.pay.*"permits"/],
     ['onBusy', 'pay:<id>', { onBusy: 'skip' }, /@Idempotent on Bad\.pay.*no option "onBusy"/],
     ['a signal', 'pay:<id>', { signal: AbortSignal.abort() }, /@Idempotent on Bad\.pay.*"signal"/],
-    ['several keys', ['pay:<id>', 'b'] as never, undefined, /@Idempotent on Bad\.pay.*one key.*not several/],
+    ['several keys', ['pay:<id>', 'b'] as never, undefined, /@Idempotent on Bad\.pay.*only one key is allowed/],
   ])('%s is refused', (_, key, options, message) => {
     const error = define(key, options);
     expect(error).toBeInstanceOf(LockArgumentError);
@@ -186,7 +186,7 @@ describe('@Idempotent when the class is defined', () => {
     });
     for (const error of [stream, generator]) {
       expect(error).toBeInstanceOf(LockArgumentError);
-      expect((error as Error).message).toMatch(/@Idempotent on Bad\.pay.*no promise/);
+      expect((error as Error).message).toMatch(/@Idempotent on Bad\.pay.*the method must return a promise/);
     }
     const onTheClass = thrownBy(() => {
       class Bad {

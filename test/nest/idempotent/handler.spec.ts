@@ -215,8 +215,8 @@ describe('@IdempotentHandler when the class is defined', () => {
     });
 
   test.each([
-    ['no scope', undefined, {}, /the scope must name whose answers/],
-    ['an empty scope', '', {}, /the scope must name whose answers/],
+    ['no scope', undefined, {}, /the scope must identify who the responses belong to/],
+    ['an empty scope', '', {}, /the scope must identify who the responses belong to/],
     ['a root that no request has', 'pay:<session.id>', {}, /<session\.id>.*user, params, query, body, headers/],
     ['required', 'pay', { required: 'no' }, /"required" must be true or false/],
     ['keep', 'pay', { keep: 0 }, /"keep"/],

@@ -133,7 +133,7 @@ describeWithRedis('What stands in the placeholders of @Locked', () => {
     const error = await rejection(orders.value(value));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(
-      /Orders\.value.*<value>.*(Name a property|Give it a value|Pass it as a bigint)/,
+      /Orders\.value.*<value>.*(Use an identifying property|Give it a value|Read and pass it as a bigint)/,
     );
     expect(orders.calls).toBe(0);
   });
@@ -173,6 +173,6 @@ describeWithRedis('What stands in the placeholders of @Locked', () => {
     const error = await rejection((await start()).wholeObject(user));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect(error).not.toBeInstanceOf(LockBusyError);
-    expect((error as Error).message).toMatch(/<user>.*Name a property that identifies it/);
+    expect((error as Error).message).toMatch(/<user>.*Use an identifying property/);
   });
 });

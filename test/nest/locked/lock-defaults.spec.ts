@@ -107,9 +107,9 @@ describeWithRedis('@LockDefaults', () => {
   test.each<[string, object, RegExp]>([
     ['an option that is none', { tll: 1 }, /@LockDefaults on Wrong.*no option "tll"/],
     ['a wrong value', { ttl: 0 }, /@LockDefaults on Wrong.*"ttl"/],
-    ['what belongs to one lock', { permits: 2 }, /"permits" belongs to one lock only/],
-    ['an empty namespace', { namespace: '' }, /"namespace" is ''/],
-    ['a namespace that is no string', { namespace: 7 }, /"namespace" is 7/],
+    ['what belongs to one lock', { permits: 2 }, /"permits" can only be set per lock/],
+    ['an empty namespace', { namespace: '' }, /"namespace" must be .*\(got ''\)/],
+    ['a namespace that is no string', { namespace: 7 }, /"namespace" must be .*\(got 7\)/],
     ['what does not fit to a method', { minHold: '1m' }, /@Locked on buy.*"minHold"/],
   ])('%s is refused when the class is defined', (_, options, message) => {
     const error = thrownBy(() => {

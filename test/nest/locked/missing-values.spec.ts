@@ -126,7 +126,7 @@ describeWithRedis('A value that is missing', () => {
     const server = await fixture.server({ controllers: [Requests] });
     for (const query of ['', '?id=']) expect((await server.get(`/piped${query}`)).status).toBe(500);
     const says =
-      /placeholder <id> of "order:<id>".* Where the request is to blame, use @LockedHandler: .* answers 400\./;
+      /placeholder <id> of "order:<id>".* If the value comes from a request, use @LockedHandler.*which responds with 400\./;
     expect(fixture.logs.of('error')).toEqual([expect.stringMatching(says), expect.stringMatching(says)]);
   });
 
@@ -134,7 +134,9 @@ describeWithRedis('A value that is missing', () => {
     const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
     expect(await rejection(orders.once(' '))).toMatchObject({ code: 'LOCK_ARGUMENT', httpStatus: 500 });
     expect(await rejection(orders.locked('a', ''))).toMatchObject({
-      message: expect.stringMatching(/placeholder <id> of "order:<tenant\?>:<id>": a placeholder is "".* is meant\.$/),
+      message: expect.stringMatching(
+        /placeholder <id> of "order:<tenant\?>:<id>": a placeholder is "".* is intended\.$/,
+      ),
     });
     expect(orders.calls).toEqual([]);
     for (const tenant of [undefined, null, '', ' ']) expect(await orders.locked(tenant, '5')).toBe('order::5');

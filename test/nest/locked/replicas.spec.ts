@@ -31,7 +31,7 @@ class Without {
 }
 
 const NO_INFO = /^This Redis has no INFO/;
-const NO_QUORUM = /^Without INFO .* how many replicas are a quorum, .*"ack: 'quorum'" will be refused\. .* a number\.$/;
+const NO_QUORUM = /^Without INFO .*the quorum size is unknown, .*"ack: 'quorum'" will be refused\. .* a number\.$/;
 const NO_WAIT = /^This Redis has no WAIT .* every lock with "replicas" will be refused/;
 
 describeWithRedisServer('Methods whose locks wait for replicas, on a server that lacks WAIT and INFO', () => {

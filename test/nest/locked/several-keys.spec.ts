@@ -71,7 +71,7 @@ describeWithRedis('Several keys of a method', () => {
     expect(await accounts.close([3, 4])).toBe('account:3, account:4 of 2');
     const error = await rejection(accounts.close([]));
     expect(error).toBeInstanceOf(LockArgumentError);
-    expect(error).toMatchObject({ message: expect.stringContaining('No key was given to lock') });
+    expect(error).toMatchObject({ message: expect.stringContaining('The list of keys is empty') });
     await fixture.expectNothingLocked();
   });
 
@@ -98,11 +98,11 @@ describeWithRedis('Several keys of a method', () => {
   });
 
   const wrong: [what: string, define: () => void, message: string][] = [
-    ['none in @Locked', () => Locked([]), 'name at least one'],
+    ['none in @Locked', () => Locked([]), 'Pass at least one key'],
     ['a parameter that does not exist', () => Locked(['a:<id>', 'b:<idd>']), 'no parameter "idd"'],
     ['what is no key', () => Locked(['a', 7 as never]), 'each key must be a template'],
-    ['none in @LockedHandler', () => LockedHandler([]), 'name at least one'],
-    ['a root that no request has', () => LockedHandler(['a:<params.id>', 'b:<id>']), 'does not begin with one of'],
+    ['none in @LockedHandler', () => LockedHandler([]), 'Pass at least one key'],
+    ['a root that no request has', () => LockedHandler(['a:<params.id>', 'b:<id>']), 'must start with one of'],
   ];
   test.each(wrong)('%s → the class is not defined', (_, decorator, message) => {
     const error = thrownBy(() => {

@@ -138,7 +138,9 @@ describeWithRedis('The option "when" of @Locked', () => {
     for (const [gave, call] of Object.entries(calls)) {
       const error = await rejection(call());
       expect(error).toBeInstanceOf(LockArgumentError);
-      expect((error as Error).message).toMatch(new RegExp(`"when" gave ${gave}, but must give true or false at once`));
+      expect((error as Error).message).toMatch(
+        new RegExp(`"when" must return true or false synchronously (got ${gave})`),
+      );
     }
   });
 
@@ -153,9 +155,9 @@ describeWithRedis('The option "when" of @Locked', () => {
   });
 
   test.each<[what: string, decorate: () => MethodDecorator | ReturnType<typeof Locked>, says: RegExp]>([
-    ['no function', () => Locked('all', { when: true as never }), /option "when" is true, but must be a function/],
-    ['@Idempotent', () => Idempotent('all', { when: () => true } as never) as never, /there is no option "when"/],
-    ['@LockedHandler', () => LockedHandler('all', { when: () => true } as never), /there is no option "when"/],
+    ['no function', () => Locked('all', { when: true as never }), /option "when" must be a function.*\(got true\)/],
+    ['@Idempotent', () => Idempotent('all', { when: () => true } as never) as never, /unknown option "when"/],
+    ['@LockedHandler', () => LockedHandler('all', { when: () => true } as never), /unknown option "when"/],
   ])('is refused when the class is defined: %s', (_, decorate, says) => {
     const error = thrownBy(() => {
       class Wrong {

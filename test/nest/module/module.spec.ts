@@ -156,7 +156,7 @@ describeWithRedis('RedisLockModule', () => {
     ['an option that does not exist', { tll: '10s' }, /"tll"/],
     ['a prefix that Redis could misread', { prefix: 'a{b}' }, /"prefix"/],
     ['a flag that is none', { renew: 'often' }, /"renew"/],
-    ['a logger that cannot warn', { logger: { error: () => undefined } }, /"logger" is .* an object with warn/],
+    ['a logger that cannot warn', { logger: { error: () => undefined } }, /"logger" must be an object with warn/],
     ['both a connection and a store', { store: 'memory' }, /"connection", "nodes" and "store"/],
     ['neither', { connection: undefined }, /"connection", "nodes" and "store"/],
     ['an empty URL', { connection: '' }, /"connection"/],
@@ -198,7 +198,7 @@ describeWithRedis('RedisLockModule', () => {
     [
       'isGlobal as a text',
       () => RedisLockModule.forRoot({ ...options(), isGlobal: 'no' as never }),
-      /"isGlobal" is 'no', but must be true or false/,
+      /"isGlobal" must be true or false \(got 'no'\)/,
     ],
   ])('%s → an error when the module is defined', (_, define, message) => {
     const error = thrownBy(define);

@@ -231,7 +231,7 @@ describeWithRedis('Instances with a name', () => {
     expect(thrownBy(define)).toMatchObject({ code: 'LOCK_ARGUMENT' });
     const http = RedisLockModule.forRoot({ name: 'payments', store: 'memory', http: false });
     expect(((await rejection(fixture.compile({ imports: [http] }))) as Error).message).toMatch(
-      /RedisLockModule "payments": option "http" is the same for all instances/,
+      /RedisLockModule "payments": option "http" applies to all instances/,
     );
   });
 });

@@ -119,7 +119,7 @@ describeWithRedis('guard', () => {
     await recreated();
     expect(warnings).toEqual([]);
     for (const task of [first, first, recreated]) await task();
-    expect(warnings).toEqual([expect.stringContaining('Two scheduled tasks have the lock "scheduler:a"')]);
+    expect(warnings).toEqual([expect.stringContaining('Two scheduled tasks share the lock "scheduler:a"')]);
     locks.guard('c', () => 1, { every: '1m', minHold: '61s' });
     expect(warnings[1]).toMatch(/guard\("c"\): "minHold" is 61000 ms, and the next tick comes after 60000 ms/);
     const often = locks.guard('d', () => 1, { minHold: '3s' });
@@ -136,8 +136,16 @@ describeWithRedis('guard', () => {
     ['no work', (locks) => locks.guard('x', {} as never), /the work must be a function/],
     ['a bad period', (locks) => locks.guard('x', () => 1, { every: 0 }), /"every"/],
     ['a bad option', (locks) => locks.guard('x', () => 1, { minHold: '5 parsecs' } as object), /"minHold"/],
-    ['permits', (locks) => locks.guard('x', () => 1, { permits: 2 } as object), /"permits" is not for scheduled tasks/],
-    ['reentrant', (locks) => locks.guard('x', () => 1, { reentrant: false } as object), /"reentrant" is not for/],
+    [
+      'permits',
+      (locks) => locks.guard('x', () => 1, { permits: 2 } as object),
+      /"permits" does not apply to scheduled tasks/,
+    ],
+    [
+      'reentrant',
+      (locks) => locks.guard('x', () => 1, { reentrant: false } as object),
+      /"reentrant" does not apply to/,
+    ],
   ])('%s → refused before anything is sent', (_what, make, message) => {
     expect(() => make(fixture.client())).toThrow(message);
   });

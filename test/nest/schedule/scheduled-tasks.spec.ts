@@ -75,7 +75,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
     });
     await app(Jobs, [fixture.lockModule(), payments]);
     expect(warnings()).toEqual([
-      expect.stringMatching(/Two scheduled tasks have the lock "scheduler:report": Jobs\.(one and Jobs\.other)/),
+      expect.stringMatching(/Two scheduled tasks share the lock "scheduler:report": Jobs\.(one and Jobs\.other)/),
     ]);
   });
 
@@ -143,8 +143,8 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
   test('the options of other locks → the class cannot be defined', () => {
     const define = (options: object): unknown => CronLocked('x', options)({}, 'x', { value: async () => undefined });
     expect(() => define({ permits: 2 })).toThrow(
-      /@CronLocked on Object\.x: option "permits" is not for scheduled tasks/,
+      /@CronLocked on Object\.x: option "permits" does not apply to scheduled tasks/,
     );
-    expect(() => define({ mode: 'read' })).toThrow(/"mode" is not for scheduled tasks/);
+    expect(() => define({ mode: 'read' })).toThrow(/"mode" does not apply to scheduled tasks/);
   });
 });

@@ -22,7 +22,7 @@ import { opened } from './run-contract.js';
 /** Which check a store fails. */
 type Broken = [Type: new () => LockStore, check: RegExp];
 
-const brokenPromises: Broken[] = [[WithoutJoins, /said to lack/]];
+const brokenPromises: Broken[] = [[WithoutJoins, /not listed in "lacks"/]];
 
 const brokenLocks: Broken[] = [
   [locks.EverybodyGetsIn, /gives a free key to the first member/],

@@ -75,7 +75,7 @@ describe('What a store lacks', () => {
       const [first] = checksOf(Type, []);
       const right = `['${lacks.join()}']`;
       await expect(inNoTime(async () => first?.run())).rejects.toThrow(
-        `The store lacks ${right}, but was said to lack []: write storeContract(open, { lacks: ${right} }).`,
+        `The store lacks ${right}, but was declared to lack []: write storeContract(open, { lacks: ${right} }).`,
       );
     },
   );
@@ -95,7 +95,8 @@ describe('What a store lacks', () => {
   test('a store that has what it is said to lack is found out', async () => {
     const [first] = checksOf(Store, ['shares', 'joins']);
     await expect(inNoTime(async () => first?.run())).rejects.toThrow(
-      "The store lacks [], but was said to lack ['joins', 'shares']: write storeContract(open, { lacks: [] }).",
+      "The store lacks [], but was declared to lack ['joins', 'shares']: write storeContract(open, { lacks: " +
+        '[] }).',
     );
   });
 });

@@ -11,7 +11,7 @@ export const REDLOCK_WITHOUT: readonly StorePart[] = ['answers', 'fences', 'join
 
 /** Together they send each command of a store, and receive each kind of answer and message. */
 const EACH_COMMAND = [
-  'has all but what it is said to lack',
+  'has every capability not listed in "lacks"',
   'gives a free key to the first member and says to the second who holds it',
   'answers renewals of several keys one by one',
   'keeps keys apart',

@@ -77,7 +77,7 @@ describeWithRedisServer('A hosted Redis', () => {
   test('whose proxy and shards read tags differently refuses only keys with a tag, and says why', async () => {
     const { connection } = await rent({ slotOf: (key) => slotOf(key, true) * 16_384 + slotOf(key) });
     const client = fixture.client({ connection });
-    await expect(client.acquire('order:{7}')).rejects.toThrow('leave the braces out of the key');
+    await expect(client.acquire('order:{7}')).rejects.toThrow('remove the braces from the key');
     expect(await client.run('order:7', () => 'done')).toBe('done');
   });
 
@@ -87,7 +87,7 @@ describeWithRedisServer('A hosted Redis', () => {
     await connected(client);
     network.cut();
     await connected(client);
-    expect(fixture.warnings.filter((warning) => !/^Redis is (out of reach|back)/.test(warning))).toEqual([
+    expect(fixture.warnings.filter((warning) => !/^Redis is (unreachable|back)/.test(warning))).toEqual([
       expect.stringContaining('is sharded behind one endpoint'),
       expect.stringContaining('does not let scripts publish'),
       expect.stringContaining('does not report its maxmemory-policy'),
@@ -108,7 +108,7 @@ describeWithRedisServer('A hosted Redis', () => {
     const { connection } = await rent(SERVERLESS);
     const client = fixture.client({ connection, replicas: { ack: 'quorum', timeout: 10 } });
     await expect(client.acquire('order', { wait: 0 })).rejects.toMatchObject({ acknowledged: 0 });
-    expect(fixture.warnings).toContainEqual(expect.stringContaining('does not say how many replicas it has'));
+    expect(fixture.warnings).toContainEqual(expect.stringContaining('does not report how many replicas it has'));
   });
 
   describe('that is sharded while clients are connected', () => {

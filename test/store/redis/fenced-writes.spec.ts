@@ -95,10 +95,10 @@ describeWithRedisServer('What is written to Redis under a fencing token', () => 
   test.each([
     ['', 'one', 5, {}, 'the key is empty'],
     ['order', 5, 5, {}, 'must be a string or a Buffer'],
-    ['order', 'one', 0, {}, 'the fencing token is 0'],
-    ['order', 'one', 1.5, {}, 'the fencing token is 1.5'],
-    ['order', 'one', '7', {}, 'the fencing token is 7'],
-    ['order', 'one', {}, {}, 'the fencing token is undefined'],
+    ['order', 'one', 0, {}, 'the fencing token must be a positive integer (got 0)'],
+    ['order', 'one', 1.5, {}, 'the fencing token must be a positive integer (got 1.5)'],
+    ['order', 'one', '7', {}, 'the fencing token must be a positive integer (got 7)'],
+    ['order', 'one', {}, {}, 'the fencing token must be a positive integer (got undefined)'],
     ['order', 'one', 5, { ttl: 0 }, 'option "ttl"'],
     ['order', 'one', 5, { keepFence: 'soon' }, 'option "keepFence"'],
   ])('%j, %j, %j, %j is refused', async (name, value, lock, options, message) => {

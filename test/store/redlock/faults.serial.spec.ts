@@ -35,7 +35,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
       await Promise.all(servers.servers.slice(3).map(async (server) => server.start()));
     }
     await waitFor(() => servers.warnings.length === 4);
-    const away = expect.stringMatching(/^Node [45] of 5: Redis is out of reach: /);
+    const away = expect.stringMatching(/^Node [45] of 5: Redis is unreachable: /);
     const back = ['Node 4 of 5: Redis is back.', 'Node 5 of 5: Redis is back.'];
     expect(servers.warnings.toSorted()).toEqual([back[0], away, back[1], away]);
   });
@@ -45,7 +45,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     for (const server of servers.servers.slice(2)) server.pause();
     const error = await rejection(client.acquire('k', { wait: 0 }));
     expect(error).toBeInstanceOf(LockUnavailableError);
-    expect((error as Error).message).toContain('only 2 of 5 nodes answered, 3 are needed');
+    expect((error as Error).message).toContain('only 2 of 5 nodes responded, 3 are needed');
     for (const server of servers.servers) server.resume();
     await servers.expectNothingLeft();
   });

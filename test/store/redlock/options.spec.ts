@@ -52,8 +52,8 @@ describe('The option "nodes"', () => {
   );
 
   test.each([
-    [{ fair: true }, '"fair" is true'],
-    [{ replicas: { ack: 1 } }, '"replicas" is {'],
+    [{ fair: true }, /"fair" must be false.*\(got true\)/],
+    [{ replicas: { ack: 1 } }, /"replicas" must be false.*\(got \{/],
   ])('goes without %j', (more, what) => {
     expect(refusal({ nodes: three, ...more }).message).toContain(what);
   });
@@ -65,7 +65,7 @@ describeWithRedisServer('A client with nodes', () => {
   test('refuses a call that wants what is not there, and no other', async () => {
     const client = await servers.connectedClient();
     await expect(client.acquire('k', { fair: true })).rejects.toThrow(
-      'must be false, as this store does not keep the order',
+      'must be false, because this store has no wait queue',
     );
     await expect(client.acquire('k', { replicas: { ack: 1 } })).rejects.toThrow('"replicas"');
     const lock = await client.acquire('k', { fair: false, replicas: false });

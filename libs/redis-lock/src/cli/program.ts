@@ -18,10 +18,10 @@ const { version } = createRequire(import.meta.url)('nestjs-redis-lock/package.js
 /** Makes the program with all its commands. */
 export function createProgram(): Command {
   const program = new Command('nestjs-redis-lock')
-    .description('Shows who holds which lock in Redis, takes locks away, and checks the setup.')
+    .description('Inspects and force-releases locks in Redis, and checks your setup.')
     .version(version, '-V, --version', 'show the version')
-    .helpOption('-h, --help', 'show this page')
-    .helpCommand('help [command]', 'show everything about a command')
+    .helpOption('-h, --help', 'show this help')
+    .helpCommand('help [command]', 'show help for a command')
     .showHelpAfterError('See: nestjs-redis-lock help. Flags follow the command: nestjs-redis-lock list --tls')
     .configureOutput({ outputError: (text, write) => write(withoutPasswords(text) + passwordHint(text)) })
     .exitOverride();
@@ -68,5 +68,7 @@ function leaveQuietly(): void {
 
 /** Whoever looks for the flag of redis-cli for a password learns where it goes here. */
 function passwordHint(text: string): string {
-  return /'(?:--pass|-a)/.test(text) ? 'Set REDIS_PASSWORD: everybody on this machine can read flags.\n' : '';
+  return /'(?:--pass|-a)/.test(text)
+    ? 'Set REDIS_PASSWORD instead: other users on this machine can see command-line flags.\n'
+    : '';
 }

@@ -113,7 +113,10 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     const handed = parseHandOffText(text);
     const name = LockKey.of(handed.key.text).text;
     if (!this.parts.store.join) {
-      throw new LockArgumentError(`Lock "${name}": in this store locks cannot be joined; "nodes" have none.`, name);
+      throw new LockArgumentError(
+        `Lock "${name}": this store does not support joining locks (Redlock "nodes" never do).`,
+        name,
+      );
     }
     const settings = resolveJoinSettings(options, this.parts.settings.lock, name);
     this.check(settings, options?.ttl, name);
@@ -133,7 +136,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     const { store } = this.parts;
     if (!store.raiseFence) {
       throw new LockArgumentError(
-        `Lock "${text}": this store cannot remember tokens; "nodes" have no one place.`,
+        `Lock "${text}": this store cannot record fencing tokens (Redlock "nodes" never can).`,
         text,
       );
     }

@@ -9,7 +9,7 @@ const SCRATCH = 'nestjs-redis-lock:health';
 
 const UNREACHABLE: LockProblem = {
   reason: 'unreachable',
-  message: 'The store of the locks did not answer; check it and the way to it.',
+  message: 'The lock store did not respond. Check the store and the network.',
 };
 
 /** Knows what is wrong with the locks of a client. */
@@ -51,7 +51,7 @@ export class EngineHealth {
     const { endangered } = this.lateness();
     if (endangered === 0) return [];
     const who = endangered === 1 ? '1 lock is' : `${endangered} locks are`;
-    const message = `${who} not renewed in time and may be lost; see what holds up Redis or the event loop.`;
+    const message = `${who} overdue for renewal and may be lost. Check for a slow Redis or a blocked event loop.`;
     return [{ reason: 'renewal_overdue', message }];
   }
 }

@@ -8,7 +8,7 @@ import type { KeyQueue } from './waiting/key-queue.js';
 import type { LockRequest } from './waiting/request.js';
 
 /** Used while nobody knows who holds the key. */
-const AHEAD = 'another caller of this process is asking for it';
+const AHEAD = 'another caller in this process is acquiring it';
 
 /**
  * The error for a caller that can't queue, because it doesn't want to or because too many already do. Undefined means
@@ -19,7 +19,7 @@ export function whyNotQueue({ key, settings, holdsIt }: LockRequest, queue: KeyQ
   if (!isCrowded && !(queue.busy && settings.waitMs === 0)) return undefined;
   const unreachable = queue.unreachableFor();
   if (unreachable) {
-    return new LockUnavailableError(key.text, 'Redis does not answer those who wait for it', unreachable);
+    return new LockUnavailableError(key.text, 'Redis is not responding', unreachable);
   }
   const holder = queue.holderFor();
   if (holdsIt) return new LockBusyError(key.text, undefined, holder, HOLDS_IT_ITSELF);
@@ -34,11 +34,11 @@ export function tooMany(
   { maxWaiters }: LockSettings,
   holder: LockHolder | undefined,
 ): LockBusyError {
-  const who = waiting === 1 ? '1 caller of this process waits' : `${waiting} callers of this process wait`;
+  const who = waiting === 1 ? '1 caller in this process is waiting' : `${waiting} callers in this process are waiting`;
   const remedy = 'Try again later, raise "maxWaiters", or make the key narrower.';
   const why =
     waiting === 0
-      ? `"maxWaiters" is ${maxWaiters}, so nobody may wait for it`
+      ? `"maxWaiters" is ${maxWaiters}, so waiting is not allowed`
       : `${who} for it, and "maxWaiters" is ${maxWaiters}`;
   return new LockBusyError(text, why, holder, remedy);
 }
@@ -86,6 +86,6 @@ export function timedOut(
 
 export function unanswered(key: string, waitedMs: number, cause?: unknown): LockUnavailableError {
   const why = cause instanceof LockUnavailableError ? `; ${cause.what}` : '';
-  const what = `Redis did not say within ${Math.round(waitedMs)} ms whether it is free${why}`;
+  const what = `Redis did not grant or refuse the lock within ${Math.round(waitedMs)} ms${why}`;
   return new LockUnavailableError(key, what, { cause });
 }

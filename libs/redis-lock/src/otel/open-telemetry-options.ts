@@ -52,7 +52,7 @@ const CHECKS: Record<keyof OpenTelemetryOptions, readonly [isValid: (value: unkn
   spans: [isSwitch, 'true or false'],
   metrics: [isSwitch, 'true or false'],
   tracerProvider: [has('getTracer'), "a TracerProvider, such as OpenTelemetry's NodeTracerProvider"],
-  meterProvider: [has('getMeter'), "a MeterProvider, such as the one of OpenTelemetry's SDK"],
+  meterProvider: [has('getMeter'), 'a MeterProvider, such as the one from the OpenTelemetry SDK'],
 };
 
 /** @throws LockArgumentError that names the option and what it must be. */
@@ -62,6 +62,6 @@ export function checkOptions(options: OpenTelemetryOptions): void {
     const [isValid, expected] = CHECKS[name as keyof OpenTelemetryOptions];
     if (value === undefined || isValid(value)) continue;
     const shown = inspect(value, { depth: 0 });
-    throw new LockArgumentError(`${OWNER}: option "${name}" is ${shown}, but must be ${expected}.`, OWNER);
+    throw new LockArgumentError(`${OWNER}: option "${name}" must be ${expected} (got ${shown}).`, OWNER);
   }
 }

@@ -8,8 +8,8 @@ export type AnswerNotKeptReason =
   | 'notJson';
 
 const NOT_KEPT: Record<AnswerNotKeptReason, string> = {
-  tooLarge: 'it is longer than "maxBytes". Answer with an id instead, or raise "maxBytes"',
-  notJson: 'JSON cannot carry it. Answer with plain data',
+  tooLarge: 'it is larger than "maxBytes". Return an id instead, or raise "maxBytes"',
+  notJson: 'it cannot be serialized as JSON. Return plain data',
 };
 
 /**
@@ -31,7 +31,7 @@ export class LockAnswerNotKeptError extends LockError {
   ) {
     const why = options.cause instanceof Error ? ` (${options.cause.message})` : '';
     super(
-      `The idempotent call "${key}" is done, but its answer was not kept: ${NOT_KEPT[reason]}${why}.`,
+      `The idempotent call "${key}" completed, but its result was not stored: ${NOT_KEPT[reason]}${why}.`,
       key,
       options,
     );

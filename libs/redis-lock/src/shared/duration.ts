@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import ms from 'ms';
 import { numberFromText } from './from-text.js';
 import { LockArgumentError } from './lock.errors.js';
+import { subjectOf } from './refuse.js';
 
 type Unit = 'ms' | 's' | 'm' | 'h' | 'd';
 
@@ -33,8 +34,9 @@ export function parseDuration(value: unknown, option: string, lock: string, rule
   if (parsed === Infinity && rule.infinite) return Infinity;
   if (parsed === undefined || !Number.isFinite(parsed) || parsed < rule.min || parsed > max) {
     throw new LockArgumentError(
-      `Lock "${lock}": option "${option}" is ${inspect(value, { depth: 0 })}, but must be a duration from ${rule.min} ms to ${max} ms, ` +
-        `as a number of milliseconds or a text such as '500ms', '10s' or '5m'${rule.infinite ? ', or Infinity' : ''}.`,
+      `${subjectOf(lock)}: option "${option}" must be a duration from ${rule.min} ms to ${max} ms, in milliseconds ` +
+        `or as a string such as '500ms', '10s' or '5m'${rule.infinite ? ', or Infinity' : ''} (got ` +
+        `${inspect(value, { depth: 0 })}).`,
       lock,
     );
   }

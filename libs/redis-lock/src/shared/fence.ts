@@ -11,8 +11,8 @@ export function tokenOf(fence: Fence, resource: string): number {
   const token: unknown = typeof fence === 'object' && fence !== null ? fence.fencingToken : fence;
   if (typeof token === 'number' && Number.isSafeInteger(token) && token > 0) return token;
   throw new LockArgumentError(
-    `"${resource}": the fencing token is ${String(token)}, but must be a whole number above 0; pass the handle of the ` +
-      'lock, or its fencingToken.',
+    `"${resource}": the fencing token must be a positive integer (got ${String(token)}). Pass the lock handle or ` +
+      'its fencingToken.',
     resource,
   );
 }

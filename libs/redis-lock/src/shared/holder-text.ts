@@ -20,8 +20,7 @@ export interface LockHolder {
 export function describeHolder(holder: LockHolder | undefined): string | undefined {
   if (!holder) return undefined;
   const remainingMs = Math.max(0, Math.round(holder.remainingMs));
-  if (holder.holder === RESTING)
-    return `the "minHold" of work that is over keeps it closed for another ${remainingMs} ms`;
+  if (holder.holder === RESTING) return `it is in its "minHold" cooldown for another ${remainingMs} ms`;
   const holds =
     holder.heldSince === undefined ? 'holds it' : `has held it since ${new Date(holder.heldSince).toISOString()}`;
   return `${holder.holder} ${holds}, with ${remainingMs} ms of its lease left`;
@@ -29,7 +28,7 @@ export function describeHolder(holder: LockHolder | undefined): string | undefin
 
 /** The remedy for a caller that wants a lock it already holds. */
 export const HOLDS_IT_ITSELF =
-  'The caller holds it itself: let it enter its own lock with "reentrant: true", or do the inner work without a lock.';
+  'The caller already holds this lock. Set "reentrant: true", or do the inner work without a lock.';
 
 /** The remedy for a caller that timed out. */
 export function remedyOf(key: string, holding: readonly string[], together: readonly string[]): string {
@@ -48,10 +47,10 @@ function describeHolding(holding: readonly string[], together: readonly string[]
   const all = together.length > NAMED + 1 ? '…' : together.map((each) => inspect(each)).join(', ');
   const remedy =
     together.length > 0
-      ? `Take ${together.length === 2 ? 'both' : 'all'} at once, run([${all}], …)`
-      : 'Take them in one order everywhere';
+      ? `Take ${together.length === 2 ? 'both' : 'all'} at once with run([${all}], …)`
+      : 'Always take them in the same order';
   return (
-    `This one waits while it holds ${names.join(' and ')}${more}. ${remedy}: two callers that take them in opposite order ` +
-    'wait for each other.'
+    `This caller was waiting while holding ${names.join(' and ')}${more}. ${remedy}: two callers that take them ` +
+    'in opposite order deadlock.'
   );
 }

@@ -19,8 +19,8 @@ const holder: LockHolder = { holder: 'web1-214-c7dd#1', heldSince: Date.UTC(2026
 describe('The message of an error', () => {
   test('of a busy lock', () => {
     expect(new LockBusyError('order:7', undefined, holder).message).toBe(
-      'Lock "order:7" is busy: web1-214-c7dd#1 has held it since 2026-12-09T03:00:00.000Z, with 28993 ms of its lease ' +
-        'left. Try again later, or let the call queue with "wait".',
+      'Lock "order:7" is busy: web1-214-c7dd#1 has held it since 2026-12-09T03:00:00.000Z, with 28993 ms of its ' +
+        'lease left. Try again later, or set "wait" to queue for it.',
     );
   });
 
@@ -34,39 +34,40 @@ describe('The message of an error', () => {
 
   test('of a lock that rests', () => {
     const rests = { holder: 'minHold', heldSince: undefined, remainingMs: 4_999 };
-    const why = ': the "minHold" of work that is over keeps it closed for another 4999 ms';
+    const why = ': it is in its "minHold" cooldown for another 4999 ms';
     expect(new LockBusyError('order:7', undefined, rests).message).toContain(`is busy${why}. Try`);
     expect(new LockTimeoutError('order:7', 50, rests, 1).message).toContain(
-      `within 50 ms${why}; 1 caller waits for it.`,
+      `within 50 ms${why}; 1 caller is waiting for it.`,
     );
   });
 
   test('of a lock that was not obtained in time', () => {
     expect(new LockTimeoutError('order:7', 2_001.6, holder, 3).message).toBe(
-      'Lock "order:7" was not obtained within 2002 ms: web1-214-c7dd#1 has held it since 2026-12-09T03:00:00.000Z, with ' +
-        '28993 ms of its lease left; 3 callers wait for it. Raise "wait", shorten the work under the lock, or make the key narrower.',
+      'Lock "order:7" was not acquired within 2002 ms: web1-214-c7dd#1 has held it since ' +
+        '2026-12-09T03:00:00.000Z, with 28993 ms of its lease left; 3 callers are waiting for it. Raise "wait", ' +
+        'shorten the work under the lock, or make the key narrower.',
     );
   });
 
   test.each([
-    [['a'], undefined, `"a". Take both at once, run(['a', "it's"], …): `],
-    [['a', 'b'], undefined, `"a" and "b". Take all at once, run(['a', 'b', "it's"], …): `],
-    [['a', 'b', 'c', 'd', 'e'], undefined, '"a" and "b" and "c" and 2 more. Take all at once, run([…], …): '],
-    [['a'], ['a', 'c', "it's"], `"a". Take all at once, run(['a', 'c', "it's"], …): `],
-    [['a'], [], '"a". Take them in one order everywhere: '],
+    [['a'], undefined, `"a". Take both at once with run(['a', "it's"], …): `],
+    [['a', 'b'], undefined, `"a" and "b". Take all at once with run(['a', 'b', "it's"], …): `],
+    [['a', 'b', 'c', 'd', 'e'], undefined, '"a" and "b" and "c" and 2 more. Take all at once with run([…], …): '],
+    [['a'], ['a', 'c', "it's"], `"a". Take all at once with run(['a', 'c', "it's"], …): `],
+    [['a'], [], '"a". Always take them in the same order: '],
   ])('of one that was not obtained by a caller that holds %j, and can take %j at once', (holding, together, says) => {
     const error = new LockTimeoutError("it's", 2_000, undefined, 1, holding, together);
     expect(error.holding).toEqual(holding);
     expect(error.message).toBe(
-      `Lock "it's" was not obtained within 2000 ms; 1 caller waits for it. This one waits while it holds ` +
-        `${says}two callers that take them in opposite order wait for each other. Or raise "wait", ` +
-        'shorten the work under the lock, or make the key narrower.',
+      `Lock "it's" was not acquired within 2000 ms; 1 caller is waiting for it. This caller was waiting while ` +
+        `holding ${says}two callers that take them in opposite order deadlock. Or raise "wait", shorten the work ` +
+        'under the lock, or make the key narrower.',
     );
   });
 
   test.each<[LockLossReason, string]>([
     ['expired', 'raise "ttl"'],
-    ['taken', 'whether Redis failed over'],
+    ['taken', 'Check for a failover'],
     ['maxHold', 'raise "maxHold"'],
     ['shutdown', 'raise "shutdown.drain"'],
   ])('of a lock that was lost (%s)', (reason, remedy) => {
@@ -81,11 +82,11 @@ describe('The message of an error', () => {
   });
 
   test.each([
-    [true, 'trying again may help.'],
-    [false, 'Trying again does not help before that is put right.'],
+    [true, 'then retry.'],
+    [false, 'Retrying will not help until this is fixed.'],
   ])('of a store that cannot be asked (retryable: %s)', (retryable, remedy) => {
-    const { message } = new LockUnavailableError('order:7', 'Redis is out of reach (ECONNREFUSED)', { retryable });
-    expect(message.startsWith('Lock "order:7": Redis is out of reach (ECONNREFUSED). ')).toBe(true);
+    const { message } = new LockUnavailableError('order:7', 'Redis is unreachable (ECONNREFUSED)', { retryable });
+    expect(message.startsWith('Lock "order:7": Redis is unreachable (ECONNREFUSED). ')).toBe(true);
     expect(message.endsWith(remedy)).toBe(true);
   });
 

@@ -58,7 +58,7 @@ export class LockBusyError extends LockError {
     reason: string | undefined,
     /** Who holds the key; undefined if the call was refused because too many callers are waiting. */
     readonly holder: LockHolder | undefined,
-    remedy = 'Try again later, or let the call queue with "wait".',
+    remedy = 'Try again later, or set "wait" to queue for it.',
   ) {
     const why = [describeHolder(holder), reason].filter((clause) => clause !== undefined).join('; ');
     super(`Lock "${key}" is busy: ${why}. ${remedy}`, key);
@@ -88,8 +88,9 @@ export class LockTimeoutError extends LockError {
   ) {
     const who = describeHolder(holder);
     super(
-      `Lock "${key}" was not obtained within ${Math.round(waitedMs)} ms${who === undefined ? '' : `: ${who}`}; ` +
-        `${waiting} ${waiting === 1 ? 'caller waits' : 'callers wait'} for it. ${remedyOf(key, holding, together)}`,
+      `Lock "${key}" was not acquired within ${Math.round(waitedMs)} ms${who === undefined ? '' : `: ${who}`}; ` +
+        `${waiting} ${waiting === 1 ? 'caller is waiting' : 'callers are waiting'} for it. ` +
+        `${remedyOf(key, holding, together)}`,
       key,
     );
   }
@@ -151,8 +152,8 @@ export class LockUnavailableError extends LockError {
   ) {
     const hint =
       options.retryable === false
-        ? 'Trying again does not help before that is put right.'
-        : 'Check Redis and the way to it; trying again may help.';
+        ? 'Retrying will not help until this is fixed.'
+        : 'Check Redis and the network, then retry.';
     super(`Lock "${key}": ${what}. ${hint}`, key, options);
     this.retryable = options.retryable ?? true;
     this.mayHaveRun = options.mayHaveRun ?? true;
@@ -180,8 +181,8 @@ export class LockLostError extends LockError {
     const [what, remedy] = LOSS[reason];
     const who = options.by === undefined ? '' : ` by ${options.by}`;
     super(
-      `Lock "${key}" (fencing token ${fencingToken}) was lost: ${what}${who}. Somebody else may have worked at the same time: ` +
-        `check what was written under it, unless the resource compares fencing tokens. ${remedy}`,
+      `Lock "${key}" (fencing token ${fencingToken}) was lost: ${what}${who}. Another caller may have run at the ` +
+        `same time, so check what was written unless the resource checks fencing tokens. ${remedy}`,
       key,
       options,
     );
@@ -204,8 +205,8 @@ export class FencedError extends LockError {
     readonly newerToken: number,
   ) {
     super(
-      `"${key}" was not written: fencing token ${fencingToken} is behind ${newerToken}, with which a later holder has ` +
-        'written it. The lock had ended meanwhile; look at what is there now, and do the work again under a new lock.',
+      `"${key}" was not written: fencing token ${fencingToken} is older than ${newerToken}, which a later holder ` +
+        'has used. Acquire the lock again, re-read the data and redo the work.',
       key,
     );
   }

@@ -14,24 +14,21 @@ export type LockLossReason =
 /** What an error says about each reason, and what to do about it. */
 export const LOSS: Record<LockLossReason, readonly [what: string, remedy: string]> = {
   expired: [
-    'its lease ended before it could be renewed',
-    'See what held up Redis or this process (for a blocked event loop, there are "watchdog" and "maxBlocked"), or ' +
-      'raise "ttl" (with "renew: false" above what the work needs).',
+    'its lease expired before it could be renewed',
+    'Check for a slow Redis or a blocked event loop (see "watchdog" and "maxBlocked"), or raise "ttl". With ' +
+      '"renew: false", it must outlast the work.',
   ],
-  taken: [
-    'Redis no longer has it under this owner',
-    'See whether Redis failed over, was flushed, restarted empty or evicts, and whether somebody deleted the key.',
-  ],
+  taken: ['Redis no longer lists this holder', 'Check for a failover, flush, restart, eviction or deleted key.'],
   forced: [
-    'it was taken away with "forceRelease"',
-    'Find out why before you do the work again, and end it when the signal of the lock aborts.',
+    'it was released with "forceRelease"',
+    "Find out why before you retry, and stop the work when the lock's signal aborts.",
   ],
   maxHold: [
-    'it was held for "maxHold" and was given back while the work still ran',
-    'End the work when the signal of the lock aborts, or raise "maxHold".',
+    'it reached "maxHold" and was released while the work was still running',
+    `Stop the work when the lock's signal aborts, or raise "maxHold".`,
   ],
   shutdown: [
-    'the drain of the shutdown ended and it was given back while the work still ran',
-    'End the work when the signal of the lock aborts, or raise "shutdown.drain".',
+    'the shutdown drain timed out and it was released while the work was still running',
+    `Stop the work when the lock's signal aborts, or raise "shutdown.drain".`,
   ],
 };

@@ -1,10 +1,18 @@
 import { inspect } from 'node:util';
 import { LockArgumentError } from './lock.errors.js';
 
+/** What takes options without being a lock: the client, a module, `health()` or a decorator. */
+const NOT_A_KEY = /^(createLockClient|RedisLockModule( ".*")?|LockDashboardModule|health|@\w+ on .+)$/;
+
+/** How a message about an option starts: `Lock "order:7"` for a key, or else the name of what was configured. */
+export function subjectOf(owner: string): string {
+  return NOT_A_KEY.test(owner) ? owner : `Lock "${owner}"`;
+}
+
 /** @throws LockArgumentError that names the option, its value and what it must be. */
 export function refuse(option: string, value: unknown, expected: string, lock: string): never {
   throw new LockArgumentError(
-    `Lock "${lock}": option "${option}" is ${inspect(value, { depth: 0 })}, but must be ${expected}.`,
+    `${subjectOf(lock)}: option "${option}" must be ${expected} (got ${inspect(value, { depth: 0 })}).`,
     lock,
   );
 }
@@ -18,7 +26,7 @@ export function refuseUnknown(options: object, known: readonly string[], owner: 
   for (const name of Object.keys(options)) {
     if (!known.includes(name)) {
       throw new LockArgumentError(
-        `${owner}: there is no option "${path}${name}"; known are ${known.join(', ')}.`,
+        `${owner}: unknown option "${path}${name}". Valid options: ${known.join(', ')}.`,
         owner,
       );
     }

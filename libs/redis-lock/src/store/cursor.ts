@@ -15,7 +15,7 @@ export function readCursor(cursor: string, isValid: (parts: readonly string[]) =
   if (Array.isArray(parts) && parts.every((part) => typeof part === 'string') && isValid(parts)) return parts;
   const shown = JSON.stringify(cursor.slice(0, 60));
   throw new LockArgumentError(
-    `list: option "cursor" is ${shown}, but must be the cursor of an earlier page; leave it out to begin anew.`,
+    `list: option "cursor" must be the cursor of an earlier page (got ${shown}). Omit it to start over.`,
     'list',
   );
 }

@@ -2,7 +2,7 @@ import { LockUnavailableError } from '../shared/lock.errors.js';
 
 /** The caller of an acquire has stopped waiting, so the store doesn't run it. */
 export function notWanted(key: string): LockUnavailableError {
-  return new LockUnavailableError(key, 'nobody waits for it any more', { mayHaveRun: false });
+  return new LockUnavailableError(key, 'the caller is no longer waiting', { mayHaveRun: false });
 }
 
 /** The key belongs to a lock of another kind, such as a plain lock instead of a semaphore. */

@@ -74,7 +74,7 @@ export class LockHealthIndicator {
     try {
       return this.modules.get<LockService>(token, { strict: false });
     } catch (cause) {
-      const message = `LockHealthIndicator: there is no such instance of the locks; import ${forRootOf(instance)}.`;
+      const message = `LockHealthIndicator: lock instance not found; import ${forRootOf(instance)}.`;
       throw new LockArgumentError(message, 'isHealthy', { cause });
     }
   }

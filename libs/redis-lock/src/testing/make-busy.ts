@@ -37,8 +37,5 @@ export async function makeBusy(
     replicas: false,
   });
   if (await locks.isLocked(name)) return busy;
-  throw new LockArgumentError(
-    `makeBusy: lock "${name.text}" cannot be busy, because "enabled" is false and everybody is let through.`,
-    name.text,
-  );
+  throw new LockArgumentError(`makeBusy: lock "${name.text}" cannot be busy, because "enabled" is false.`, name.text);
 }

@@ -27,7 +27,7 @@ export async function makeLost(locks: LockClient, key: string | LockKey): Promis
   }
   if (leases.length > 0) return;
   throw new LockArgumentError(
-    `makeLost: nobody holds lock "${name.text}" through this client now; call it while the work under the lock runs.`,
+    `makeLost: this client does not hold lock "${name.text}". Call it while the locked work is running.`,
     name.text,
   );
 }

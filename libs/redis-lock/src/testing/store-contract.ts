@@ -74,7 +74,7 @@ export function storeContract(open: () => Promise<StoreUnderTest>, { lacks }: St
   };
   if (!lacks) return GROUPS.filter(({ strict }) => !strict).flatMap(checksOf);
   return [
-    check('has all but what it is said to lack', async (bench) => {
+    check('has every capability not listed in "lacks"', async (bench) => {
       const missing = await missingParts(bench.store);
       compare(missing, lacks);
       if (missing.includes('queue')) refusesFair(bench.store);
@@ -103,5 +103,5 @@ function compare(missing: readonly StorePart[], lacks: readonly StorePart[]): vo
       .join(', ')}]`;
   const [right, told] = [listOf(missing), listOf(said)];
   const remedy = `write storeContract(open, { lacks: ${right} })`;
-  assert.equal(told, right, `The store lacks ${right}, but was said to lack ${told}: ${remedy}.`);
+  assert.equal(told, right, `The store lacks ${right}, but was declared to lack ${told}: ${remedy}.`);
 }

@@ -27,7 +27,7 @@ export class ClientStandby implements Standby {
     if (this.joined || this.isUseless) return;
     try {
       const source = this.sourceOf();
-      if (!source) throw new Error('only "connection" and "nodes" can be reached from there');
+      if (!source) throw new Error('the thread only supports "connection" and "nodes"');
       this.joined = StandbyThread.join(source, this.logins, (failure) => this.giveUp(failure));
     } catch (error) {
       this.giveUp(error);
@@ -64,7 +64,7 @@ export class ClientStandby implements Standby {
     this.isUseless = true;
     this.joined = undefined;
     this.logger.warn(
-      `The watchdog has no thread of its own, so that a blocked event loop loses locks as without one: ` +
+      'The watchdog thread is unavailable, so a blocked event loop can lose locks: ' +
         `${reason instanceof Error ? reason.message : String(reason)}`,
     );
   }

@@ -46,7 +46,7 @@ export class StandbyThread {
     // After the listener, which would keep the process alive again.
     this.worker.unref();
     this.worker.on('error', (error: Error) => this.fail(error));
-    this.worker.on('exit', () => this.fail(new Error('it has ended')));
+    this.worker.on('exit', () => this.fail(new Error('it has exited')));
   }
 
   /**

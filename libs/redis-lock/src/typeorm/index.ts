@@ -50,7 +50,7 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
   }
   if (Object.values(where).every((value) => value === undefined)) {
     throw new LockArgumentError(
-      `fencedUpdate: name the rows of ${name} with "where"; without it all are written.`,
+      `fencedUpdate: select the rows of ${name} with "where"; without it, every row would be updated.`,
       name,
     );
   }

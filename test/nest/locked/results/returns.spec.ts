@@ -160,9 +160,9 @@ describeWithRedis('What comes out of a locked method', () => {
 
   test.each<[string, object, RegExp]>([
     ['a duration', { ttl: '5 parsecs' }, /"ttl"/],
-    ['an unknown option', { tll: '5s' }, /there is no option "tll"/],
-    ['onBusy', { onBusy: 'wait' }, /"onBusy" is 'wait'/],
-    ['returns', { returns: 'stream' }, /"returns" is 'stream'/],
+    ['an unknown option', { tll: '5s' }, /unknown option "tll"/],
+    ['onBusy', { onBusy: 'wait' }, /"onBusy" must be .*\(got 'wait'\)/],
+    ['returns', { returns: 'stream' }, /"returns" must be .*\(got 'stream'\)/],
     ['a signal', { signal: AbortSignal.abort() }, /"signal".*use LockService/],
     ['no object', 5 as never, /must be an object/],
   ])('a bad option: %s → the class cannot be defined, and the message names it', (_what, options, message) => {
@@ -185,6 +185,6 @@ describeWithRedis('What comes out of a locked method', () => {
       expect((error as Error).message).toMatch(/@Locked on Service\.build/);
     }
     const overConstructor = thrownBy(() => decorate(Service.prototype, 'constructor', { value: Service }));
-    expect(overConstructor).toMatchObject({ message: expect.stringContaining('can only stand over a method') });
+    expect(overConstructor).toMatchObject({ message: expect.stringContaining('can only decorate a method') });
   });
 });

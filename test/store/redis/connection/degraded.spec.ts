@@ -183,20 +183,20 @@ describeWithRedisServer('A node of a Cluster that is taken for a single Redis', 
     await waitFor(async () =>
       client.inspect('order').then(
         () => true,
-        (error: Error) => !/out of reach/.test(error.message),
+        (error: Error) => !/unreachable/.test(error.message),
       ),
     );
   };
 
   const askForCluster = unavailable({
-    says: /is a node of a Cluster; connect to it as a Cluster \(see docs\/deployment\.md\)/,
+    says: /is a Cluster node; connect to it as a Cluster \(see docs\/deployment\.md\)/,
     retryable: false,
     mayHaveRun: false,
   });
 
   test('without slots → the Cluster does not serve this one, which may pass', async () => {
     await connect();
-    const expected = passing(/does not serve the slot.*redis-cli --cluster check.*CLUSTERDOWN/);
+    const expected = passing(/is not serving this key's slot.*redis-cli --cluster check.*CLUSTERDOWN/);
     expect(await rejection(client.isLocked('order'))).toMatchObject(expected);
     // Valkey 9 first notices that the keys are in two slots.
     const refused = await rejection(client.acquire('order', { wait: 0 }));
@@ -236,7 +236,7 @@ describeWithRedisServer('A node of a Cluster that is taken for a single Redis', 
     await cluster.beginMove(slot, other);
     expect(await rejection(client.isLocked('order'))).toMatchObject(
       // Redis 6.2 answers ASK, even if it still has some of the keys.
-      IS_REDIS_6 ? askForCluster : passing(/is moving to another node of the Cluster.*TRYAGAIN/),
+      IS_REDIS_6 ? askForCluster : passing(/is moving to another Cluster node.*TRYAGAIN/),
     );
   });
 });

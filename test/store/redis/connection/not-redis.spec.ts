@@ -24,7 +24,7 @@ const OTHERS: [name: string, start: () => Server, speaks: string][] = [
   ['a web server', () => createHttpServer((_, response) => response.end()), ': it speaks HTTP;'],
   ['SSH', greets('SSH-2.0-OpenSSH_9.6\r\n'), ': it speaks SSH;'],
   ['a mail server', greets('220 mail.example ESMTP\r\n'), ': it speaks SMTP or FTP;'],
-  ['MySQL', greets('\x4a\0\0\0\x0a8.0.36\0'), ': it speaks the protocol of MySQL;'],
+  ['MySQL', greets('\x4a\0\0\0\x0a8.0.36\0'), ': it speaks the MySQL protocol;'],
   ['something else', greets('hello\r\n'), ';'],
 ];
 
@@ -50,9 +50,9 @@ describeWithRedisServer('Who answers is not Redis', () => {
 
   test.each(OTHERS)('%s → what it speaks, and what to check', async (_, start, speaks) => {
     const address = await listening(start());
-    const plain = said(new RegExp(`what answers there is not Redis${speaks} check host and port`));
+    const plain = said(new RegExp(`the server is not Redis${speaks} check host and port`));
     expect(await reasonsAt(`redis://${address}`)).toEqual([plain, plain]);
-    const withTls = said(/what answers there does not speak TLS; check host and port, or try redis:/);
+    const withTls = said(/the server does not speak TLS; check host and port, or try redis:/);
     expect(await reasonsAt(`rediss://${address}`)).toEqual([withTls, withTls]);
   });
 
@@ -65,7 +65,7 @@ describeWithRedisServer('Who answers is not Redis', () => {
   test('TLS fails for another reason → that, without the line of OpenSSL', async () => {
     // It has no certificate.
     const address = await listening(createTlsServer());
-    const why = said(/: TLS fails: [\w ]+$/, /\(TLS fails: [\w ]+\)/);
+    const why = said(/: TLS failed: [\w ]+$/, /\(TLS failed: [\w ]+\)/);
     expect(await reasonsAt(`rediss://${address}`)).toEqual([why, why]);
   });
 });

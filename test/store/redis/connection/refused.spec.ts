@@ -10,7 +10,7 @@ describe('A connection that is none', () => {
     ['http://', 'http://localhost:6379'],
     ['a host and a port', 'localhost:6379'],
     ['redis:// and nothing', 'redis://'],
-    ['an empty text', ''],
+    ['an empty string', ''],
     ['a number', 6379],
     ['true', true],
     ['null', null],
@@ -19,7 +19,7 @@ describe('A connection that is none', () => {
   ])('is refused before anything is opened: %s', (_, connection) => {
     const error = refusal(connection);
     expect(error).toBeInstanceOf(LockArgumentError);
-    expect((error as Error).message).toMatch(/option "connection" is .*, but must be/is);
+    expect((error as Error).message).toMatch(/option "connection" is .*\. It must be/is);
   });
 
   test('is refused before anything is opened: a Cluster without nodes', () => {
@@ -27,10 +27,10 @@ describe('A connection that is none', () => {
   });
 
   test.each([
-    ['localhost:6379', 'a text that is no URL of a Redis'],
-    ['', 'an empty text'],
+    ['localhost:6379', 'not a valid Redis URL'],
+    ['', 'an empty string'],
   ])('says what is wrong with the text %j', (connection, what) => {
-    expect((refusal(connection) as Error).message).toContain(`"connection" is ${what}, but must be a URL (redis://…`);
+    expect((refusal(connection) as Error).message).toContain(`"connection" is ${what}. It must be a URL (redis://…`);
   });
 
   test('names node-redis, and what to pass instead', () => {

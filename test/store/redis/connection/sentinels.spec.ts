@@ -66,12 +66,12 @@ describeWithRedisServer('Sentinels that do not answer', () => {
     test.each<[string, RegExp, () => Promise<object>]>([
       [
         'a Sentinel without TLS',
-        /takes the connection, but does not answer; .* TLS is a likely reason: leave "sentinelTLS" out/,
+        /accepts the connection but does not respond; .* a TLS mismatch is likely: remove "sentinelTLS"/,
         async () => ({ ...sentinelsAt(fixture.server.port), sentinelTLS: {} }),
       ],
       [
         'a Sentinel with TLS',
-        /closes the connection without an answer; TLS is a likely reason: give "sentinelTLS"/,
+        /closes the connection without responding; a TLS mismatch is likely: set "sentinelTLS"/,
         async () => sentinelsAt(await listening(createTlsServer())),
       ],
     ])('%s', async (_, says, to) => {
@@ -102,7 +102,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
       const client = fixture.client({ connection: { ...group.connection, sentinels } });
       await connected(client);
       const says =
-        /^Not all Sentinels answer, .*: the Sentinel at 127\.0\.0\.1:1 cannot be reached: connect ECONNREFUSED/;
+        /^A Sentinel is not responding, .*: the Sentinel at 127\.0\.0\.1:1 cannot be reached: connect ECONNREFUSED/;
       await waitFor(() => fixture.warnings.length > 0);
       expect(fixture.warnings).toEqual([expect.stringMatching(says)]);
       expect(onConsole).not.toHaveBeenCalled();

@@ -17,7 +17,7 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
     fixture.ownRedis('--cluster-enabled', 'yes', ...args);
 
   test('it is no Cluster', async () => {
-    const remedy = /this Redis is no Cluster; connect to it without { cluster: … }/;
+    const remedy = /this Redis is not a Cluster; connect to it without { cluster: … }/;
     expect(await reasonsOf(fixture, { cluster: [fixture.server.url] }, false)).toEqual(
       saidForGood(/cluster support disabled/, remedy),
     );
@@ -33,13 +33,13 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
 
   test('nobody may ask for the slots', async () => {
     const { url } = await newNode('--rename-command', 'CLUSTER', '');
-    const remedy = /this Redis does not tell which node of the Cluster has which slot/;
+    const remedy = /this Redis does not report the Cluster's slot map/;
     expect(await reasonsOf(fixture, { cluster: [url] }, false)).toEqual(saidForGood(/unknown command/, remedy));
   });
 
   test('no node has slots', async () => {
     const { url } = await newNode();
-    const says = said(/no node has a slot yet; see what redis-cli --cluster check/);
+    const says = said(/no slots are assigned yet; run redis-cli --cluster check/);
     expect(await reasonsOf(fixture, { cluster: [url] })).toEqual(says);
   });
 
@@ -52,7 +52,7 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
       const said = String(await rejection(client.acquire('order')));
       return said.includes('slot') && said;
     });
-    expect(reason).toContain('no node has the slot of this key; see what redis-cli --cluster check says');
+    expect(reason).toContain("no node serves this key's slot; run redis-cli --cluster check");
   });
 
   test.each([
@@ -77,7 +77,7 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
     try {
       for (const afterMs of [190, 200, 210, 220, 230, 240]) {
         busyFrom = performance.now() + afterMs;
-        expect(String(await rejection(client.acquire('order', { wait: 0 })))).toContain('no node has a slot yet');
+        expect(String(await rejection(client.acquire('order', { wait: 0 })))).toContain('no slots are assigned yet');
       }
     } finally {
       ask.mockRestore();

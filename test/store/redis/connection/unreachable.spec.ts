@@ -41,13 +41,13 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
 
   test('with TLS, to a server without it → it does not answer, and TLS is a likely reason', async () => {
     expect(await reasonsAnyway(fixture.server.port, {})).toEqual(
-      anyway(/out of reach.* takes the connection, but does not answer; .* TLS is a likely reason: try redis:/),
+      anyway(/unreachable.* accepts the connection but does not respond; .* a TLS mismatch is likely: try redis:/),
     );
   });
 
   test('without TLS, to a server that wants it → it closes the connection, and TLS is a likely reason', async () => {
     expect(await reasonsAnyway(await tlsServer())).toEqual(
-      anyway(/out of reach.* closes the connection without an answer; TLS is a likely reason: try rediss:/),
+      anyway(/unreachable.* closes the connection without responding; a TLS mismatch is likely: try rediss:/),
     );
   });
 
@@ -55,8 +55,8 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     const { server } = await full();
     expect(await reasonsAnyway(server.port)).toEqual(
       anyway(
-        /^Redis is out of reach, .*: ERR max number of clients reached \(.*; raise maxclients, .*\)$/,
-        /Redis takes no more clients; raise maxclients, .* \(ERR max number of clients reached\)/,
+        /^Redis is unreachable, .*: ERR max number of clients reached \(.*; raise maxclients, .*\)$/,
+        /Redis has reached its connection limit; raise maxclients, .* \(ERR max number of clients reached\)/,
       ),
     );
   });
@@ -84,7 +84,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
 
   test('no Sentinel is within reach → why', async () => {
     const connection = { sentinels: [{ host: '127.0.0.1', port: 1 }], name: 'locks' };
-    expect(await reasonsOver(connection)).toEqual(said(/Redis is out of reach.*connect ECONNREFUSED 127\.0\.0\.1:1/));
+    expect(await reasonsOver(connection)).toEqual(said(/Redis is unreachable.*connect ECONNREFUSED 127\.0\.0\.1:1/));
   });
 
   test('somebody leaves a server at its maxclients → served, and said to be back', async () => {
@@ -111,8 +111,10 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
 
   test('a wrong password → says that Redis refuses it', async () => {
     const { port } = await fixture.ownRedis('--requirepass', 'right');
-    const says = /Redis refuses the password of this connection; correct it \(WRONGPASS/;
-    expect(await reasonsOver(`redis://:wrong@127.0.0.1:${port}`)).toEqual(said(/: WRONGPASS .*; correct it\)$/, says));
+    const says = /Redis rejected the password; check the credentials \(WRONGPASS/;
+    expect(await reasonsOver(`redis://:wrong@127.0.0.1:${port}`)).toEqual(
+      said(/: WRONGPASS .*; check the credentials\)$/, says),
+    );
   });
 
   test('nobody takes the connection → says where nobody answers', async () => {
@@ -123,24 +125,24 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     await waitFor(() => waiting.some(({ connecting }) => !connecting));
     const client = fixture.client({ connection: server.url, commandTimeout: 300 });
     const error = await rejection(client.acquire('order', { wait: 0 }));
-    expect(String(error)).toContain(`Redis is out of reach (nobody answers at 127.0.0.1:${server.port})`);
+    expect(String(error)).toContain(`Redis is unreachable (no response from 127.0.0.1:${server.port})`);
   });
 
   test('a Cluster at its maxclients → what its node said', async () => {
     const { server } = await full('--cluster-enabled', 'yes');
-    const begins = /^The Cluster is out of reach, .*: ERR max number of clients/;
-    const says = /no node of the Cluster is within reach \(ERR max number of clients/;
+    const begins = /^The Cluster is unreachable, .*: ERR max number of clients/;
+    const says = /no Cluster node is reachable \(ERR max number of clients/;
     expect(await reasonsOver(clusterAt(server.port))).toEqual(said(begins, says));
   });
 
   test('a Cluster whose node hangs → it does not answer', async () => {
     const server = await fixture.ownRedis('--cluster-enabled', 'yes');
     server.pause();
-    expect(await reasonsOver(clusterAt(server.port))).toEqual(said(/it takes the connection, but does not answer;/));
+    expect(await reasonsOver(clusterAt(server.port))).toEqual(said(/it accepts the connection but does not respond;/));
   });
 
   test('a Cluster that wants TLS, without it → TLS is a likely reason', async () => {
-    expect(await reasonsOver(clusterAt(await tlsServer()))).toEqual(said(/TLS is a likely reason: try rediss:/));
+    expect(await reasonsOver(clusterAt(await tlsServer()))).toEqual(said(/a TLS mismatch is likely: try rediss:/));
   });
 
   test('two of three nodes at their maxclients → each is named with what it said', async () => {
@@ -149,11 +151,13 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     const client = fixture.client({ connection: undefined, nodes, commandTimeout: 300 });
     await waitFor(() => fixture.warnings.length === 2);
     expect(fixture.warnings.sort()).toEqual([
-      expect.stringMatching(/^Node 2 of 3: Redis is out of reach: ERR max number of clients reached/),
-      expect.stringMatching(/^Node 3 of 3: Redis is out of reach: ERR max number of clients reached/),
+      expect.stringMatching(/^Node 2 of 3: Redis is unreachable: ERR max number of clients reached/),
+      expect.stringMatching(/^Node 3 of 3: Redis is unreachable: ERR max number of clients reached/),
     ]);
     const error = await rejection(client.acquire('order', { wait: 0 }));
-    expect(String(error)).toMatch(/only 1 of 3 nodes are within reach, 2 are needed \(Redis takes no more clients/);
+    expect(String(error)).toMatch(
+      /only 1 of 3 nodes are reachable, 2 are needed \(Redis has reached its connection limit/,
+    );
   });
 
   test('the connection breaks while an answer is due → says that, and not what ioredis does then', async () => {
@@ -165,7 +169,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     proxy.refuse();
     proxy.cut();
     const error = await asked;
-    expect(String(error)).toMatch(/Redis is out of reach \(the connection broke/);
+    expect(String(error)).toMatch(/Redis is unreachable \(the connection was lost/);
     expect(String(error)).not.toMatch(HOUSEKEEPING);
   });
 

@@ -9,7 +9,7 @@ import { openInboxes, untilQueued } from '../../../support/queue.js';
 describeWithRedisServer('The event loop is blocked while answers wait in the socket', () => {
   const fixture = LockFixture.use();
 
-  const warned = (): string[] => fixture.warnings.filter((warning) => /out of reach/.test(warning));
+  const warned = (): string[] => fixture.warnings.filter((warning) => /unreachable/.test(warning));
 
   /** Longer than any time limit of a client whose commandTimeout is 100 ms. */
   function block(ms = 600): void {

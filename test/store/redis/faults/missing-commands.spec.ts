@@ -9,12 +9,11 @@ import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 
-const NO_PUB_SUB =
-  /^Redis refuses pub\/sub \(.+\): waiting callers ask again and again .+ Allow SUBSCRIBE, PUBLISH and/;
+const NO_PUB_SUB = /^Redis refuses pub\/sub \(.+\), so waiters fall back to polling.+ Grant SUBSCRIBE, PUBLISH and/;
 
 /** What is sent beside the scripts of the locks, and what the one warning says where it is not to be had. */
 const COMMANDS: Record<string, RegExp | undefined> = {
-  INFO: /^This Redis has no INFO \(.+\), so nobody can see whether it evicts locks\. .+ maxmemory-policy is noeviction\.$/,
+  INFO: /^This Redis has no INFO \(.+\), so its eviction policy cannot be checked\. .+ maxmemory-policy is noeviction\.$/,
   SCRIPT: undefined,
   CLIENT: undefined,
   SELECT: undefined,
@@ -70,7 +69,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     }
     const left = async (): Promise<string[]> => redis.keys(`${fixture.prefix}*`);
     await waitFor(async () => (await left()).length === 1, { what: 'nothing is left but the fence' });
-    return warnings.filter((warning) => !/^Redis is (out of reach|back)/.test(warning));
+    return warnings.filter((warning) => !/^Redis is (unreachable|back)/.test(warning));
   }
 
   describe.each(Object.entries(COMMANDS))('%s', (command, says) => {
@@ -118,9 +117,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
       const client = fixture.client({ connection: await lacking('WAIT'), replicas: { ack: 1 } });
       await connected(client);
       expect(fixture.warnings).toEqual([
-        expect.stringMatching(
-          /^This Redis has no WAIT \(.*wait.*\), so every lock .* refused\. .* leave "replicas" out/i,
-        ),
+        expect.stringMatching(/^This Redis has no WAIT \(.*wait.*\), so every lock .* refused\. .* remove "replicas"/i),
       ]);
       for (const wait of [0, 30_000]) {
         expect(await rejection(client.acquire('order', { wait }))).toMatchObject({
@@ -139,7 +136,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
 
   test.each(LACKING)('INFO %s, and a quorum of replicas → says that it cannot be counted', async (_, lacking) => {
     const client = fixture.client({ connection: await lacking('INFO') });
-    const says = /no INFO, which tells how many replicas are a quorum; .* give "ack" a number \(/;
+    const says = /no INFO, which is needed to size a quorum; .* set "ack" to a number \(/;
     for (const key of ['order', 'payment']) {
       expect(await rejection(client.acquire(key, { replicas: { ack: 'quorum' } }))).toMatchObject({
         retryable: false,
@@ -156,10 +153,12 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     await waitFor(() => fixture.warnings.length > 0);
     expect(await rejection(client.acquire('order', { wait: '30s' }))).toMatchObject({
       retryable: false,
-      message: expect.stringMatching(/: Redis refuses database 5; allow SELECT to this user, or correct the "db"/),
+      message: expect.stringMatching(
+        /: Redis refuses database 5; grant SELECT to this user, or correct the connection's "db"/,
+      ),
     });
     expect(fixture.warnings).toEqual([
-      expect.stringMatching(/^Redis refuses database 5; allow SELECT .*keeps no locks/),
+      expect.stringMatching(/^Redis refuses database 5; grant SELECT .*cannot grant locks/),
     ]);
   });
 
@@ -175,8 +174,8 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     await waitFor(() => fixture.warnings.length >= 2);
     expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
     expect(fixture.warnings.sort()).toEqual([
-      expect.stringMatching(/^Node 4 of 5: Redis refuses database 5; allow SELECT .*"db" of the connection/),
-      expect.stringMatching(/^Node 5 of 5: Redis is out of reach: WRONGPASS .*password of this connection; correct it/),
+      expect.stringMatching(/^Node 4 of 5: Redis refuses database 5; grant SELECT .*connection's "db"/),
+      expect.stringMatching(/^Node 5 of 5: Redis is unreachable: WRONGPASS .*password; check the credentials/),
     ]);
   });
 

@@ -102,7 +102,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
       await proxy.accept();
       await client.run('order', () => {}, { wait: '1m' });
       expect(fixture.warnings).toEqual([
-        expect.stringMatching(/^Redis is out of reach, locks cannot be obtained until it is back: .*ECONN/),
+        expect.stringMatching(/^Redis is unreachable, so locks cannot be acquired until it is back: .*ECONN/),
         'Redis is back.',
       ]);
     }

@@ -65,7 +65,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
     const key = `${fixture.prefix}:fence`;
     for (const args of [[], ['EX', '3600']]) {
       await fixture.redis.call('SET', key, text, ...args);
-      expect(await told(fixture, key, { ...PLAIN, ...SHARED })).toEqual(['a string that is no fencing token']);
+      expect(await told(fixture, key, { ...PLAIN, ...SHARED })).toEqual(['a string that is not a fencing token']);
     }
   });
 
@@ -128,7 +128,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
   test.each(THINGS)('%s in the place of the highest token that fence() has seen → it is told', async (what, put) => {
     const key = `${fixture.redisKey('k')}:highest`;
     await put(fixture.redis, key);
-    const says = what.startsWith('a string') ? 'a string that is no fencing token' : what;
+    const says = what.startsWith('a string') ? 'a string that is not a fencing token' : what;
     expect(await told(fixture, key, { fence: async (client) => client.fence('k', 5) })).toEqual([says]);
   });
 
@@ -138,7 +138,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
       const key = `${fixture.redisKey('k')}:highest`;
       await fixture.redis.set(key, text, 'EX', 3_600);
       const fence: Calls = { fence: async (client) => client.fence('k', 5) };
-      expect(await told(fixture, key, fence)).toEqual(['a string that is no fencing token']);
+      expect(await told(fixture, key, fence)).toEqual(['a string that is not a fencing token']);
       await fixture.redis.set(fenceKey('value'), text);
       expect(await rejection(fencedSet(fixture.redis, 'value', 'after', 5))).toHaveProperty('code', 'LOCK_UNAVAILABLE');
     },
@@ -164,7 +164,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
     for (const write of writes) {
       expect(await rejection(write())).toMatchObject({
         code: 'LOCK_UNAVAILABLE',
-        message: expect.stringContaining(`"${key}" in Redis has no fencing token`),
+        message: expect.stringContaining(`"${key}" in Redis does not contain a fencing token`),
       });
     }
     expect([await redis.get('value'), await snapshot(redis, key)]).toEqual(['before', before]);

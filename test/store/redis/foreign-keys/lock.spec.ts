@@ -36,7 +36,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     const key = fixture.redisKey('k');
     await fixture.redis.multi().hset(key, fields).expire(key, 3_600).exec();
     const calls = { ...PLAIN, ...SHARED, ...LOOKING };
-    expect(await told(fixture, key, calls)).toEqual([`a hash that has "${field}" in it`]);
+    expect(await told(fixture, key, calls)).toEqual([`a hash that contains "${field}"`]);
   });
 
   test.each(['GET/200', 'user#17/3', 'user/17*2'])('a sorted set with an expiry and %s → no permits', async (name) => {
@@ -47,7 +47,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
       .expire(key, 3_600)
       .exec();
     const calls = { ...PLAIN, ...SHARED, ...LOOKING };
-    expect(await told(fixture, key, calls)).toEqual([`a sorted set that has "${name}" in it`]);
+    expect(await told(fixture, key, calls)).toEqual([`a sorted set that contains "${name}"`]);
   });
 
   test('nobody asks for the lock twice, or leaves a queue that it is not in', async () => {
@@ -77,7 +77,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     const key = fixture.redisKey('k');
     await fixture.redis.persist(key);
     const [field] = await fixture.holds('k');
-    const says = `a hash without an expiry that has ${JSON.stringify(field?.slice(0, 60))} in it`;
+    const says = `a hash without an expiry that contains ${JSON.stringify(field?.slice(0, 60))}`;
     expect(await told(fixture, key, { ...PLAIN, isLocked: LOOKING['isLocked'] as never }, other)).toEqual([says]);
     await lock.extend();
     expect(await fixture.lease('k')).toBeGreaterThan(0);
@@ -124,7 +124,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     expect(await rejection(locks[0].extend())).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
     expect(await locks[1].release()).toBe('lost');
     expect(await told(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING }, other)).toEqual([
-      'a hash that has "@until" in it',
+      'a hash that contains "@until"',
     ]);
   });
 

@@ -6,7 +6,7 @@ import { SHARED, told, withStore } from './things.js';
 
 describeWithRedisServer('Something else beside permits that are taken', () => {
   const fixture = LockFixture.use();
-  const NO_TOKEN = ['a string that is no fencing token'];
+  const NO_TOKEN = ['a string that is not a fencing token'];
 
   test('no number as the fence, and all permits are taken → told so, and not that somebody has them', async () => {
     const permits = fixture.client().semaphore('k', { permits: 2 });
@@ -41,7 +41,7 @@ describeWithRedisServer('Something else beside permits that are taken', () => {
     const key = fixture.redisKey('k');
     await fixture.redis.del(key);
     await fixture.redis.zadd(key, Date.now() * 2, 'Grace');
-    expect(await told(fixture, key, SHARED)).toEqual(['a sorted set without an expiry that has "Grace" in it']);
+    expect(await told(fixture, key, SHARED)).toEqual(['a sorted set without an expiry that contains "Grace"']);
     expect(await held.release()).toBe('lost');
     expect(await fixture.redis.pttl(key)).toBe(-1);
   });

@@ -45,7 +45,7 @@ describeWithRedisServer('Something else under the names of Redlock', () => {
 
   test.each(['a text', 'nan', '99999999999999999999'])('%j as the fence', async (text) => {
     const put = async (redis: Redis): Promise<unknown> => redis.set(servers.fence, text, 'EX', 3_600);
-    expect(await told(put, servers.fence)).toEqual(['a string that is no fencing token']);
+    expect(await told(put, servers.fence)).toEqual(['a string that is not a fencing token']);
   });
 
   test.each(THINGS)(

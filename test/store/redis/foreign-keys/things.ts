@@ -13,17 +13,17 @@ export const THINGS: readonly (readonly [what: string, put: (redis: Redis, key: 
   ['a list, a set or a stream without an expiry', async (redis, key) => redis.rpush(key, 'one', 'two')],
   ['a list, a set or a stream without an expiry', async (redis, key) => redis.sadd(key, 'one', 'two')],
   ['a list, a set or a stream without an expiry', async (redis, key) => redis.xadd(key, '*', 'name', 'Ada')],
-  ['a hash without an expiry that has "name" in it', async (redis, key) => redis.hset(key, { name: 'Ada', visits: 7 })],
+  ['a hash without an expiry that contains "name"', async (redis, key) => redis.hset(key, { name: 'Ada', visits: 7 })],
   [
-    'a hash that has "name" in it',
+    'a hash that contains "name"',
     async (redis, key) => redis.multi().hset(key, { name: 'Ada', visits: 7 }).expire(key, 3_600).exec(),
   ],
   [
-    'a sorted set without an expiry that has "Ada" in it',
+    'a sorted set without an expiry that contains "Ada"',
     async (redis, key) => redis.zadd(key, 3, 'Ada', Date.now() * 2, 'Grace'),
   ],
   [
-    'a sorted set that has "Ada" in it',
+    'a sorted set that contains "Ada"',
     async (redis, key) => redis.multi().zadd(key, 3, 'Ada', 5, 'Grace').expire(key, 3_600).exec(),
   ],
 ];

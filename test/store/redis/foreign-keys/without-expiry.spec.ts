@@ -34,7 +34,7 @@ describeWithRedisServer('Something else that looks like ours, without an expiry'
     const client = fixture.client({ logger: { warn: (message) => warnings.push(message) } });
     const errors = [await rejection(call(client)), await rejection(call(client))];
     const what = expect.stringMatching(
-      /something else is stored as ".*" in Redis: .* (without an expiry|no fencing token)/,
+      /something else is stored as ".*" in Redis: .* (without an expiry|not a fencing token)/,
     );
     for (const error of errors) expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', retryable: false, what });
     expect(warnings).toEqual([(errors[0] as Error).message]);

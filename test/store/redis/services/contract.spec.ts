@@ -39,8 +39,8 @@ describeWithRedisServer('The Redis store under the rules of', () => {
       expect(all.filter((line) => line.startsWith('FAIL'))).toEqual([]);
       const relays = profile.shardsChannels ?? profile.notInScripts;
       expect(all).toContain(`PASS role: A master${profile.clusterApi ? '' : ', sharded behind one endpoint'}`);
-      expect(all).toContain(`PASS messages: They arrive${relays ? ": scripts can't publish, so clients do" : ''}`);
-      const untold = all.filter((line) => line.includes('INFO names no')).map((line) => line.split(':')[0]);
+      expect(all).toContain(`PASS messages: Delivered${relays ? ": scripts can't publish, so clients do" : ''}`);
+      const untold = all.filter((line) => line.includes('INFO does not report')).map((line) => line.split(':')[0]);
       expect(untold).toEqual(profile.info ? ['WARN eviction', 'SKIP replicas', 'SKIP min-replicas'] : []);
     });
 

@@ -67,8 +67,7 @@ describeWithRedisServer('A user who may do nothing but run the scripts of locks'
       const options = { ...topology.options({ username, password: 'secret' }), backoff: { initial: 20, max: 100 } };
       const ignored = { warn: (): void => undefined };
       const [holder, waiter] = [fixture.client({ ...options, logger: ignored }), fixture.client(options)];
-      const causes = (): string[] =>
-        fixture.warnings.filter((warning) => !/Redis is (out of reach|back)/.test(warning));
+      const causes = (): string[] => fixture.warnings.filter((warning) => !/Redis is (unreachable|back)/.test(warning));
       for (let connection = 0; connection < 3; connection++) {
         await Promise.all([holder, waiter].map(connected));
         const lock = await holder.acquire('order', { ttl: '1m', wait: '30s' });

@@ -65,14 +65,14 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
       fixture.warnings.length = 0;
       const client = fixture.client({ connection, commandTimeout: 300 });
       await waitFor(() => fixture.warnings.length > 0);
-      expect(fixture.warnings).toEqual([expect.stringMatching(/^Redis is out of reach/)]);
+      expect(fixture.warnings).toEqual([expect.stringMatching(/^Redis is unreachable/)]);
       expect(fixture.warnings).toEqual([expect.stringMatching(says)]);
       await expect(client.acquire('order', { wait: 0 })).rejects.toThrow(says);
       await client.close();
     };
     await askedFor(
       { ...group.connection, name: 'other' },
-      /the Sentinel at .* does not name the master: ERR No such master/,
+      /the Sentinel at .* does not report the master: ERR No such master/,
     );
     const master = newRedis((await group.currentMaster()).url);
     try {

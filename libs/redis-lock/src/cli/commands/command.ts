@@ -39,7 +39,7 @@ export function addCommand<Flags = object>(
   addFlags(command, 'Options:', [...flags, ...OUTPUT_FLAGS]);
   addFlags(command, 'Connection:', CONNECTION_FLAGS);
   command
-    .helpOption('-h, --help', 'show this page')
+    .helpOption('-h, --help', 'show this help')
     .showHelpAfterError(`See: nestjs-redis-lock help ${name}`)
     .addHelpText('after', () => `\n${afterOptions(examples, exits)}`)
     .action(async () => {
@@ -58,7 +58,7 @@ function valuesWithoutUrl(given: object): readonly unknown[] {
 /** A URL in the wrong place would be shown with its password: as the name of a lock, of a user or of a master. */
 function refuseUrls(values: readonly unknown[]): void {
   if (values.some((value) => typeof value === 'string' && /^rediss?:\/\//i.test(value))) {
-    throw new UsageError('The URL of a Redis is in the wrong place', 'Give it as --url, or set REDIS_URL.');
+    throw new UsageError('Unexpected Redis URL in the arguments', 'Pass it with --url, or set REDIS_URL.');
   }
 }
 
@@ -72,7 +72,7 @@ function addFlags(command: Command, heading: string, flags: readonly Flag[]): vo
 }
 
 function afterOptions(examples: readonly string[], [ok, finding]: CommandText['exits']): string {
-  const exits = [`0  ${ok}`, `1  ${finding}`, "2  The command can't be understood, or Redis can't be asked"];
+  const exits = [`0  ${ok}`, `1  ${finding}`, '2  Invalid usage, or the request to Redis failed'];
   const lines = ['Examples:', ...examples.map((each) => `  $ nestjs-redis-lock ${each}`), '', 'Exit codes:'];
   return [...lines, ...exits.map((each) => `  ${each}`)].join('\n');
 }

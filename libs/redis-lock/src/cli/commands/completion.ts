@@ -6,15 +6,15 @@ import { SHELLS, type Shell } from '../completion/shells.js';
 export function addCompletion(program: Command): void {
   program
     .command('completion <shell>')
-    .summary('write the completion script for bash, zsh or fish')
-    .description('Writes a script that completes commands and flags. Load it where your shell starts.')
+    .summary('print the completion script for bash, zsh or fish')
+    .description("Prints a script that completes commands and flags. Load it from your shell's startup file.")
     .allowExcessArguments(false)
-    .helpOption('-h, --help', 'show this page')
+    .helpOption('-h, --help', 'show this help')
     .showHelpAfterError('See: nestjs-redis-lock help completion')
     .addHelpText('after', `\n${EXAMPLES}`)
     .action((shell: string) => {
       const script = Object.hasOwn(SHELLS, shell) ? SHELLS[shell as Shell] : undefined;
-      if (!script) throw new UsageError(`No completion for this shell`, `Write ${Object.keys(SHELLS).join(', ')}.`);
+      if (!script) throw new UsageError('Unsupported shell', `Use ${Object.keys(SHELLS).join(', ')}.`);
       process.stdout.write(script(program));
     });
 }
@@ -25,5 +25,5 @@ const EXAMPLES = `Examples:
   $ nestjs-redis-lock completion fish > ~/.config/fish/completions/nestjs-redis-lock.fish
 
 Exit codes:
-  0  The script is written
-  2  The command can't be understood`;
+  0  The script was printed
+  2  Invalid usage`;

@@ -12,14 +12,15 @@ export function addConformance(program: Command): void {
       usage: 'conformance',
       summary: 'check which features any Redis-like server supports',
       description:
-        'Speaks the lock protocol with the published scripts alone, and says which features a server supports: for ' +
-        'Redis, Valkey, and whatever speaks like them. It writes to keys of its own, and deletes them.',
+        'Runs the lock protocol using only the published scripts, and reports which features the server ' +
+        'supports. Works with Redis, Valkey and compatible servers. It writes only to its own keys, and deletes ' +
+        'them afterwards.',
       examples: [
         'conformance --url redis://localhost:6379',
         'conformance --cluster a:7000,b:7000',
         'conformance --url rediss://user@redis.example.com:6380 --json',
       ],
-      exits: ['The server supports every feature', 'It lacks a feature'],
+      exits: ['The server supports every feature', 'A feature is not supported'],
     },
     async ({ target, output }) => {
       const { openServers } = await import('../conformance/servers.js');

@@ -17,16 +17,16 @@ export function addDashboard(program: Command): void {
     program,
     {
       usage: 'dashboard',
-      summary: 'show it all on a page for your browser',
+      summary: 'serve a live dashboard for your browser',
       description:
-        'Serves a page that shows who holds what, who waits and what is hot, live, until you press Ctrl-C. Only this ' +
-        `machine reaches it. From another one, use a tunnel: ssh -L ${PORT}:127.0.0.1:${PORT} <host>`,
+        'Serves a live dashboard of holders, waiters and hot keys until you press Ctrl-C. It listens on ' +
+        `localhost only. From another machine, use a tunnel: ssh -L ${PORT}:127.0.0.1:${PORT} <host>`,
       flags: [
-        ['--port <number>', `the port of the page; 0: any that is free (default: ${PORT})`],
-        ['--actions', 'let the page take locks away'],
+        ['--port <number>', `the port to listen on; 0 picks a free one (default: ${PORT})`],
+        ['--actions', 'allow force-releasing locks from the dashboard'],
       ],
       examples: ['dashboard', 'dashboard --actions --port 8080'],
-      exits: ['You have ended it', 'Never'],
+      exits: ['Stopped by the user', 'Never'],
     },
     async ({ flags: { port, actions = false }, target, output }) => {
       const at = portOf(port);
@@ -35,7 +35,7 @@ export function addDashboard(program: Command): void {
       const serve = async (client: LockClient): Promise<void> => {
         await using page = await LocalPage.open(new PageServer({ client, instance: 'default', actions }), at);
         const ended = askedToEnd();
-        output.write({ url: page.url }, () => `Open ${page.url} (Ctrl-C ends it)`);
+        output.write({ url: page.url }, () => `Open ${page.url} (Ctrl-C to stop)`);
         await ended;
       };
       await withClient(target, serve, { warn });
@@ -46,7 +46,10 @@ export function addDashboard(program: Command): void {
 
 function portOf(text = String(PORT)): number {
   if (/^\d{1,5}$/.test(text) && Number(text) < 65_536) return Number(text);
-  throw new UsageError('--port takes a number up to 65535', `Write --port ${PORT}, or --port 0 for any that is free.`);
+  throw new UsageError(
+    '--port must be a number from 0 to 65535',
+    `Use --port ${PORT}, or --port 0 to pick a free port.`,
+  );
 }
 
 /**

@@ -13,15 +13,16 @@ export function addDoctor(program: Command): void {
       usage: 'doctor',
       summary: 'check whether Redis is set up for locks',
       description:
-        'Connects as your application does, and checks everything that locks need: permissions, scripts, messages, ' +
-        'settings, clocks and the state of the servers. It writes to keys of its own, and deletes them.',
+        'Connects as your application does, and checks everything that locks need: permissions, scripts, ' +
+        'messages, settings, clocks and the state of the servers. It writes only to its own keys, and deletes ' +
+        'them afterwards.',
       examples: [
         'doctor --url redis://localhost:6379',
         'doctor --sentinel s1:26379,s2:26379,s3:26379 --master-name mymaster',
         'doctor --cluster a:7000,b:7000',
         'doctor --node redis://a,redis://b,redis://c --json',
       ],
-      exits: ['No check has failed; there may be warnings', 'A check has failed'],
+      exits: ['No check failed; there may be warnings', 'A check failed'],
     },
     async ({ target, output }) => {
       const { closeSetup, openSetup } = await import('../doctor/setup.js');

@@ -13,13 +13,13 @@ export function addList(program: Command): void {
     program,
     {
       usage: 'list [pattern]',
-      summary: 'show what is locked, by whom, and how many wait',
+      summary: 'list locks with their holders and waiter counts',
       description:
-        'Shows the keys that are locked now. In the pattern, * stands for any text and ? for one character. Redis is ' +
-        'never blocked, however many keys it has.',
+        'Lists the keys that are currently locked. In the pattern, * matches any text and ? matches one ' +
+        'character. It never blocks Redis, however many keys there are.',
       flags: [['--limit <number>', 'how many locks to show (default: 100)']],
       examples: ['list', "list 'order:*'", "list 'order:*' --json | jq '.locks[].key'"],
-      exits: ['Something is locked', 'Nothing is'],
+      exits: ['Something is locked', 'Nothing is locked'],
     },
     async ({ args: [pattern], flags, target, output }) => {
       const limit = numberOf(flags.limit, '--limit', 100);
@@ -27,7 +27,7 @@ export function addList(program: Command): void {
       output.write({ locks, more }, () => {
         if (locks.length === 0) return nothingText(target.prefix);
         const rows = locks.toSorted((a, b) => (a.key < b.key ? -1 : 1));
-        const rest = more ? `\nThere are more: raise --limit, or give a pattern.` : '';
+        const rest = more ? '\nMore locks exist: raise --limit, or pass a pattern.' : '';
         return tableText(rows, LOCK_COLUMNS, output.colors, output.width) + rest;
       });
       return locks.length > 0 ? EXIT.ok : EXIT.finding;

@@ -13,8 +13,8 @@ import { printable } from '../output/printable.js';
 import { addCommand } from './command.js';
 
 const CONSEQUENCES =
-  "The next in the queue gets the lock at once. The holder's signal aborts, but its work doesn't end by itself: until it\n" +
-  'does, two callers work at the same time, unless the resource compares fencing tokens.';
+  "The next waiter gets the lock immediately. The holder's signal aborts, but its work doesn't stop by itself. " +
+  'Until it\ndoes, two callers run at the same time, unless the resource checks fencing tokens.';
 
 /** `release` takes a lock away. */
 export function addRelease(program: Command): void {
@@ -22,18 +22,19 @@ export function addRelease(program: Command): void {
     program,
     {
       usage: 'release <key>',
-      summary: 'take a lock away from its holder',
-      description: `Shows who holds the lock, and asks before it takes it away. ${CONSEQUENCES.replace('\n', ' ')}`,
+      summary: 'force-release a lock',
+      description: `Shows who holds the lock, and asks for confirmation before releasing it. ${CONSEQUENCES.replace('\n', ' ')}`,
       flags: [
         ['-y, --yes', "don't ask"],
-        ['--member <member>', 'only this holder, or this waiting member, as inspect names it'],
-        ['--by <name>', 'who does it, for the logs of the holder (default: this host and process)'],
+        ['--member <member>', 'only this holder or waiter, as shown by inspect'],
+        ['--by <name>', "who is releasing it, for the holder's logs (default: this host and process)"],
       ],
       examples: ['release order:7', 'release order:7 --yes --by "ops: incident 12"'],
-      exits: ['The lock was taken away', "Nobody held it, or you didn't confirm"],
+      exits: ['The lock was released', "Nobody held it, or you didn't confirm"],
     },
     async ({ args: [key = ''], flags: { yes, member, by }, target, output }) => {
-      if (!yes && !process.stdin.isTTY) throw new UsageError('There is no terminal to ask you', 'Give --yes.');
+      if (!yes && !process.stdin.isTTY)
+        throw new UsageError('Cannot ask for confirmation without a terminal', 'Pass --yes.');
       return withClient(target, async (client) => {
         const lock = await client.inspect(key);
         const has = ({ holders, waiters }: LockDetails): boolean =>
@@ -42,7 +43,7 @@ export function addRelease(program: Command): void {
           const what =
             member === undefined
               ? `${printable(key)} is free ${underPrefix(target.prefix)}.`
-              : `${printable(member)} isn't there.`;
+              : `${printable(member)} is not a holder or waiter.`;
           output.write({ released: [], removed: [] }, () => what);
           return EXIT.finding;
         }
@@ -89,10 +90,12 @@ function forcedText(key: string, { released, removed }: ForcedRelease): string {
     ...released.map((holder) => `Taken from ${placeOf(holder)}, ${toldText(holder)}.`),
     ...removed.map((member) => `Removed from the queue: ${printable(member)}.`),
   ];
-  return lines.length > 0 ? lines.join('\n') : `Whoever held ${printable(key)} has released it in the meantime.`;
+  return lines.length > 0 ? lines.join('\n') : `The holder of ${printable(key)} has already released it.`;
 }
 
 function toldText({ told, remainingMs }: ForcedHolder): string {
-  const risk = `may work on for up to ${durationText(Math.max(1_000, remainingMs))}`;
-  return told ? `which was sent a notice. If it misses that, it ${risk}` : `which couldn't be told, and ${risk}`;
+  const risk = `may keep working for up to ${durationText(Math.max(1_000, remainingMs))}`;
+  return told
+    ? `which was sent a notice. If it misses the notice, it ${risk}`
+    : `which couldn't be notified and ${risk}`;
 }

@@ -16,13 +16,13 @@ export function addStats(program: Command): void {
     program,
     {
       usage: 'stats [pattern]',
-      summary: 'add up what is held and waited for, by template and by process',
+      summary: 'summarize holders and waiters by template and by process',
       description:
-        'Adds up all locks at this moment. The templates are guessed: numbers and ids in a key become <>. For figures ' +
-        'over time, see the metrics of your application.',
-      flags: [['--top <number>', 'how many lines each table has (default: 10)']],
+        'Summarizes all current locks. Templates are inferred: numbers and ids in a key become <>. For trends ' +
+        "over time, use your application's metrics.",
+      flags: [['--top <number>', 'rows per table (default: 10)']],
       examples: ['stats', "stats 'order:*' --top 3"],
-      exits: ['Something is locked', 'Nothing is'],
+      exits: ['Something is locked', 'Nothing is locked'],
     },
     async ({ args: [pattern], flags, target, output }) => {
       const tally = new Tally(numberOf(flags.top, '--top', 10));

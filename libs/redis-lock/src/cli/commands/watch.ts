@@ -29,16 +29,16 @@ export function addWatch(program: Command): void {
       usage: 'watch [pattern]',
       summary: 'show what is locked, live',
       description:
-        'Shows a live table of what is locked. Press w to sort by how many wait, a by age, and q to quit. With --json, it ' +
-        'writes one line per look, until you stop it.',
-      flags: [['--interval <duration>', 'the time between two looks (default: 1s)']],
+        'Shows a live table of locks. Press w to sort by waiters, a to sort by age, and q to quit. With --json, ' +
+        'it prints one line per refresh until you stop it.',
+      flags: [['--interval <duration>', 'the refresh interval (default: 1s)']],
       examples: ['watch', "watch 'order:*' --interval 5s", "watch --json | jq '.locks | length'"],
-      exits: ['You have quit', 'Never'],
+      exits: ['Stopped by the user', 'Never'],
     },
     async ({ args: [pattern], flags, target, output }) => {
       const everyMs = parseDuration(flags.interval ?? '1s', '--interval', 'flags', { min: 100 });
       if (!output.isJson && !(process.stdout.isTTY && process.stdin.isTTY)) {
-        throw new UsageError('A live table needs a terminal', 'Give --json, or use list.');
+        throw new UsageError('A live table needs a terminal', 'Pass --json, or use list.');
       }
       await withClient(target, async (client) => {
         const look = async (): Promise<FoundLocks> => findLocks(client, pattern, MOST);

@@ -110,7 +110,7 @@ export class Bench {
   /** Queues a member behind the holder, and returns the answer. */
   async queue(member: string, place: typeof SEEN | typeof UNSEEN): Promise<Answer> {
     const answer = await this.acquire(member, LEASE, ...place);
-    assert.equal(answer[0], 'held', 'a lock that somebody holds is given away');
+    assert.equal(answer[0], 'held', 'a held lock is granted again');
     return answer;
   }
 

@@ -61,7 +61,7 @@ export function findingOf(support: Support): Finding {
 }
 
 function outcomeOf({ supported, only, rules, broken, without }: Support): Outcome {
-  if (supported === undefined) return skip(`Only for ${only === 'cluster' ? 'a Cluster' : 'a server by itself'}`);
+  if (supported === undefined) return skip(`Only for ${only === 'cluster' ? 'a Cluster' : 'a standalone server'}`);
   const [first] = broken;
   if (!first) return pass(count(rules, 'rule'));
   const found = `${broken.length} of ${count(rules, 'rule')} broken, such as "${first.rule}": ${first.why}`;

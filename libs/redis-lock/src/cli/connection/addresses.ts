@@ -14,7 +14,8 @@ export function parseAddresses(text: string, flag: string, defaultPort: number):
   return text.split(',').map((each) => {
     const [, v6, host = v6, port = String(defaultPort)] = ADDRESS.exec(each.trim()) ?? [];
     // Not the text itself: somebody may have written a URL with a password.
-    if (host === undefined) throw new UsageError(`${flag} takes addresses`, `Write ${flag} host:port,host:port.`);
+    if (host === undefined)
+      throw new UsageError(`${flag} must be a list of addresses`, `Use ${flag} host:port,host:port.`);
     return { host, port: Number(port) };
   });
 }

@@ -5,11 +5,11 @@ export type Flag = readonly [flags: string, what: string];
 
 /** Where Redis is, and how to get in. Every command that asks Redis has these flags. */
 export const CONNECTION_FLAGS: readonly Flag[] = [
-  ['--url <url>', 'one Redis: redis://…, rediss://… or the path of a socket (default: $REDIS_URL)'],
-  ['--sentinel <host:port,…>', 'the Sentinels of a master'],
-  ['--master-name <name>', 'what the Sentinels call the master'],
-  ['--cluster <host:port,…>', 'some nodes of a Cluster'],
-  ['--node <url,…>', 'every server of Redlock'],
+  ['--url <url>', 'a single server: redis://…, rediss://… or a socket path (default: $REDIS_URL)'],
+  ['--sentinel <host:port,…>', 'the Sentinel addresses'],
+  ['--master-name <name>', 'the master name configured in Sentinel'],
+  ['--cluster <host:port,…>', 'the Cluster seed nodes'],
+  ['--node <url,…>', 'all Redlock servers'],
   ['--user <name>', 'the ACL user; its password comes from $REDIS_PASSWORD, or from the URL'],
   ['--db <number>', 'the database'],
   ['--tls', 'use TLS, as rediss:// does'],
@@ -17,13 +17,13 @@ export const CONNECTION_FLAGS: readonly Flag[] = [
   ['--tls-cert <file>', 'your certificate, as PEM'],
   ['--tls-key <file>', 'the key of your certificate, as PEM'],
   ['--prefix <text>', `the "prefix" of your locks (default: ${DEFAULTS.prefix})`],
-  ['--timeout <duration>', 'how long Redis may take for an answer (default: 5s)'],
+  ['--timeout <duration>', 'how long to wait for a reply from Redis (default: 5s)'],
 ];
 
 /** How a command writes. */
 export const OUTPUT_FLAGS: readonly Flag[] = [
-  ['--json', 'write JSON'],
-  ['--no-color', 'write without colours, as $NO_COLOR does'],
+  ['--json', 'print JSON'],
+  ['--no-color', 'disable colours, like $NO_COLOR'],
 ];
 
 /** What the flags were given, by their names in camel case. */

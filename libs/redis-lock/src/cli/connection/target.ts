@@ -61,10 +61,13 @@ function placeOf(
   const { url, sentinel, cluster, node, masterName } = flags;
   const given = Object.entries({ url, sentinel, cluster, node }).filter(([, value]) => value !== undefined);
   if (given.length > 1) {
-    throw new UsageError(`${given.map(([name]) => `--${name}`).join(' and ')} exclude each other`, 'Give one of them.');
+    throw new UsageError(
+      `${given.map(([name]) => `--${name}`).join(' and ')} cannot be used together`,
+      'Pass only one of them.',
+    );
   }
   if ((sentinel === undefined) !== (masterName === undefined)) {
-    throw new UsageError('--sentinel and --master-name belong together', 'Give both.');
+    throw new UsageError('--sentinel and --master-name must be used together', 'Pass both.');
   }
   if (cluster !== undefined) {
     const servers = parseAddresses(cluster, '--cluster', DEFAULT_PORT).map((address) => ({ ...access, ...address }));
@@ -80,7 +83,7 @@ function placeOf(
     };
   }
   const [text, source] = url === undefined ? [env['REDIS_URL'], '$REDIS_URL'] : [url, '--url'];
-  if (!text) throw new UsageError('Which Redis?', 'Give --url redis://localhost:6379, or set REDIS_URL.');
+  if (!text) throw new UsageError('No Redis server specified', 'Pass --url redis://localhost:6379, or set REDIS_URL.');
   return { topology: 'redis', servers: [serverAt(text, source, access)], sentinels: [] };
 }
 
@@ -107,8 +110,8 @@ function serverAt(url: string, source: string, access: ServerOptions): ServerOpt
   // Not the text itself: it may contain a password.
   if (!isRedisUrl(url)) {
     throw new UsageError(
-      `${source} is no URL of a Redis`,
-      'Write redis://host:port, rediss://host:port or /path/of/socket.',
+      `${source} is not a valid Redis URL`,
+      'Use redis://host:port, rediss://host:port or /path/to/socket.',
     );
   }
   const options = optionsIn(url);
@@ -123,7 +126,7 @@ function accessOf(flags: ConnectionFlags, env: NodeJS.ProcessEnv, connectTimeout
   if (password) options.password = password;
   if (user !== undefined) options.username = user;
   if (db !== undefined) {
-    if (!/^\d+$/.test(db)) throw new UsageError('--db is the number of a database', 'Write --db 1.');
+    if (!/^\d+$/.test(db)) throw new UsageError('--db must be a database number', 'For example: --db 1.');
     options.db = Number(db);
   }
   if (flags.tls || tlsCa !== undefined || tlsCert !== undefined || tlsKey !== undefined) {

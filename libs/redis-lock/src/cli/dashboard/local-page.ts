@@ -29,7 +29,10 @@ export class LocalPage {
       await once(page.server.listen(port, ADDRESS), 'listening');
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
-      throw new UsageError(`Port ${port} is taken`, 'Give another one, or --port 0 for any that is free.');
+      throw new UsageError(
+        `Port ${port} is already in use`,
+        'Choose another port, or use --port 0 to pick a free one.',
+      );
     }
     return page;
   }
@@ -55,7 +58,7 @@ export class LocalPage {
     // Or else a connection would outlive its last answer, and keep the server from closing.
     response.shouldKeepAlive = false;
     if (this.isForUs(request)) return this.pages.handle({ request, response });
-    response.writeHead(403, { 'content-type': 'text/plain' }).end(`This page answers only at ${this.url}\n`);
+    response.writeHead(403, { 'content-type': 'text/plain' }).end(`This dashboard is only available at ${this.url}\n`);
   }
 
   /**

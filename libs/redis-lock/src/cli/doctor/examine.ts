@@ -28,9 +28,7 @@ async function askEach(check: Check, servers: readonly Server[], setup: Setup): 
   for (const server of servers) {
     const isMoot = check.needsMaster && (await server.isReplica());
     outcomes.push(
-      isMoot
-        ? skip('Only a master can tell: this is a replica')
-        : await outcomeOf(async () => check.each?.(server, setup)),
+      isMoot ? skip('Cannot be checked on a replica') : await outcomeOf(async () => check.each?.(server, setup)),
     );
   }
   return outcomes;
@@ -51,7 +49,7 @@ function* merged(check: string, servers: readonly Server[], outcomes: readonly O
 
 function connection({ failure }: Server): Outcome {
   if (!failure) return pass('Reached');
-  return explained(notConnected('', failure), failure, 'Check the address, the network and whether Redis runs.');
+  return explained(notConnected('', failure), failure, 'Check the address, the network and that Redis is running.');
 }
 
 /** What Redis keeps to itself can't be checked. Any other error is what is wrong. */
@@ -60,9 +58,9 @@ async function outcomeOf(run: () => Promise<Outcome | undefined>): Promise<Outco
     return (await run()) ?? skip('Not checked');
   } catch (error) {
     const message = (error as Error).message.trim();
-    if (isRefusal(error) || error instanceof Untold) return skip(`Redis doesn't tell: ${message}`);
+    if (isRefusal(error) || error instanceof Untold) return skip(`Not reported by Redis: ${message}`);
     // The role has failed already.
-    if (/cluster support disabled/.test(message)) return skip('This Redis is no Cluster');
-    return fail(`Redis gave no proper answer: ${message}`, 'Look for the cause at the server: its log and its load.');
+    if (/cluster support disabled/.test(message)) return skip('This Redis is not a Cluster');
+    return fail(`No valid reply from Redis: ${message}`, "Check the server's log and load.");
   }
 }

@@ -53,7 +53,7 @@ export class Server {
       redis.once('ready', () => resolve(true));
       redis.once('end', () => resolve(false));
     });
-    const late = (): Error => new Error('it does not answer in time');
+    const late = (): Error => new Error('it did not respond in time');
     const isReady = await withTimeout(settled, 2 * timeoutMs + TLS_MS, late).catch((error: Error) => {
       server.failure = server.reachability.reason ?? error;
       return undefined;
@@ -80,9 +80,9 @@ export class Server {
   /** Sends a command. Rejects if Redis refuses it, or doesn't answer in time. */
   async call(command: string, ...args: readonly (string | number)[]): Promise<unknown> {
     const answer = this.redis.call(command, ...args.map(String));
-    const late = (): Error => new Error(`${command} was not answered within ${this.timeoutMs} ms`);
+    const late = (): Error => new Error(`${command} timed out after ${this.timeoutMs} ms`);
     return withTimeout(answer, this.timeoutMs, late).catch((error: Error) => {
-      throw isHousekeeping(error) ? (this.outage.reason ?? new Error('the connection broke')) : error;
+      throw isHousekeeping(error) ? (this.outage.reason ?? new Error('the connection was lost')) : error;
     });
   }
 
@@ -114,7 +114,7 @@ export class Server {
    */
   async told(section: string, field: string): Promise<string> {
     const value = await this.info(section, field);
-    if (value === undefined) throw new Untold(`INFO names no ${field}`);
+    if (value === undefined) throw new Untold(`INFO does not report ${field}`);
     return value;
   }
 
@@ -129,7 +129,7 @@ export class Server {
    */
   async config(name: string): Promise<string> {
     const value = fieldsOf(await this.call('CONFIG', 'GET', name))[name];
-    if (value === undefined) throw new Untold(`CONFIG GET ${name} has no answer`);
+    if (value === undefined) throw new Untold(`CONFIG GET ${name} returned nothing`);
     return value;
   }
 
@@ -154,9 +154,9 @@ export class Server {
       await withTimeout(
         new Promise((resolve) => inbox.once('ready', resolve)),
         this.timeoutMs,
-        () => new Error('no second connection'),
+        () => new Error('could not open a second connection'),
       );
-      await withTimeout(inbox.subscribe(channel), this.timeoutMs, () => new Error('SUBSCRIBE was not answered'));
+      await withTimeout(inbox.subscribe(channel), this.timeoutMs, () => new Error('SUBSCRIBE timed out'));
     } catch (error) {
       await close();
       throw error;

@@ -32,7 +32,7 @@ const WAITERS: readonly [...Column<LockWaiter>[], Column<LockWaiter>] = [
   member,
 ];
 
-const TAKEN = { read: 'is read', write: 'is written', lock: 'is held', semaphore: 'is held' } as const;
+const TAKEN = { read: 'is read-locked', write: 'is write-locked', lock: 'is held', semaphore: 'is held' } as const;
 
 /** Describes who holds a lock and who waits for it. */
 export function detailsText(lock: LockDetails, { colors, width }: Output, prefix: string): string {
@@ -41,15 +41,15 @@ export function detailsText(lock: LockDetails, { colors, width }: Output, prefix
   const parts = [`${colors.bold(printable(key))} ${stateText(lock, prefix)}${kind === '' ? '' : ` (${kind})`}`];
   if (holders.length > 0) parts.push(tableWithWholeEnd(holders, HOLDERS, colors, width));
   if (waiters.length > 0) parts.push(tableWithWholeEnd(waiters, WAITERS, colors, width));
-  if (waiting > waiters.length) parts.push(`${waiting - waiters.length} more wait.`);
+  if (waiting > waiters.length) parts.push(`${waiting - waiters.length} more waiting.`);
   return parts.join('\n\n');
 }
 
 function stateText({ holders: [first], restMs, handedOff, waiting }: LockDetails, prefix: string): string {
   if (first) return TAKEN[first.mode];
-  if (restMs !== undefined) return `is closed by minHold for another ${durationText(restMs)}`;
-  if (handedOff) return 'was handed over, and nobody has joined it yet';
-  return waiting > 0 ? 'is free, and about to go to the next who waits' : `is free ${underPrefix(prefix)}`;
+  if (restMs !== undefined) return `is in its minHold cooldown for another ${durationText(restMs)}`;
+  if (handedOff) return 'was handed off, and nobody has joined it yet';
+  return waiting > 0 ? 'is free, and about to go to the next waiter' : `is free ${underPrefix(prefix)}`;
 }
 
 /** Whether anything keeps others out. */

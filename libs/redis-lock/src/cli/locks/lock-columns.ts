@@ -26,7 +26,7 @@ export function holderText({ holders, restMs, handedOff }: LockDetails): string 
   const [first, ...others] = holders;
   if (first) return placeOf(first) + (others.length > 0 ? ` +${others.length}` : '');
   if (restMs !== undefined) return 'nobody: minHold';
-  return handedOff ? 'handed over' : 'nobody';
+  return handedOff ? 'handed off' : 'nobody';
 }
 
 const KINDS = { lock: 'lock', semaphore: 'semaphore', readWrite: 'read/write' } as const;

@@ -79,11 +79,11 @@ describe('KeyTemplate', () => {
   test('no value is refused, as everybody without one would get one lock; the remedy names the placeholder', () => {
     for (const id of ['', ' ', '\n', null, undefined]) {
       expect(() => fill('order:<user.id>:<0>', { user: { id }, 0: 5 })).toThrow(
-        `${where}: placeholder <user.id> of "order:<user.id>:<0>": a placeholder is ${JSON.stringify(id)}, so that all ` +
-          'calls without a value would get one lock. Give it a value, or <user.id?> if that is meant.',
+        `${where}: placeholder <user.id> of "order:<user.id>:<0>": a placeholder is ${JSON.stringify(id)}, so ` +
+          'all calls without a value would share one lock. Give it a value, or <user.id?> if that is intended.',
       );
     }
-    expect(() => fill('order:<id:int>', { id: '' })).toThrow('or <id?:int> if that is meant.');
+    expect(() => fill('order:<id:int>', { id: '' })).toThrow('or <id?:int> if that is intended.');
   });
 
   test.each([undefined, null, '', ' ', '\n'])(
@@ -102,7 +102,7 @@ describe('KeyTemplate', () => {
     for (const id of ['09', 2 ** 53]) expect(() => fill('order:<id?:int>', { id })).toThrow('<id?:int>');
     for (const id of [{}, NaN, [], 2 ** 53]) expect(() => fill('order:<id?>', { id })).toThrow('<id?>');
     expect(() => fill('<id?>', { id: '' })).toThrow(
-      `${where}: A lock key must not be empty. Let it begin with what it locks, as in "order:7".`,
+      `${where}: A lock key must not be empty. Name the resource it protects, as in "order:7".`,
     );
   });
 
@@ -114,7 +114,9 @@ describe('KeyTemplate', () => {
 
   test('a number that has lost digits is refused, with ":int" as well', () => {
     for (const template of ['v:<id>', 'v:<id:int>']) {
-      expect(() => fill(template, { id: 2 ** 53 })).toThrow(/has lost digits.*as a bigint or as text/);
+      expect(() => fill(template, { id: 2 ** 53 })).toThrow(
+        /different ids could share one lock.*as a bigint or a string/,
+      );
       expect(fill(template, { id: 2n ** 53n })).toBe('v:9007199254740992');
     }
   });

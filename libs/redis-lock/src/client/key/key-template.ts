@@ -59,7 +59,7 @@ export class KeyTemplate {
    */
   static parse(source: string, where: string): KeyTemplate {
     if (typeof source !== 'string') {
-      throw new LockArgumentError(`${where}: a key template must be a string, but it is ${inspect(source)}.`, where);
+      throw new LockArgumentError(`${where}: a key template must be a string (got ${inspect(source)}).`, where);
     }
     const literals = [''];
     const placeholders: Placeholder[] = [];
@@ -127,7 +127,7 @@ export class KeyTemplate {
       if (TYPES[type].accepts(value as KeyValue)) return String(value).toLowerCase();
       problem = `it is ${JSON.stringify(String(value))}, which is not ${TYPES[type].what}.`;
     }
-    const hint = hasLostDigits(value) ? { hint: 'a number this large is not exact: send it as text' } : {};
+    const hint = hasLostDigits(value) ? { hint: 'a number this large loses precision: send it as a string' } : {};
     throw new LockArgumentError(
       `${this.where}: placeholder <${source}> of "${this.source}": ${problem}`,
       this.source,
@@ -148,14 +148,15 @@ function parsePlaceholder(source: string, template: string, where: string): Plac
   const [root = '', ...properties] = path.split('.');
   if (![root, ...properties].every((segment) => SEGMENT.test(segment))) {
     throw new LockArgumentError(
-      `${where}: <${source}> in "${template}" is not a placeholder; write <parameter>, <parameter.property> or <0.property>, ` +
-        'with "?" at its end where there may be no value, and "<<" for a literal "<".',
+      `${where}: <${source}> in "${template}" is not a placeholder. Use <parameter>, <parameter.property> or ` +
+        '<0.property>. Append "?" for an optional value, and write "<<" for a literal "<".',
       template,
     );
   }
   if (rest.length > 0 || (type !== undefined && !Object.hasOwn(TYPES, type))) {
     throw new LockArgumentError(
-      `${where}: <${source}> in "${template}" asks for an unknown type; write ":int", ":uuid" or ":lower", and put "?" before it.`,
+      `${where}: <${source}> in "${template}" has an unknown type. Use ":int", ":uuid" or ":lower", and put any ` +
+        '"?" before the type.',
       template,
     );
   }

@@ -40,8 +40,8 @@ describe('lockKey', () => {
     (value) => {
       expect(() => lockKey`order:${value as string}:${5}`).toThrow(LockArgumentError);
       expect(() => lockKey`order:${value as string}:${5}`).toThrow(
-        `lockKey\`order:<>:<>\`: a placeholder is ${JSON.stringify(value)}, so that all calls without a value would get ` +
-          'one lock. Give it a value, or a text that stands for none, such as "none" if that is meant.',
+        `lockKey\`order:<>:<>\`: a placeholder is ${JSON.stringify(value)}, so all calls without a value would ` +
+          'share one lock. Give it a value, or a fallback string such as "none" if that is intended.',
       );
     },
   );
@@ -49,7 +49,7 @@ describe('lockKey', () => {
   test('refuses a number that has lost digits, and takes it as a bigint or a text', () => {
     for (const number of [2 ** 53, -(2 ** 53), 1e21, JSON.parse('9007199254740993') as number]) {
       expect(() => lockKey`order:${number}`).toThrow(
-        /beyond Number\.MAX_SAFE_INTEGER has lost digits.*a bigint or as text/,
+        /beyond Number\.MAX_SAFE_INTEGER, so different ids.*a bigint or a string/,
       );
     }
     expect(lockKey`order:${9007199254740993n}`.text).toBe('order:9007199254740993');

@@ -47,7 +47,7 @@ export class LockKey {
     if (input instanceof LockKey) return input;
     if (typeof input !== 'string') {
       throw new LockArgumentError(
-        `A lock key must be a string or a lockKey\`…\`, but it is ${inspect(input, { depth: 0 })}.`,
+        `A lock key must be a string or a lockKey\`…\` (got ${inspect(input, { depth: 0 })}).`,
         String(inspect(input, { depth: 0 })),
       );
     }
@@ -78,8 +78,8 @@ export class LockKey {
     if (keys.size > 0 && keys.size <= MAX_KEYS) return [...keys.values()];
     const what =
       keys.size === 0
-        ? 'No key was given to lock: name at least one.'
-        : `${input.length} keys were given to lock together, and ${MAX_KEYS} are the most. Lock what they have in common instead.`;
+        ? 'The list of keys is empty. Pass at least one key.'
+        : `Cannot lock ${input.length} keys together; the maximum is ${MAX_KEYS}. Use one broader key instead.`;
     throw new LockArgumentError(what, [...keys.keys()].slice(0, 3).join(', '));
   }
 
@@ -161,7 +161,7 @@ export function lockKey(literals: TemplateStringsArray, ...values: (KeyValue | {
   checkSeparators(literals, name);
   const plain = values.map(fromObjectId);
   for (const value of plain) {
-    const flaw = flawOf(value, 'a text that stands for none, such as "none"');
+    const flaw = flawOf(value, 'a fallback string such as "none"');
     if (flaw !== undefined) throw new LockArgumentError(`lockKey\`${name}\`: ${flaw}`, name);
   }
   return LockKey.compose(literals, plain as KeyValue[]);
@@ -173,20 +173,20 @@ export function lockKey(literals: TemplateStringsArray, ...values: (KeyValue | {
  */
 export function flawOf(value: unknown, forNone: string): string | undefined {
   if (isMissing(value)) {
-    const what = 'so that all calls without a value would get one lock';
+    const what = 'so all calls without a value would share one lock';
     const shown = typeof value === 'string' ? JSON.stringify(value.slice(0, 40)) : String(value);
-    return `a placeholder is ${shown}, ${what}. Give it a value, or ${forNone} if that is meant.`;
+    return `a placeholder is ${shown}, ${what}. Give it a value, or ${forNone} if that is intended.`;
   }
   if (!isKeyValue(value)) {
     return (
-      `a placeholder is ${inspect(value, { depth: 0, maxStringLength: 100, breakLength: Infinity })}, but must be a string, a finite number, a bigint or a boolean. ` +
-      'Name a property that identifies it, such as its id.'
+      `a placeholder is ${inspect(value, { depth: 0, maxStringLength: 100, breakLength: Infinity })}, but must ` +
+      'be a string, a finite number, a bigint or a boolean. Use an identifying property, such as its id.'
     );
   }
   if (!hasLostDigits(value)) return undefined;
   return (
-    `a placeholder is ${String(value)}, and a number beyond Number.MAX_SAFE_INTEGER has lost digits before it came here: ` +
-    'several ids would get one lock. Pass it as a bigint or as text, from where it is read.'
+    `a placeholder is ${String(value)}, which is beyond Number.MAX_SAFE_INTEGER, so different ids could share ` +
+    'one lock. Read and pass it as a bigint or a string.'
   );
 }
 
@@ -236,10 +236,7 @@ function percentEncode(char: string): string {
 
 function checkKey(text: string): string {
   if (text === '')
-    throw new LockArgumentError(
-      'A lock key must not be empty. Let it begin with what it locks, as in "order:7".',
-      text,
-    );
+    throw new LockArgumentError('A lock key must not be empty. Name the resource it protects, as in "order:7".', text);
   if (!isTooLong(text) && !text.isWellFormed()) {
     throw new LockArgumentError('A lock key must be well-formed Unicode; it contains half of a surrogate pair.', text);
   }
@@ -247,7 +244,8 @@ function checkKey(text: string): string {
   if (bytes > MAX_KEY_BYTES) {
     const start = `${text.slice(0, 40)}…`;
     throw new LockArgumentError(
-      `Lock "${start}": the key has ${bytes} bytes, and ${MAX_KEY_BYTES} are the most. Use an id, or a hash of the long part.`,
+      `Lock "${start}": the key is ${bytes} bytes long; the maximum is ${MAX_KEY_BYTES}. Use an id, or a hash of ` +
+        'the long part.',
       start,
     );
   }

@@ -117,7 +117,8 @@ export class Election implements AsyncDisposable {
     } catch (error) {
       if (error instanceof LockShutdownError) this.stopping.abort();
       if (this.stopped) return undefined;
-      if (this.refusals === 0) logger.warn(`Election "${this.key}" goes on, but cannot be won now. ${String(error)}`);
+      if (this.refusals === 0)
+        logger.warn(`Election "${this.key}" cannot be won right now; still trying. ${String(error)}`);
       await this.pause(backoffDelay(this.refusals++, backoff));
       return undefined;
     }

@@ -79,7 +79,10 @@ export class LeaderTerm {
     const late = runOutsideContext(() =>
       time
         .setTimeout(() => {
-          warn('it stands again only when onElected and onRevoked have settled: end the work when its signal aborts');
+          warn(
+            'this node cannot be re-elected until onElected and onRevoked have settled. Stop the work when its ' +
+              'signal aborts',
+          );
         }, LONG_END_MS)
         .unref(),
     );

@@ -35,8 +35,8 @@ export class StoredResults {
   refuseLacking({ text }: LockKey): void {
     if (!this.parts.settings.enabled || this.parts.store.answers) return;
     throw new LockArgumentError(
-      `Idempotent call "${text}": this store keeps no answers, as none does over several independent nodes ("nodes"). ` +
-        'Use one Redis, Sentinels or a Cluster.',
+      `Idempotent call "${text}": this store cannot store results (Redlock "nodes" never can). Use a single ` +
+        'Redis, Sentinel or Cluster.',
       text,
     );
   }
@@ -83,8 +83,8 @@ export class StoredResults {
     if (bytes <= maxBytes) return this.write(lock, answer, keepMs);
     await this.write(lock, notStoredText('tooLarge'), keepMs);
     this.parts.logger.warn(
-      `The answer of the idempotent call "${lock.key}" has ${bytes} bytes, and "maxBytes" is ${maxBytes}: it was not ` +
-        'kept, and later calls get LockAnswerNotKeptError.',
+      `The result of the idempotent call "${lock.key}" is ${bytes} bytes, but "maxBytes" is ${maxBytes}. It was ` +
+        'not stored, so later calls get LockAnswerNotKeptError.',
     );
   }
 

@@ -28,9 +28,7 @@ export function fromStoredText(text: string, key: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    const what =
-      'something else is stored where the answer of this idempotent call would be, under the name of the lock with ' +
-      '":answer" behind it';
+    const what = `something else is stored at the result key of this idempotent call (the lock's key followed by ":answer")`;
     throw somethingElse(key, what, cause);
   }
 }

@@ -37,7 +37,7 @@ const MOST_LISTED = 1_000;
 export function resolveListOptions(options: ListOptions): { match: string; limit: number; cursor: string | undefined } {
   refuseUnknown(options, ['match', 'limit', 'cursor'], 'list');
   const { match = '*', limit = 100, cursor } = options;
-  if (typeof match !== 'string' || match === '') refuseListed('match', match, "a text such as 'order:*'");
+  if (typeof match !== 'string' || match === '') refuseListed('match', match, "a pattern such as 'order:*'");
   if (!Number.isInteger(limit) || limit < 1 || limit > MOST_LISTED) {
     refuseListed('limit', limit, `a whole number from 1 to ${MOST_LISTED}`);
   }
@@ -50,14 +50,15 @@ export function resolveListOptions(options: ListOptions): { match: string; limit
 export function resolveForceOptions(options: ForceReleaseOptions, lock: string): { member?: string; by: string } {
   refuseUnknown(options, ['member', 'by'], `Lock "${lock}"`);
   const { member, by = processName() } = options;
-  if (typeof by !== 'string' || by === '' || !by.isWellFormed()) refuse('by', by, 'the name of who does it', lock);
+  if (typeof by !== 'string' || by === '' || !by.isWellFormed())
+    refuse('by', by, 'a name that identifies the caller', lock);
   if (member === undefined) return { by };
   if (typeof member !== 'string' || !/^\S+$/.test(member))
-    refuse('member', member, 'a member as "inspect" names it', lock);
+    refuse('member', member, 'a member returned by "inspect"', lock);
   return { member, by };
 }
 
 function refuseListed(option: string, value: unknown, expected: string): never {
   const given = inspect(value, { depth: 0 });
-  throw new LockArgumentError(`list: option "${option}" is ${given}, but must be ${expected}.`, 'list');
+  throw new LockArgumentError(`list: option "${option}" must be ${expected} (got ${given}).`, 'list');
 }

@@ -60,8 +60,8 @@ export function splitIdempotentOptions(
 export function refuseSeveral(key: unknown, where: string): void {
   if (!Array.isArray(key)) return;
   throw new LockArgumentError(
-    `${where}: it has one key, which its answer is kept under, and not several. Lock the others inside of it, with ` +
-      '"run" or @Locked.',
+    `${where}: only one key is allowed, because the result is stored under it. Lock other keys inside the call, ` +
+      'with "run" or @Locked.',
     where,
   );
 }

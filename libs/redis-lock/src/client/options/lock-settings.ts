@@ -1,5 +1,5 @@
 import type { ClientSettings, LockSettings } from '../../engine/common/settings.js';
-import { refuse, refuseNoObject, refuseUnknown } from '../../shared/refuse.js';
+import { refuse, refuseNoObject, refuseUnknown, subjectOf } from '../../shared/refuse.js';
 import type { LockStore } from '../../store/lock-store.js';
 import type { LockClientDefaults, LockOptions } from './lock-options.js';
 import {
@@ -105,12 +105,12 @@ export function refuseUnsupported(
 ): void {
   const { unsupported } = store;
   if (fair && unsupported?.includes('fair')) {
-    const why = 'false, as this store does not keep the order of those who wait (with "nodes" none does)';
+    const why = 'false, because this store has no wait queue (Redlock "nodes" never do)';
     refuse('fair', fair, why, lock);
   }
   if (share) refusePermits(store, lock);
   if (replicas && unsupported?.includes('replicas')) {
-    refuse('replicas', replicas, 'false, as a majority of independent nodes has the lock already', lock);
+    refuse('replicas', replicas, 'false, because Redlock already writes the lock to a majority of nodes', lock);
   }
 }
 
@@ -118,5 +118,5 @@ export function refuseUnsupported(
 export function secondsWarning(given: unknown, lock: string): string | undefined {
   const ttl = typeof given === 'string' ? Number(given) : given;
   if (typeof ttl !== 'number' || Number.isNaN(ttl) || ttl >= 1_000) return undefined;
-  return `Lock "${lock}": ttl: ${ttl} is ${ttl} ms. If seconds were meant, write '${ttl}s'.`;
+  return `${subjectOf(lock)}: ttl: ${ttl} means ${ttl} ms. If you meant seconds, write '${ttl}s'.`;
 }

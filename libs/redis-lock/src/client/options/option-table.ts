@@ -65,20 +65,20 @@ const KIND = ['permits', 'take', 'mode'] as const;
 /** Which lock options are allowed in which place, and why the others aren't. */
 const PLACES = {
   call: { names: without(), why: undefined },
-  client: { names: without('signal', ...KIND), why: () => 'belongs to one lock only' },
-  class: { names: without('signal', ...KIND), why: () => 'belongs to one lock only' },
-  method: { names: without('signal'), why: () => 'belongs to one call; use LockService.run' },
+  client: { names: without('signal', ...KIND), why: () => 'can only be set per lock' },
+  class: { names: without('signal', ...KIND), why: () => 'can only be set per lock' },
+  method: { names: without('signal'), why: () => 'can only be set per call; use LockService.run' },
   task: {
     names: without('signal', 'reentrant', ...KIND),
-    why: () => 'is not for scheduled tasks, which run on one node; leave it out',
+    why: () => 'does not apply to scheduled tasks; remove it',
   },
   idempotent: {
     names: without(...KIND),
     why: (value: unknown) =>
-      `is ${inspect(value, { depth: 0 })}, but must be left out: an idempotent call is alone under its key`,
+      `must be omitted, because an idempotent call is always exclusive (got ${inspect(value, { depth: 0 })})`,
   },
-  semaphore: { names: without('permits', 'mode'), why: () => 'is settled already; leave it out' },
-  readWrite: { names: without(...KIND), why: () => 'is settled already; leave it out' },
+  semaphore: { names: without('permits', 'mode'), why: () => 'cannot be overridden here; remove it' },
+  readWrite: { names: without(...KIND), why: () => 'cannot be overridden here; remove it' },
   election: { names: only('ttl', 'minHold', 'maxHold', 'replicas'), why: undefined },
   join: { names: only('ttl', 'renew', 'maxHold'), why: undefined },
 } as const satisfies Record<string, { readonly names: ReadonlySet<string>; readonly why: unknown }>;

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { parseDuration, type DurationRule } from '../../shared/duration.js';
 import { flagFromText, numberFromText } from '../../shared/from-text.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuse, refuseUnknown } from '../../shared/refuse.js';
+import { refuse, refuseUnknown, subjectOf } from '../../shared/refuse.js';
 import type { BackoffRange } from '../../shared/backoff.js';
 import type { ReplicaDemand } from '../../store/lock-store.js';
 
@@ -35,7 +35,7 @@ export const waiters: Parse<number> = (value, option, lock) => {
   const read = numberFromText(value);
   return read === Infinity || (Number.isSafeInteger(read) && Number(read) >= 0)
     ? Number(read)
-    : refuse(option, value, 'a whole number from 0, or Infinity', lock);
+    : refuse(option, value, 'a non-negative integer or Infinity', lock);
 };
 
 export const onLost: Parse<'throw' | 'warn'> = (value, option, lock) =>
@@ -59,11 +59,11 @@ export const REPLICAS_TIMEOUT_MS = 100;
 export const replicas: Parse<ReplicaDemand | undefined> = (value, option, lock) => {
   if (flagFromText(value) === false) return undefined;
   if (typeof value !== 'object' || value === null) return refuse(option, value, 'false or { ack, timeout }', lock);
-  refuseUnknown(value, ['ack', 'timeout'], `Lock "${lock}"`, `${option}.`);
+  refuseUnknown(value, ['ack', 'timeout'], subjectOf(lock), `${option}.`);
   const { ack: given, timeout = REPLICAS_TIMEOUT_MS } = value as { ack?: unknown; timeout?: unknown };
   const ack = numberFromText(given);
   if (ack !== 'quorum' && !(Number.isSafeInteger(ack) && Number(ack) >= 1)) {
-    return refuse(`${option}.ack`, ack, "a whole number from 1, or 'quorum'", lock);
+    return refuse(`${option}.ack`, ack, "a positive integer or 'quorum'", lock);
   }
   const timeoutMs = parseDuration(timeout, `${option}.timeout`, lock, { min: 1 });
   return { ack: ack as ReplicaDemand['ack'], timeoutMs };
@@ -73,7 +73,7 @@ const PREFIX = /^[A-Za-z0-9_.:-]+$/;
 
 export const prefix: Parse<string> = (value, option, client) => {
   if (typeof value === 'string' && PREFIX.test(value)) return value;
-  const what = `is ${inspect(value, { depth: 0 })}, but may have letters, digits and _ . : - only`;
+  const what = `may only contain letters, digits and _ . : - (got ${inspect(value, { depth: 0 })})`;
   throw new LockArgumentError(`${client}: option "${option}" ${what}.`, client);
 };
 

@@ -9,8 +9,8 @@ import { MAX_PERMITS, READER, WRITER } from '../../engine/common/shares.js';
 export function refusePermits(store: Partial<LockStore>, lock: string): void {
   if ('holders' in store && !store.unsupported?.includes('shares')) return;
   throw new LockArgumentError(
-    `Lock "${lock}": this store has no semaphores or read/write locks; over several independent nodes ("nodes") no ` +
-      'correct algorithm is known. Use one Redis, Sentinels or a Cluster.',
+    `Lock "${lock}": this store does not support semaphores or read/write locks (Redlock "nodes" never do). Use ` +
+      'a single Redis, Sentinel or Cluster.',
     lock,
   );
 }
@@ -19,16 +19,16 @@ export function refusePermits(store: Partial<LockStore>, lock: string): void {
 export function permitsOf({ permits, take, mode }: LockOptions, lock: string): Share | undefined {
   if (mode !== undefined) {
     if (mode !== 'read' && mode !== 'write') refuse('mode', mode, "'read' or 'write'", lock);
-    if (permits !== undefined) refuse('permits', permits, 'left out where "mode" is given', lock);
-    if (take !== undefined) refuse('take', take, 'left out where "mode" is given', lock);
+    if (permits !== undefined) refuse('permits', permits, 'omitted when "mode" is set', lock);
+    if (take !== undefined) refuse('take', take, 'omitted when "mode" is set', lock);
     return mode === 'read' ? READER : WRITER;
   }
   if (permits === undefined) {
-    if (take !== undefined) refuse('take', take, 'left out where "permits" is not given', lock);
+    if (take !== undefined) refuse('take', take, 'omitted unless "permits" is set', lock);
     return undefined;
   }
   const wanted = take === undefined ? 1 : numberFromText(take);
-  if (!isCount(wanted)) refuse('take', take, 'a whole number from 1', lock);
+  if (!isCount(wanted)) refuse('take', take, 'a positive integer', lock);
   if (typeof permits === 'function') return new LiveShare(wanted, permits, lock);
   return { permits: wanted, limit: checkPermits(permits, lock, wanted) };
 }

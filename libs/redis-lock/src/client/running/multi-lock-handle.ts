@@ -25,8 +25,8 @@ export class MultiLockHandle extends LockHandle {
 
   override get fencingToken(): number {
     throw new LockArgumentError(
-      `Lock "${this.key}": each key has a fencing token of its own; take that of the key whose data is written, ` +
-        'with fencingTokens.get(key) or currentLock(key).fencingToken.',
+      `Lock "${this.key}": each key has its own fencing token. Use fencingTokens.get(key) or ` +
+        'currentLock(key).fencingToken for the key whose data you write.',
       this.key,
     );
   }
@@ -90,7 +90,7 @@ export class MultiLockHandle extends LockHandle {
 
   protected override doSerialize(): string {
     throw new LockArgumentError(
-      `Lock "${this.key}": several keys cannot be handed over together; serialize each, with currentLock(key).`,
+      `Lock "${this.key}": several keys cannot be handed off together. Serialize each one with currentLock(key).`,
       this.key,
     );
   }

@@ -40,8 +40,8 @@ export class TaskNames {
 
   private warn({ text }: LockKey, first: Named, second: Named): void {
     this.logger.warn(
-      `Two scheduled tasks have the lock "${text}": ${first.task} and ${second.task}. Where one runs, the other is skipped. ` +
-        'Give each a name of its own.',
+      `Two scheduled tasks share the lock "${text}": ${first.task} and ${second.task}. When one runs, the other ` +
+        'is skipped. Give each a unique name.',
     );
   }
 }

@@ -117,7 +117,7 @@ export class Board {
       for (const [viewer, seat] of this.viewers) this.tell(viewer, seat, news);
     } catch (error) {
       // Locks are more important than a page that shows them.
-      if (!this.hasFailed) this.client.logger.warn(`The page for locks can't be brought up to date: ${inspect(error)}`);
+      if (!this.hasFailed) this.client.logger.warn(`The lock dashboard failed to refresh: ${inspect(error)}`);
       this.hasFailed = true;
     }
   }
@@ -151,7 +151,7 @@ export class Board {
       tasks: tasksOf(reports),
       deaf: gathering.isDeaf,
       problems: watch.error
-        ? [`Redis doesn't say which locks there are: ${watch.error}`]
+        ? [`Could not list the locks in Redis: ${watch.error}`]
         : this.client.engine.health.problems().map(({ message }) => message),
     };
   }

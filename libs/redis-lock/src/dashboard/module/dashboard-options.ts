@@ -64,7 +64,8 @@ export function checkDashboardOptions(options: LockDashboardOptions): void {
   }
   if (insecure || (guards && guards.length > 0)) return;
   throw new LockArgumentError(
-    `${OWNER}: give "guards", which decide who may see the locks. If everybody may who reaches the page, set "insecure" to true.`,
+    `${OWNER}: set "guards" to control who can see the locks, or set "insecure" to true to allow anyone who can ` +
+      'reach the dashboard.',
     OWNER,
   );
 }

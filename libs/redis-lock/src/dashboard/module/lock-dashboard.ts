@@ -30,9 +30,9 @@ export class LockDashboard implements OnModuleInit, BeforeApplicationShutdown {
     reporters.set(client, reporter);
     this.pages = new PageServer({ client, reporter, instance: instance ?? 'default', actions });
     if (guards.length > 0) return;
-    const what = actions ? 'see all locks and take them away' : 'see all locks';
+    const what = actions ? 'see and force-release all locks' : 'see all locks';
     new Logger('RedisLock').warn(
-      `LockDashboardModule: everybody who reaches "/${path}" may ${what}. Give it "guards" to change that.`,
+      `LockDashboardModule: anyone who can reach "/${path}" can ${what}. Set "guards" to restrict access.`,
     );
   }
 
@@ -45,7 +45,7 @@ export class LockDashboard implements OnModuleInit, BeforeApplicationShutdown {
     try {
       return this.modules.get<LockService>(getLockServiceToken(instance), { strict: false });
     } catch (cause) {
-      const message = `LockDashboardModule: there is no such instance of the locks; import ${forRootOf(instance)}.`;
+      const message = `LockDashboardModule: lock instance not found; import ${forRootOf(instance)}.`;
       throw new LockArgumentError(message, 'LockDashboardModule', { cause });
     }
   }

@@ -81,7 +81,7 @@ export class PageServer {
       const query = new URLSearchParams(/\?(.*)$/s.exec(request.url ?? '')?.[1]);
       if (query.has('stream')) return this.stream(response, query.get('lock') ?? undefined);
       const name = query.get('file') ?? 'html';
-      if (!Object.hasOwn(PAGE_FILES, name)) throw new RefusedRequest(404, 'There is no such file.');
+      if (!Object.hasOwn(PAGE_FILES, name)) throw new RefusedRequest(404, 'File not found.');
       const isForEver = query.has('v');
       const cached = isForEver && { 'cache-control': 'private, max-age=31536000, immutable' };
       const type = name.split('.').at(-1) ?? name;
@@ -104,8 +104,8 @@ export class PageServer {
     if (error instanceof RefusedRequest) return error;
     if (isLockError(error))
       return { status: error.code === 'LOCK_ARGUMENT' ? 400 : error.httpStatus, message: error.message };
-    this.options.client.logger.warn(`The page for locks failed: ${inspect(error)}`);
-    return { status: 500, message: 'That did not work; the log says why.' };
+    this.options.client.logger.warn(`The lock dashboard failed: ${inspect(error)}`);
+    return { status: 500, message: 'The request failed. See the server log.' };
   }
 
   private async release({ request, body, by }: Exchange): Promise<ReleaseAnswer> {

@@ -30,7 +30,7 @@ export function refuseOtherSites({ headers }: IncomingMessage): void {
     .split(',', 1)[0]
     ?.trim();
   if (site === undefined && from && (from === headers.host || from === forwarded)) return;
-  throw new RefusedRequest(403, 'Only the page itself may do that.');
+  throw new RefusedRequest(403, 'This request must come from the dashboard itself.');
 }
 
 /**
@@ -45,7 +45,7 @@ export async function readAction(request: IncomingMessage, parsed: unknown): Pro
   const body = (parsed ?? (await readJson(request))) as Partial<Record<keyof ReleaseRequest, unknown>> | null;
   const { action, key, member } = body ?? {};
   if (action !== 'release' || typeof key !== 'string' || (member !== undefined && typeof member !== 'string')) {
-    throw new RefusedRequest(400, 'The body must have "action": "release", "key" and perhaps "member".');
+    throw new RefusedRequest(400, 'The body must have "action": "release", "key" and optionally "member".');
   }
   return { action, key, ...(member !== undefined && { member }) };
 }
@@ -55,12 +55,12 @@ async function readJson(request: IncomingMessage): Promise<unknown> {
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > LONGEST) throw new RefusedRequest(413, 'The body is too long.');
+    if (length > LONGEST) throw new RefusedRequest(413, 'The body is too large.');
     chunks.push(chunk);
   }
   try {
     return JSON.parse(Buffer.concat(chunks).toString()) as unknown;
   } catch {
-    throw new RefusedRequest(400, 'The body is no JSON.');
+    throw new RefusedRequest(400, 'The body is not valid JSON.');
   }
 }

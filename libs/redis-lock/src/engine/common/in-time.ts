@@ -12,7 +12,7 @@ export function answersInTime(deadlines: Deadlines, commandTimeoutMs: number): I
 }
 
 export function notAnswered(key: string, limitMs: number): LockUnavailableError {
-  return new LockUnavailableError(key, `Redis did not answer within ${Math.round(limitMs)} ms`);
+  return new LockUnavailableError(key, `Redis did not respond within ${Math.round(limitMs)} ms`);
 }
 
 /**

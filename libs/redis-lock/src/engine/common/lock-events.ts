@@ -76,7 +76,8 @@ export class LockEventEmitter extends EventEmitter<LockEvents> {
 
   private complain(name: string, error: unknown): void {
     this.logger.warn(
-      `A listener of the lock event "${name}" threw: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
+      `A listener for the lock event "${name}" threw: ` +
+        `${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
     );
   }
 }

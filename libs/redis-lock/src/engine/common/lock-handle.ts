@@ -128,7 +128,7 @@ export abstract class LockHandle implements AsyncDisposable {
     if (this.lost) throw this.lost;
     if (this.released) {
       throw new LockArgumentError(
-        `Lock "${this.key}": this handle was released already; acquire the lock again.`,
+        `Lock "${this.key}": this handle was already released; acquire the lock again.`,
         this.key,
       );
     }

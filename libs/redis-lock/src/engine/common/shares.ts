@@ -28,14 +28,14 @@ export function deadlockReason(held: Share | undefined, wanted: Share | undefine
   if (!held || !wanted || isReadWrite(held) !== isReadWrite(wanted)) return OTHER_KIND;
   if (isWriter(wanted)) {
     return (
-      'a reader cannot become a writer: it would wait until it has left itself, and two that try would wait for each ' +
-      'other. Leave the read lock first, or take the write lock from the start, which may read and can be downgraded'
+      'a read lock cannot be upgraded to a write lock, because that would deadlock. Release the read lock first, ' +
+      'or take the write lock from the start and downgrade it later'
     );
   }
   if (held.permits + wanted.permits <= wanted.limit) return undefined;
   return (
-    `it takes ${wanted.permits} permits more inside of ${held.permits}, and there are only ${wanted.limit}. Take them ` +
-    'all at once with "take"'
+    `a nested call needs ${wanted.permits} more permits while holding ${held.permits}, but the limit is ` +
+    `${wanted.limit}. Take them all at once with "take"`
   );
 }
 

@@ -92,7 +92,7 @@ describe('What a client holds', () => {
     expect(fixture.warnings).toEqual([expect.stringContaining('Lock "order:1" has been held for 60 s')]);
     await client.acquire('order:6');
     await fixture.pass(61_000);
-    expect(fixture.warnings[1]).toContain('There were 4 more since the last such line.');
+    expect(fixture.warnings[1]).toContain('There were 4 more since the last warning.');
   });
 
   test('stays held when renewals fail for a while: that is told once, and they are tried again', async () => {

@@ -32,7 +32,7 @@ export function parseHandOffText(text: string): HandedOffLock {
   }
   const shown = JSON.stringify(text) ?? String(text);
   throw new LockArgumentError(
-    `join: ${shown.slice(0, 100)} is no lock that was handed over; pass on what "serialize()" of its handle returned.`,
+    `join: ${shown.slice(0, 100)} is not a serialized lock. Pass the value returned by the handle's "serialize()".`,
     'join',
   );
 }
@@ -65,7 +65,7 @@ export async function joinLease(
     const at = now();
     const lease = Lease.ofReply(key, member, sent, { ...reply, token }, at);
     if (lease.remainingAt(at) > 0) return lease;
-    throw new LockUnavailableError(key, 'its lease was over before the answer arrived; raise "ttl"');
+    throw new LockUnavailableError(key, 'its lease expired before the reply arrived; raise "ttl"');
   } catch (error) {
     if (error instanceof LockUnavailableError && (error.mayHaveRun || commands > 1)) {
       releases.inBackground({ key, member, token, share: undefined, minHoldMs: 0, leaseMs });

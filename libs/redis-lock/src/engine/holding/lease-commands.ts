@@ -53,8 +53,9 @@ export class LeaseCommands {
   /** See LockHandle.downgrade. */
   async downgrade(hold: Hold): Promise<void> {
     const { key, lease, settings } = hold;
-    if (!isWriter(settings.share)) throw notDowngraded(key.text, 'only a writer can; acquire it with mode "write"');
-    if (hold.entries > 1) throw notDowngraded(key.text, 'calls that entered it run as the writer still');
+    if (!isWriter(settings.share))
+      throw notDowngraded(key.text, 'it is not a write lock; acquire it with mode "write"');
+    if (hold.entries > 1) throw notDowngraded(key.text, 'nested calls still hold the write lock');
     const { member, token } = lease;
     // Set this first, so that no call enters as the writer from now on.
     lease.share = READER;
@@ -69,7 +70,7 @@ export class LeaseCommands {
     refuseUnknown(options, ['keep'], `Lock "${key.text}"`);
     const { keep } = options;
     const why = this.whyNotSerialized(hold);
-    if (why) throw new LockArgumentError(`Lock "${key.text}" cannot be handed over: ${why}.`, key.text);
+    if (why) throw new LockArgumentError(`Lock "${key.text}" cannot be handed off: ${why}.`, key.text);
     if (keep !== undefined) hold.keepMs = parseDuration(keep, 'keep', key.text, { min: 1 });
     lease.serialized = true;
     return handOffText({ key, token: lease.token, fencingToken: hold.token });
@@ -89,9 +90,9 @@ export class LeaseCommands {
   }
 
   private whyNotSerialized({ lease, minHoldMs }: Hold): string | undefined {
-    if (!this.parts.store.join) return 'in this store locks cannot be joined; over several nodes ("nodes") none can';
+    if (!this.parts.store.join) return 'this store does not support joining locks (Redlock "nodes" never do)';
     if (lease.share) return 'semaphores and read/write locks cannot be joined; let the other process acquire its own';
-    return minHoldMs > 0 ? 'it has "minHold"; leave that out' : undefined;
+    return minHoldMs > 0 ? 'it uses "minHold"; remove that option' : undefined;
   }
 }
 

@@ -31,7 +31,7 @@ export class ScopeHandle extends LockHandle {
   override get fencingToken(): number {
     if (this.commands.fences) return this.scope.hold.token;
     throw new LockArgumentError(
-      `Lock "${this.key}": there are no fencing tokens with "fencing: false"; leave that option out.`,
+      `Lock "${this.key}": fencing tokens are disabled by "fencing: false". Remove that option to use them.`,
       this.key,
     );
   }

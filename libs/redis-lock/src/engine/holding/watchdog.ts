@@ -168,7 +168,7 @@ export class Watchdog {
 
   private retryLater(hold: Hold, watch: Watch, at: number): void {
     if (watch.pending) {
-      const error = new LockUnavailableError(hold.key.text, 'a renewal was not answered');
+      const error = new LockUnavailableError(hold.key.text, 'a renewal timed out');
       this.tellRenewed(hold, error);
       this.failed(hold, watch, error);
     }

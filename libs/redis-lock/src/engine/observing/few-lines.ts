@@ -24,7 +24,7 @@ export class FewLines {
     this.logged.set(template, { at: time.now(), more: 0 });
     const { more = 0 } = last ?? {};
     this.logger.warn(
-      line(more === 0 ? '' : ` There ${more === 1 ? 'was' : 'were'} ${more} more since the last such line.`),
+      line(more === 0 ? '' : ` There ${more === 1 ? 'was' : 'were'} ${more} more since the last warning.`),
     );
   }
 }

@@ -5,12 +5,12 @@ import type { AcquireTelemetry, ClientTelemetry, HoldTelemetry } from '../../sha
 export function lifeLog(logger: LockLogger): ClientTelemetry {
   const log = (key: string, what: string): void => logger.debug?.(`Lock "${key}" ${what}`);
   const hold = (key: string): HoldTelemetry => ({
-    renewalFailed: (cause) => log(key, `wasn't renewed, and is tried again: ${String(cause)}`),
+    renewalFailed: (cause) => log(key, `wasn't renewed, retrying: ${String(cause)}`),
     ended: ({ outcome, heldMs }) => log(key, `${ENDS[outcome]} after ${inMs(heldMs)}`),
   });
   return {
     acquiring: ({ key }): AcquireTelemetry => ({
-      waiting: () => log(key, 'is taken, and this caller waits'),
+      waiting: () => log(key, 'is busy, waiting'),
       acquired: ({ path, waitedMs, fencingToken }) => {
         log(key, `was acquired in ${inMs(waitedMs)} (${path}, fencing token ${fencingToken})`);
         return hold(key);
@@ -22,9 +22,9 @@ export function lifeLog(logger: LockLogger): ClientTelemetry {
 
 const ENDS = {
   released: 'was released',
-  kept: 'was left, and stays closed for now,',
+  kept: 'was released, but is not free yet,',
   lost: 'was lost',
-  unknown: 'was released, which Redis has not confirmed,',
+  unknown: 'was released, without confirmation from Redis,',
 } as const;
 
 function inMs(ms: number): string {

@@ -100,7 +100,7 @@ describe('Telemetry that throws', () => {
     expect(await client.run('a', () => 'done')).toBe('done');
     await client.acquire('a');
     expect(await client.tryAcquire('a')).toBeNull();
-    expect(fixture.warnings).toEqual([expect.stringMatching(/^The telemetry of the locks threw: Error: full disk/)]);
+    expect(fixture.warnings).toEqual([expect.stringMatching(/^Lock telemetry threw: Error: full disk/)]);
   });
 
   test('may be async: what it rejects with is logged, and the work runs once', async () => {
@@ -122,7 +122,7 @@ describe('Telemetry that throws', () => {
     expect(await client.run('a', async () => ++runs)).toBe(1);
     await fixture.pass(10);
     expect(runs).toBe(1);
-    expect(fixture.warnings).toEqual([expect.stringMatching(/^The telemetry of the locks threw: Error: away/)]);
+    expect(fixture.warnings).toEqual([expect.stringMatching(/^Lock telemetry threw: Error: away/)]);
   });
 
   test('runs the work once, and passes on its error', async () => {

@@ -60,7 +60,7 @@ export function observe(
 function onceIn(logger: LockLogger): (error: unknown) => void {
   let isLogged = false;
   return (error) => {
-    if (!isLogged) logger.warn(`The telemetry of the locks threw: ${inspect(error)}`);
+    if (!isLogged) logger.warn(`Lock telemetry threw: ${inspect(error)}`);
     isLogged = true;
   };
 }

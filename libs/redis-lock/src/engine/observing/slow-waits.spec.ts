@@ -21,7 +21,7 @@ describe('Locks that are slow to acquire', () => {
     expect(fixture.warnings).toHaveLength(1);
     await fixture.pass(60_000);
     await give('order:7');
-    expect(fixture.warnings.at(-1)).toContain(' There was 1 more since the last such line. ');
+    expect(fixture.warnings.at(-1)).toContain(' There was 1 more since the last warning. ');
   });
 
   test('are as slow as "slowWait" says', async () => {

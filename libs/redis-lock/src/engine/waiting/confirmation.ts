@@ -27,7 +27,7 @@ export async function confirm(
   { leaseMs, replicas }: Demand,
 ): Promise<boolean> {
   const { key, member, token, share } = lease;
-  const tooShort = 'its lease was over before the answer arrived; raise "ttl"';
+  const tooShort = 'its lease expired before the reply arrived; raise "ttl"';
   // The allowance for drift uses up the whole lease, so there's nothing to confirm.
   if (leaseMs <= driftOf(leaseMs)) throw new LockUnavailableError(key, tooShort);
   const sent = now();

@@ -12,7 +12,7 @@ afterEach(() => void jest.useRealTimers());
 class UnreachableStore extends MemoryLockStore {
   override async acquire({ key, withinMs }: { key: string; withinMs: number }): Promise<AcquireReply> {
     await Promise.resolve();
-    const reason = new LockUnavailableError(key, 'nobody answers at 10.0.0.5');
+    const reason = new LockUnavailableError(key, 'no response from 10.0.0.5');
     return new Promise((_, reject) => setTimeoutAfterIo(() => reject(reason), withinMs));
   }
 }
@@ -21,7 +21,7 @@ test('a store says at the last moment why it is out of reach → its caller hear
   const client = createLockClient({ store: new UnreachableStore(), commandTimeout: 300 });
   const refused = client.acquire('order', { wait: 0 }).catch((error: unknown) => error);
   await jest.advanceTimersByTimeAsync(4 * 300);
-  expect(await refused).toMatchObject({ what: 'nobody answers at 10.0.0.5' });
+  expect(await refused).toMatchObject({ what: 'no response from 10.0.0.5' });
   await client.close();
 });
 

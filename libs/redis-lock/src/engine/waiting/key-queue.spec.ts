@@ -57,7 +57,7 @@ describe('The callers of one process that want one key', () => {
     const { fencingToken } = await first;
     expect(second.error).toMatchObject({
       holder: undefined,
-      message: expect.stringContaining('"order" is busy: another caller of this process is asking for it. Try again'),
+      message: expect.stringContaining('"order" is busy: another caller in this process is acquiring it. Try again'),
     });
     const third = outcomeOf(client.acquire(key, { wait: 0 }));
     const fourth = outcomeOf(client.acquire(key, { maxWaiters: 0 }));
@@ -67,7 +67,7 @@ describe('The callers of one process that want one key', () => {
     expect(third.error).toHaveProperty('message', expect.stringMatching(`${held}\\. Try again`));
     expect(fourth.error).toHaveProperty(
       'message',
-      expect.stringMatching(`${held}; "maxWaiters" is 0, so nobody may wait for it\\. `),
+      expect.stringMatching(`${held}; "maxWaiters" is 0, so waiting is not allowed\\. `),
     );
   });
 

@@ -28,7 +28,7 @@ export function fencedHandlerInterceptor(
 
     intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
       if (context.getType() !== 'http') {
-        throw new LockArgumentError('@FencedHandler takes its token from an HTTP request.', template.source);
+        throw new LockArgumentError('@FencedHandler only works with HTTP requests.', template.source);
       }
       const request = context.switchToHttp().getRequest<KeyedRequest>();
       const header = (request['headers'] as Record<string, string | undefined>)[FENCING_TOKEN_HEADER];
@@ -44,7 +44,7 @@ export function fencedHandlerInterceptor(
 function tokenFrom(header: string | undefined, key: string): number {
   const token = Number(header);
   if (header !== undefined && /^[1-9]\d{0,15}$/.test(header) && Number.isSafeInteger(token)) return token;
-  const what = header === undefined ? 'is missing' : 'is no fencing token';
+  const what = header === undefined ? 'is missing' : 'is not a valid fencing token';
   throw new LockArgumentError(`"${key}": the header X-Fencing-Token ${what}.`, key, {
     fromRequest: 'headers.x-fencing-token',
   });

@@ -30,7 +30,7 @@ export class HandlerWork {
    * it won't be.
    */
   leave(lock: LockHandle): void {
-    this.left = new LockAbortedError(lock.key, new Error('Nobody waits for the answer of the handler any more.'));
+    this.left = new LockAbortedError(lock.key, new Error("The caller is no longer waiting for the handler's result."));
     this.whenEnded = () => lock.release();
     if (this.running === 0) this.whenEnded();
   }

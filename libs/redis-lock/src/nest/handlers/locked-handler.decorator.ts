@@ -43,7 +43,7 @@ export function LockedHandler(key: string | readonly string[], options: LockedHa
     const method = decoratedMethod('@LockedHandler', target, name, descriptor);
     const { where } = method;
     if (Array.isArray(key) && key.length === 0)
-      throw new LockArgumentError(`${where}: there is no key; name at least one.`, where);
+      throw new LockArgumentError(`${where}: the list of keys is empty. Pass at least one key.`, where);
     const templates = Array.isArray(key)
       ? (key as readonly string[]).map((each) => handlerTemplate(each, where))
       : handlerTemplate(key as string, where);
@@ -68,7 +68,7 @@ function handlerTemplate(key: string, where: string): KeyTemplate {
   const roots = template.placeholders.map(({ root }) => root);
   if (belongTogether(roots)) return template;
   throw new LockArgumentError(
-    `${where}: no kind of handler has all that "${key}" names: ${[...new Set(roots)].join(', ')}.`,
+    `${where}: no handler type provides everything that "${key}" uses: ${[...new Set(roots)].join(', ')}.`,
     key,
   );
 }
@@ -77,10 +77,7 @@ function templateOf(key: string, where: string, roots: readonly string[]): KeyTe
   const template = KeyTemplate.parse(key, where);
   for (const { root, source } of template.placeholders) {
     if (roots.includes(root)) continue;
-    throw new LockArgumentError(
-      `${where}: <${source}> of "${key}" does not begin with one of ${roots.join(', ')}.`,
-      key,
-    );
+    throw new LockArgumentError(`${where}: <${source}> of "${key}" must start with one of ${roots.join(', ')}.`, key);
   }
   return template;
 }

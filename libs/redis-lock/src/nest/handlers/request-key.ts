@@ -25,19 +25,19 @@ const KINDS: Readonly<Record<string, HandlerKind>> = {
     read: (context) => context.switchToHttp().getRequest<KeyedRequest>(),
   },
   rpc: {
-    what: 'a message of a microservice',
+    what: 'a microservice message',
     roots: ['data', 'context'],
     sent: ['data'],
     read: (context) => ({ data: context.switchToRpc().getData(), context: context.switchToRpc().getContext() }),
   },
   ws: {
-    what: 'a message of a WebSocket',
+    what: 'a WebSocket message',
     roots: ['data', 'client'],
     sent: ['data'],
     read: (context) => ({ data: context.switchToWs().getData(), client: context.switchToWs().getClient() }),
   },
   graphql: {
-    what: 'a field of GraphQL',
+    what: 'a GraphQL field',
     roots: ['args', 'parent', 'context', 'user'],
     sent: ['args'],
     read: (handler) => {
@@ -78,7 +78,7 @@ export function fillFromHandler(template: KeyTemplate, context: ExecutionContext
   const type = context.getType<string>();
   // Handlers that another library calls can at least be locked by a key without placeholders.
   const kind: HandlerKind = KINDS[type] ?? {
-    what: `a handler of the kind "${type}"`,
+    what: `a handler of type "${type}"`,
     roots: [],
     sent: [],
     read: () => ({}),
@@ -86,9 +86,11 @@ export function fillFromHandler(template: KeyTemplate, context: ExecutionContext
   for (const { root, source } of template.placeholders) {
     if (kind.roots.includes(root)) continue;
     const where = placeOf('@LockedHandler', context.getClass(), context.getHandler().name);
-    const remedy = kind.roots.length > 0 ? `which has ${kind.roots.join(', ')}` : 'which has no parts for a key';
+    const remedy =
+      kind.roots.length > 0 ? `which has ${kind.roots.join(', ')}` : 'which has nothing to build a key from';
     throw new LockArgumentError(
-      `${where}: <${source}> of "${template.source}" is no part of ${kind.what}, ${remedy}. Name one of them, or use @Locked.`,
+      `${where}: <${source}> of "${template.source}" is not available in ${kind.what}, ${remedy}. Change the ` +
+        'placeholder, or use @Locked.',
       template.source,
     );
   }

@@ -20,8 +20,8 @@ export type HttpAnswers = Partial<Record<LockErrorCode, HttpAnswer>>;
 export const HTTP_ANSWERS = Symbol('RedisLockModule: http');
 
 const MESSAGES: Record<number | string, string> = {
-  LOCK_FENCED: 'A later request has been here already',
-  LOCK_ANSWER_NOT_KEPT: 'Done already, but its answer was not kept',
+  LOCK_FENCED: 'Superseded by a newer request',
+  LOCK_ANSWER_NOT_KEPT: 'Already processed, but the result was not stored',
   429: 'System busy, please try later',
   499: 'Client closed request',
   503: 'Service unavailable, please try later',
@@ -36,7 +36,7 @@ export function resolveHttp(given: unknown = true): HttpAnswers | false {
   const owner = 'RedisLockModule';
   if (typeof http === 'boolean') return http && {};
   if (typeof http !== 'object' || http === null) {
-    throw refusal(owner, 'http', http, 'true, false or an object of answers by the code of an error');
+    throw refusal(owner, 'http', http, 'true, false or an object that maps error codes to responses');
   }
   for (const [code, answer] of Object.entries(http) as [string, unknown][]) {
     if (!(LOCK_ERROR_CODES as readonly string[]).includes(code)) {
@@ -75,14 +75,14 @@ export function completeAnswer(
 function messageOf(error: LockError): string {
   if (error instanceof LockArgumentError) {
     const { fromRequest, hint } = error;
-    return `No valid lock key: check ${fromRequest}${hint === undefined ? '' : ` (${hint})`}`;
+    return `Invalid lock key: check ${fromRequest}${hint === undefined ? '' : ` (${hint})`}`;
   }
   return MESSAGES[error.code] ?? MESSAGES[error.httpStatus] ?? 'Lock failed';
 }
 
 function refusal(owner: string, option: string, value: unknown, expected: string): LockArgumentError {
   return new LockArgumentError(
-    `${owner}: option "${option}" has ${inspect(value, { depth: 0 })}, but must have ${expected}.`,
+    `${owner}: invalid option "${option}": expected ${expected} (got ${inspect(value, { depth: 0 })}).`,
     owner,
   );
 }

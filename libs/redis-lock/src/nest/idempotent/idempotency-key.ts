@@ -19,7 +19,7 @@ export function namesOfKey(header: string = ''): string[] {
   const key = QUOTED.exec(header)?.[1]?.replaceAll(/\\(.)/gu, '$1') ?? header;
   if (isBlank(key)) throw refusal(400, 'IDEMPOTENCY_KEY_MISSING', 'This request needs an Idempotency-Key header');
   if (key.length > MAX_KEY_LENGTH) {
-    throw refusal(400, 'IDEMPOTENCY_KEY_TOO_LONG', `The Idempotency-Key has more than ${MAX_KEY_LENGTH} characters`);
+    throw refusal(400, 'IDEMPOTENCY_KEY_TOO_LONG', `The Idempotency-Key is longer than ${MAX_KEY_LENGTH} characters`);
   }
   return key === header || header.length > MAX_KEY_LENGTH ? [key] : [key, header];
 }

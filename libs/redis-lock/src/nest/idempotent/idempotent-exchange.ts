@@ -80,7 +80,7 @@ export class IdempotentExchange {
       if (error instanceof NotToBeKept) return this.value;
       if (this.recorder || !(error instanceof LockBusyError || error instanceof LockTimeoutError)) throw error;
       this.response.header('Retry-After', '1');
-      throw refusal(409, 'IDEMPOTENCY_KEY_IN_FLIGHT', 'A request with this Idempotency-Key is under way', error);
+      throw refusal(409, 'IDEMPOTENCY_KEY_IN_FLIGHT', 'A request with this Idempotency-Key is in progress', error);
     } finally {
       this.recorder?.stop();
     }
@@ -130,7 +130,7 @@ export class IdempotentExchange {
     const content = await identity.content();
     const isKnown = typeof stored.content === 'string' && content !== undefined;
     if (stored.fingerprint !== identity.fingerprint || (isKnown && stored.content !== content)) {
-      throw refusal(422, 'IDEMPOTENCY_KEY_REUSED', 'This Idempotency-Key belongs to another request');
+      throw refusal(422, 'IDEMPOTENCY_KEY_REUSED', 'This Idempotency-Key was already used for a different request');
     }
     if (stored.noResult && !stored.sent) throw new LockAnswerNotKeptError(String(keys[0]), stored.noResult);
     if (outside.closed || this.raw.headersSent) return undefined;

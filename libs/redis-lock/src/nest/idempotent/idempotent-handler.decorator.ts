@@ -65,8 +65,7 @@ export function IdempotentHandler(scope: IdempotencyScope, options: IdempotentHa
       throw new LockArgumentError(`${where}: option "required" must be true or false.`, where);
     }
     if (writesItself(target.constructor as Type, name)) {
-      const what =
-        'the handler writes the response itself, so that nobody sees what to keep; use @Res({ passthrough: true })';
+      const what = 'the handler writes the response itself, so it cannot be stored; use @Res({ passthrough: true })';
       throw new LockArgumentError(`${where}: ${what}.`, where);
     }
     // This default overrides the `wait` of the class: a client that repeats a request gets its 409 at once.
@@ -90,7 +89,8 @@ function compileScope(scope: IdempotencyScope, where: string): (request: Idempot
   }
   if (typeof scope !== 'string' || scope === '') {
     const what =
-      'the scope must name whose answers they are, as in "payments:<user.id>", or be a function of the request';
+      'the scope must identify who the responses belong to, as in "payments:<user.id>", or be a function of the ' +
+      'request';
     throw new LockArgumentError(`${where}: ${what}.`, where);
   }
   const template = requestTemplate(`${scope}:<headers.${KEY_HEADER}>`, where);

@@ -51,7 +51,7 @@ export function Idempotent<Args extends unknown[] = never>(
     const { instance, ...checked } = checkIdempotentOptions(options, where);
     if (returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), undefined) !== 'promise') {
       throw new LockArgumentError(
-        `${where}: it returns no promise, and there is no answer of a stream to keep.`,
+        `${where}: the method must return a promise, because a stream cannot be stored.`,
         where,
       );
     }

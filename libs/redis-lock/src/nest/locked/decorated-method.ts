@@ -33,12 +33,12 @@ export function decoratedMethod(
   const where = placeOf(decorator, target, name);
   if (typeof target === 'function') {
     throw new LockArgumentError(
-      `${where}: a static method belongs to no instance that Nest could give its service to; use LockService.`,
+      `${where}: static methods are not supported, because Nest cannot inject into them; use LockService.`,
       where,
     );
   }
   if (typeof descriptor?.value !== 'function' || name === 'constructor') {
-    throw new LockArgumentError(`${where}: it can only stand over a method.`, where);
+    throw new LockArgumentError(`${where}: it can only decorate a method.`, where);
   }
   return { decorator, target, name, descriptor, original: unwrapped(descriptor.value as Method), called, where };
 }

@@ -83,10 +83,7 @@ function check(options: LockDefaultsOptions, where: string): LockDefaultsOptions
   const { namespace } = options;
   if (namespace !== undefined && (typeof namespace !== 'string' || namespace === '')) {
     const what = inspect(namespace, { depth: 0 });
-    throw new LockArgumentError(
-      `${where}: option "namespace" is ${what}, but must be a string that is not empty.`,
-      where,
-    );
+    throw new LockArgumentError(`${where}: option "namespace" must be a non-empty string (got ${what}).`, where);
   }
   if (namespace !== undefined) LockKey.of(namespace);
   return givenIn(options);

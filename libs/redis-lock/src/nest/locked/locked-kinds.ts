@@ -205,7 +205,7 @@ function wrongKind(method: string, expected: string, result: unknown): LockArgum
       ? "an async iterable; set the option returns: 'iterable'"
       : isThenable(result)
         ? "a promise; set the option returns: 'promise'"
-        : 'a plain value, which leaves nothing to hold a lock for; make the method async, or set the option returns to what it returns';
+        : 'a plain value; make the method async, or set the option returns to match its return type';
   return new LockArgumentError(
     `${method} is locked as a method that returns ${expected}, but it returned ${got}.`,
     method,

@@ -104,8 +104,9 @@ function wrap(called: string, original: Method, { instance, call }: CallingLock)
 
 function notBuiltByNest(called: string): LockArgumentError {
   return new LockArgumentError(
-    `${called} is locked, but this instance has no LockService, because Nest did not build it (new, useFactory, or called without its "this"). ` +
-      "Let Nest build the class, or give it the service with attachLocks(instance, locks) of 'nestjs-redis-lock/testing'.",
+    `${called} is locked, but this instance has no LockService, because Nest did not build it (new, useFactory, ` +
+      'or called without its "this"). Let Nest build the class, or give it the service with attachLocks(instance, ' +
+      "locks) from 'nestjs-redis-lock/testing'.",
     called,
   );
 }

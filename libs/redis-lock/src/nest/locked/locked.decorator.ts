@@ -70,7 +70,7 @@ type SkipAllowed<Result, Options> =
     ? Result extends PromiseLike<infer Value>
       ? undefined extends Value
         ? unknown
-        : { "onBusy: 'skip' gives undefined, which this method's type does not allow": never }
+        : { "onBusy: 'skip' returns undefined, which this method's type does not allow": never }
       : unknown
     : unknown;
 
@@ -79,20 +79,20 @@ type BusyValueAllowed<Result, Options> = Options extends { onBusy: (busy: never)
   ? Result extends PromiseLike<infer Value>
     ? Awaited<Given> extends Value
       ? unknown
-      : { 'onBusy gives what this method does not': Awaited<Given> }
+      : { 'onBusy must return the same type as the method': Awaited<Given> }
     : unknown
   : unknown;
 
 /** The parameters of the key function must match those of the method. */
 export type ArgumentsMatch<Given extends unknown[], Asked extends unknown[]> = Given extends [...Asked, ...unknown[]]
   ? unknown
-  : { 'the parameters of the key function are not those of the method': Given };
+  : { 'the parameters of the key function must match the method': Given };
 
 /** So must the parameters of `when`. */
 type ConditionMatches<Given extends unknown[], Options> = Options extends { when: (...args: infer Asked) => unknown }
   ? Given extends [...Asked, ...unknown[]]
     ? unknown
-    : { 'the parameters of "when" are not those of the method': Given }
+    : { 'the parameters of "when" must match the method': Given }
   : unknown;
 
 /** A decorator for methods that return a promise, an Observable or an async iterable. */
@@ -189,7 +189,7 @@ export function checkOptions(options: LockedOptions, where: string, extra: reado
   if (typeof options.onBusy !== 'function') checkChoice(options.onBusy, 'onBusy', ['throw', 'skip'], where);
   if (options.instance !== undefined) checkInstanceName(options.instance, where);
   if (options.when !== undefined && typeof options.when !== 'function') {
-    const what = `option "when" is ${inspect(options.when, { depth: 0 })}, but must be a function of the arguments`;
+    const what = `option "when" must be a function of the arguments (got ${inspect(options.when, { depth: 0 })})`;
     throw new LockArgumentError(`${where}: ${what}.`, where);
   }
   checkChoice(options.returns, 'returns', ['promise', 'observable', 'iterable'], where);
@@ -199,7 +199,9 @@ export function checkOptions(options: LockedOptions, where: string, extra: reado
 function checkChoice(value: unknown, option: string, choices: readonly string[], where: string): void {
   if (value === undefined || choices.includes(value as string)) return;
   throw new LockArgumentError(
-    `${where}: option "${option}" is ${inspect(value, { depth: 0 })}, but must be ${choices.map((c) => `'${c}'`).join(' or ')}${option === 'onBusy' ? ' or a function' : ''}.`,
+    `${where}: option "${option}" must be ` +
+      `${choices.map((c) => `'${c}'`).join(' or ')}${option === 'onBusy' ? ' or a function' : ''} (got ` +
+      `${inspect(value, { depth: 0 })}).`,
     where,
   );
 }

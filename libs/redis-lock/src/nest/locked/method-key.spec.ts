@@ -99,7 +99,7 @@ describe('a template', () => {
     expect(keysOf(all, buy, 1, 2)).toEqual(['from:1', 'to:2', 'all']);
     expect(keysOf((from: number, to: number) => [lockKey`a:${from}`, `a:${to}`], buy, 1, 2)).toEqual(['a:1', 'a:2']);
     expect(failure(() => keysOf([], buy, 1, 2)).message).toContain('the array of keys is empty');
-    expect(failure(() => keysOf(() => [], buy, 1, 2)).message).toContain('No key was given to lock');
+    expect(failure(() => keysOf(() => [], buy, 1, 2)).message).toContain('The list of keys is empty');
     expect(failure(() => keysOf(['<usr>', 'a'], buy)).message).toContain('there is no parameter "usr"');
   });
 
@@ -114,10 +114,10 @@ describe('a template', () => {
     ['<usr>', 'there is no parameter "usr" for "<usr>"; the method has (userId, voucherId)'],
     ['order:<usr.id>', 'there is no parameter "usr"'],
     ['<userid>', 'there is no parameter "userid"'],
-    ['<2>', '<2> of "<2>" is a position, but the method has 2 parameters'],
+    ['<2>', '<2> of "<2>" is out of range: the method has 2 parameters'],
     ['<userId', '"<" without ">"'],
     ['<>', 'is not a placeholder'],
-    ['<userId:float>', 'asks for an unknown type'],
+    ['<userId:float>', 'has an unknown type'],
     ['<userId><voucherId>', 'need a separator'],
     ['', 'must not be empty'],
   ])('that is wrong fails before the first call: %j', (template, says) => {
@@ -167,7 +167,7 @@ describe('a template', () => {
     ['<order.id:int>', { id: '09' }, '"09", which is not a canonical integer'],
     ['<order.id:int>', { id: '-0' }, '"-0", which is not a canonical integer'],
     ['<order.id:int>', { id: 1.5 }, '"1.5", which is not a canonical integer'],
-    ['<order.id:int>', { id: 2 ** 53 }, 'has lost digits'],
+    ['<order.id:int>', { id: 2 ** 53 }, 'different ids could share one lock'],
     ['<order.id:int>', { id: true }, '"true", which is not a canonical integer'],
   ])('refuses what identifies nothing: %s of %p', (template, order, says) => {
     const { message, fromRequest, httpStatus } = failure(() => keyOf(template, ship, order));

@@ -36,7 +36,8 @@ export function compileMethodKey(
   const keys = (key as readonly (string | LockKey)[]).map((each) =>
     each instanceof LockKey ? () => each : compileTemplate(each, method, where),
   );
-  if (keys.length === 0) throw new LockArgumentError(`${where}: the array of keys is empty; name at least one.`, where);
+  if (keys.length === 0)
+    throw new LockArgumentError(`${where}: the array of keys is empty. Pass at least one key.`, where);
   return (args) => keys.map((keyOf) => keyOf(args));
 }
 
@@ -69,7 +70,7 @@ export function callCondition(when: (...args: never[]) => boolean, args: readonl
   const answer: unknown = blame(() => given(when(...(args as never[]))), 'option "when"', where);
   if (typeof answer === 'boolean') return answer;
   const what = answer instanceof Promise ? 'a promise' : inspect(answer, { depth: 0 });
-  throw new LockArgumentError(`${where}: option "when" gave ${what}, but must give true or false at once.`, where);
+  throw new LockArgumentError(`${where}: option "when" must return true or false synchronously (got ${what}).`, where);
 }
 
 /**
@@ -105,8 +106,7 @@ export function blameRequest<Key>(
       return keyOf(args);
     } catch (error) {
       if (!(error instanceof LockArgumentError) || !Reflect.hasMetadata(METHOD_METADATA, handler())) throw error;
-      const remedy =
-        'Where the request is to blame, use @LockedHandler: it takes the key from the request, and answers 400.';
+      const remedy = 'If the value comes from a request, use @LockedHandler, which responds with 400.';
       throw new LockArgumentError(
         `${error.message} ${remedy}`,
         error.key,
@@ -127,7 +127,7 @@ function rootReader(
     const index = Number(root);
     if (parameters && index >= parameters.length && !isOpen) {
       throw new LockArgumentError(
-        `${where}: <${root}> of "${template}" is a position, but the method has ${parameters.length} parameters.`,
+        `${where}: <${root}> of "${template}" is out of range: the method has ${parameters.length} parameters.`,
         template,
       );
     }

@@ -45,7 +45,7 @@ export class RedisLockModule extends ConfigurableModuleClass {
     const given = [useFactory, useClass, useExisting].filter((each) => each !== undefined);
     if (given.length !== 1 || (!useExisting && typeof given[0] !== 'function')) {
       throw new LockArgumentError(
-        `${owner}: give exactly one of "useFactory" (a function), "useClass" and "useExisting" (a class).`,
+        `${owner}: set exactly one of "useFactory" (a function), "useClass" and "useExisting" (a class).`,
         owner,
       );
     }

@@ -38,5 +38,5 @@ export function forRootOf(name: string | undefined): string {
 /** @throws LockArgumentError */
 export function checkInstanceName(name: unknown, where: string): string {
   if (typeof name === 'string' && name !== '') return name;
-  throw new LockArgumentError(`${where}: the name of an instance must be a string that is not empty.`, where);
+  throw new LockArgumentError(`${where}: the instance name must be a non-empty string.`, where);
 }

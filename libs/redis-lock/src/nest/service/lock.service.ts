@@ -33,7 +33,7 @@ export class LockService
     const owner = name === undefined ? 'RedisLockModule' : `RedisLockModule "${name}"`;
     if (name !== undefined && options.http !== undefined) {
       throw new LockArgumentError(
-        `${owner}: option "http" is the same for all instances; give it to the one without a name.`,
+        `${owner}: option "http" applies to all instances; set it on the unnamed one.`,
         owner,
       );
     }
@@ -50,8 +50,7 @@ export class LockService
     time.setImmediate(() => {
       if (process.listenerCount('SIGTERM') > 0) return;
       this.logger.warn(
-        'Nobody listens to SIGTERM: without app.enableShutdownHooks() this process dies with its locks, and others wait for their leases. ' +
-          'Call it as soon as you have the application.',
+        'Shutdown hooks are off, so locks stay held after SIGTERM until they expire. Call app.enableShutdownHooks().',
       );
     });
   }

@@ -4,7 +4,7 @@ import type { AcquireCommand, QueueRequest } from '../lock-store.js';
 
 /** The error for a command that the store received after its time. */
 export function tooLate({ key, withinMs }: AcquireCommand): LockUnavailableError {
-  const what = `Redis received the command later than ${Math.round(withinMs)} ms after it was sent`;
+  const what = `Redis received the command more than ${Math.round(withinMs)} ms after it was sent`;
   return new LockUnavailableError(key, what, { mayHaveRun: false, late: true });
 }
 

@@ -110,14 +110,14 @@ async function write(redis: FencedRedis, key: string, lock: Fence, args: readonl
   const { keyPrefix = '' } = redis.options ?? {};
   if (redis.isCluster && calculateSlot(keyPrefix + key) !== calculateSlot(keyPrefix + fence)) {
     throw new LockArgumentError(
-      `"${key}": the value and its fencing token would be in two slots of the Cluster; give the key a hash tag, {…}.`,
+      `"${key}": the value and its fencing token would be in different Cluster slots; give the key a hash tag, {…}.`,
       key,
     );
   }
   const newer = await run(redis, [key, fence, token, ...args]);
   if (newer === null) return;
   if (newer !== '') throw new FencedError(key, token, Number(newer));
-  const what = `"${fence}" in Redis has no fencing token, so that nothing was written; delete it, or choose another key`;
+  const what = `"${fence}" in Redis does not contain a fencing token, so nothing was written; delete it, or choose another key`;
   throw new LockUnavailableError(key, what, { retryable: false, mayHaveRun: false });
 }
 

@@ -52,8 +52,8 @@ export class RedisGrantInbox implements GrantInbox {
   private refuse(error: Error): void {
     this.usable = false;
     this.options.logger.warn(
-      `Redis refuses pub/sub (${error.message.trim()}): waiting callers ask again and again instead of being told. Allow ` +
-        `SUBSCRIBE, PUBLISH and the channels "${inboxPrefix(this.options.prefix)}*" to this user.`,
+      `Redis refuses pub/sub (${error.message.trim()}), so waiters fall back to polling. Grant SUBSCRIBE, ` +
+        `PUBLISH and the channels "${inboxPrefix(this.options.prefix)}*" to this user.`,
     );
     this.options.listener.refused();
   }

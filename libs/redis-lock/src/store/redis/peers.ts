@@ -41,7 +41,7 @@ export class RedisPeers implements LockPeers {
     const { servers, prefix } = this.parts;
     const publish = ['PUBLISH', this.nameOf(channel), message] as const;
     const ready = servers.flatMap((each) => each.nodeOf(scratchKey(prefix)) ?? []).filter(({ isReady }) => isReady);
-    await Promise.all(ready.map(async (server) => server.call(channel, publish, 'it refuses PUBLISH')));
+    await Promise.all(ready.map(async (server) => server.call(channel, publish, 'Redis refuses PUBLISH')));
   }
 
   async close(subscriptions: Iterable<Subscription> = this.opened): Promise<void> {

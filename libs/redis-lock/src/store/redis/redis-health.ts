@@ -66,7 +66,7 @@ export class RedisHealth implements Required<HealthStore> {
 
   private async countReplicas(server: RedisConnection, withinMs: number): Promise<void> {
     if (!this.replicas.matter || server.trouble) return;
-    const late = (): Error => new Error('not answered');
+    const late = (): Error => new Error('no response');
     const count = withTimeout(server.replicas('ping'), PATIENCE * withinMs, late);
     // Without INFO, only the locks themselves can tell.
     const connected = await count.catch(() => undefined);

@@ -27,7 +27,7 @@ export class ReplicatedRenewals {
     const lock = physicalKey(prefix, key);
     await servers.untilReady(key, commandTimeoutMs, lock);
     const node = servers.nodeOf(lock);
-    if (!node) throw new LockUnavailableError(key, 'the node of its slot is not known', { mayHaveRun: false });
+    if (!node) throw new LockUnavailableError(key, 'the node for its slot is unknown', { mayHaveRun: false });
     const pool = node.replicaPool;
     replicas.wanted(ack);
     return pool.use(async (connection) => {
@@ -40,7 +40,7 @@ export class ReplicatedRenewals {
       replicas.confirmed(node, acknowledged, count);
       if (acknowledged >= count) return reply;
       await release({ key, member, token, share, minHoldMs: 0 });
-      const what = `${acknowledged} of ${count} replicas acknowledged it within ${timeoutMs} ms, and it was given back`;
+      const what = `${acknowledged} of ${count} replicas acknowledged it within ${timeoutMs} ms, so it was released`;
       throw new LockUnavailableError(key, what, { mayHaveRun: false, acknowledged });
     });
   }

@@ -98,7 +98,7 @@ export class Acquisition extends Vote<NodeAnswer, AcquireReply> {
     // The nodes may already have agreed on a token that the member owns, so hear the others too.
     if (owned.length >= majority) return this.again && open > 0 ? undefined : this.granted();
     if (missing > all.length - majority) {
-      const what = `Redis received the command later than ${Math.round(this.command.withinMs)} ms after it was sent`;
+      const what = `Redis received the command more than ${Math.round(this.command.withinMs)} ms after it was sent`;
       this.unanswered(new LockUnavailableError(this.key, what, { late: true }));
     } else if (owned.length + held.length >= majority && all.length - missing - held.length < majority) {
       this.undo();
@@ -160,7 +160,7 @@ export class Acquisition extends Vote<NodeAnswer, AcquireReply> {
   private obtain(remainingMs: number, count: NodeCount): void {
     if (remainingMs - driftOf(remainingMs) - elapsedSince(this.sent) <= 0) {
       this.undo();
-      const what = 'its lease was over before a majority of the nodes had answered; raise "ttl"';
+      const what = 'its lease expired before a majority of the nodes responded; raise "ttl"';
       return this.fail(new LockUnavailableError(this.key, what));
     }
     this.state = 'obtained';

@@ -93,7 +93,7 @@ export class Nodes {
 
   /** The error for a node that isn't asked. */
   outOfReach(name: string, node: RedisConnection): LockUnavailableError {
-    const what = `node ${this.all.indexOf(node) + 1} is out of reach`;
+    const what = `node ${this.all.indexOf(node) + 1} is unreachable`;
     return new LockUnavailableError(name, what, { mayHaveRun: false });
   }
 
@@ -105,7 +105,7 @@ export class Nodes {
   private tooFewReady(name: string, cause: unknown): LockUnavailableError {
     const ready = this.all.filter(({ isReady }) => isReady).length;
     const why = cause instanceof LockUnavailableError ? ` (${cause.what})` : '';
-    const what = `only ${ready} of ${this.all.length} nodes are within reach, ${this.majority} are needed${why}`;
+    const what = `only ${ready} of ${this.all.length} nodes are reachable, ${this.majority} are needed${why}`;
     const retryable = !(cause instanceof LockUnavailableError) || cause.retryable;
     return new LockUnavailableError(name, what, { cause, retryable, mayHaveRun: false });
   }

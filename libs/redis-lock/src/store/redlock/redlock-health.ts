@@ -28,7 +28,7 @@ export class RedlockHealth implements Required<HealthStore> {
 
   private judge(troubles: Troubles): readonly LockProblem[] {
     const isPolling = [...this.inboxes].some(({ isRefused }) => isRefused);
-    const away = problemsOf(troubles, this.nodes.majority, 'fewer of the others may fail');
+    const away = problemsOf(troubles, this.nodes.majority, 'fault tolerance is reduced');
     return isPolling ? [...away, POLLING] : away;
   }
 }

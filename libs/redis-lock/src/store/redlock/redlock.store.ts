@@ -204,11 +204,11 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
 function checkNodes(nodes: unknown): RedisServerSource[] {
   const isList = Array.isArray(nodes);
   if (!isList || nodes.length < 3 || nodes.length % 2 === 0) {
-    const given = isList ? `${nodes.length} of them` : inspect(nodes, { depth: 0 });
-    throw refused(`is ${given}, but must be an odd number of servers, at least 3`);
+    const given = isList ? `a list of ${nodes.length}` : inspect(nodes, { depth: 0 });
+    throw refused(`must be an odd number of servers, at least 3 (got ${given})`);
   }
-  if (new Set(nodes).size < nodes.length) throw refused('names a server twice; each must be another one');
-  if (nodes.some(isCluster)) throw refused('has a Cluster in it; each node must be one server');
+  if (new Set(nodes).size < nodes.length) throw refused('lists a server twice; each node must be a different server');
+  if (nodes.some(isCluster)) throw refused('contains a Cluster; each node must be a standalone server');
   return nodes as RedisServerSource[];
 }
 

@@ -52,6 +52,6 @@ export class TokenWriting extends Vote<number, Written> {
   }
 
   private wasGone(): LockUnavailableError {
-    return new LockUnavailableError(this.key, 'too few nodes had the lock still when its token was written');
+    return new LockUnavailableError(this.key, 'too few nodes still held the lock when its token was written');
   }
 }

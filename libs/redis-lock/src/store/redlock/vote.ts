@@ -109,8 +109,8 @@ export abstract class Vote<Answer, Outcome> {
 
   private tooFew(answers: number): LockUnavailableError {
     const { all, majority, timeoutMs } = this.nodes;
-    const why = this.firstFailure?.what ?? `the others did not within ${Math.round(timeoutMs)} ms`;
-    const what = `only ${answers} of ${all.length} nodes answered, ${majority} are needed (${why})`;
+    const why = this.firstFailure?.what ?? `the others timed out after ${Math.round(timeoutMs)} ms`;
+    const what = `only ${answers} of ${all.length} nodes responded, ${majority} are needed (${why})`;
     const retryable = this.lasting <= all.length - majority;
     return new LockUnavailableError(this.key, what, { cause: this.firstFailure, retryable });
   }

@@ -19,22 +19,22 @@ export const listing: Feature = {
       assert.deepEqual([...new Set(found)], [bench.key('lock')], 'it finds something else');
     },
 
-    'a lock is described with its holder and who waits': async (bench) => {
+    "a lock's description lists its holder and waiters": async (bench) => {
       const [holder, waiting] = [bench.member(), bench.member('b')];
       const token = await bench.take(holder);
       const [, , , , arrival] = await bench.queue(waiting, UNSEEN);
       const described = await bench.run('describe');
       const [[found], , , , queued, waiter] = described as [[unknown[]], 0, 0, '', number, unknown];
-      assert.deepEqual(found.toSpliced(2, 1), [holder, token, 1], 'another holder is named');
-      assert.deepEqual([queued, waiter], [1, [`${waiting}!`, arrival, '']], 'somebody else waits');
+      assert.deepEqual(found.toSpliced(2, 1), [holder, token, 1], 'the wrong holder is reported');
+      assert.deepEqual([queued, waiter], [1, [`${waiting}!`, arrival, '']], 'the wrong waiter is reported');
       const [again] = (await bench.run('describe-all')) as unknown[][];
-      assert.deepEqual(again?.slice(4), [queued, waiter], 'several locks at once are described differently');
+      assert.deepEqual(again?.slice(4), [queued, waiter], 'a batch lookup returns a different description');
     },
 
-    'the trace of a holder can be kept and read': async (bench) => {
+    "a holder's trace context can be stored and read": async (bench) => {
       await bench.run('keep-trace', '1 00-a-b-01', LEASE);
-      assert.equal(await bench.run('read-trace'), '1 00-a-b-01', 'it is another one');
-      assert.ok(Number(await bench.call('PTTL', 'trace')) > 0, 'it stays forever');
+      assert.equal(await bench.run('read-trace'), '1 00-a-b-01', 'a different trace is returned');
+      assert.ok(Number(await bench.call('PTTL', 'trace')) > 0, 'it never expires');
     },
   },
 };
@@ -54,7 +54,7 @@ export const takingAway: Feature = {
     'permits are taken from one holder': async (bench) => {
       const [first, second] = [bench.member(), bench.member('b')];
       for (const member of [first, second]) await bench.run('share-acquire', member, LEASE, ANY_TIME, 1, 2);
-      assert.equal(await bench.run('force', first, 'conformance'), null, 'a semaphore is taken for a plain lock');
+      assert.equal(await bench.run('force', first, 'conformance'), null, 'a semaphore is mistaken for a plain lock');
       const [, , limit, taken = []] = (await bench.run('share-force', first, 'conformance')) as unknown[][];
       assert.deepEqual([limit, taken[0]], ['2', first], 'they were taken from somebody else');
       assert.equal((await bench.holder())[0], second, 'it still has them, or the other holder has lost its own');

@@ -15,11 +15,11 @@ export const cluster: Feature = {
       assert.deepEqual([...new Set(await Promise.all(slots))], [bench.wire.slot], 'they are in several');
     },
 
-    'a node says which other one has a lock': async (bench, masters) => {
+    'a node redirects to the node that owns a lock': async (bench, masters) => {
       await bench.take(bench.member());
       for (const other of masters.filter((master) => master !== bench.wire)) {
         const answer = other.call('HKEYS', bench.key('lock')).then(String, ({ message }: Error) => message);
-        assert.match(await answer, new RegExp(`^MOVED ${bench.wire.slot} `), "a node answers for another one's slot");
+        assert.match(await answer, new RegExp(`^MOVED ${bench.wire.slot} `), "a node serves another node's slot");
       }
     },
 
@@ -29,7 +29,7 @@ export const cluster: Feature = {
       const token = await bench.take(holder);
       await bench.queue(waiting, UNSEEN);
       await bench.release(holder, token);
-      await bench.until(() => inboxes.every(({ length }) => length > 0), 'a node does not pass it on');
+      await bench.until(() => inboxes.every(({ length }) => length > 0), 'a node does not forward it');
     },
   },
 };

@@ -19,22 +19,22 @@ export const locks: Feature = {
       const member = bench.member();
       const before = (await bench.wire.call('TIME')) as Answer;
       const token = await bench.take(member);
-      assert.match(token, /^\d{16}$/, 'the token is no time in µs');
+      assert.match(token, /^\d{16}$/, 'the token is not a timestamp in µs');
       assert.ok(Number(token) >= Number(before[0]) * 1e6 + Number(before[1]), 'the token is older than the lock');
       const again = await bench.acquire(member);
       assert.deepEqual(again.slice(0, 2), ['acquired', token], 'asking twice gives two tokens');
     },
 
-    'a lock that is held is refused, and the answer names the holder': async (bench) => {
+    'a held lock is refused, and the reply names the holder': async (bench) => {
       const holder = bench.member();
       const token = await bench.take(holder);
       const [status, field, left, queued] = await bench.acquire(bench.member('b'));
       assert.equal(status, 'held', 'two members hold one lock');
-      assert.deepEqual([field, queued], [`${holder}/${token}`, 0], 'the answer names somebody else');
+      assert.deepEqual([field, queued], [`${holder}/${token}`, 0], 'the reply names the wrong holder');
       assert.ok(Number(left) > 0 && Number(left) <= LEASE, 'the lock has no lease');
     },
 
-    'of many that ask at the same time, one gets the lock': async (bench) => {
+    'exactly one of many concurrent callers gets the lock': async (bench) => {
       await bench.spread(CONNECTIONS);
       for (let round = 0; round < ROUNDS; round++) {
         const members = Array.from({ length: 4 * CONNECTIONS }, () => bench.member());
@@ -45,7 +45,7 @@ export const locks: Feature = {
       }
     },
 
-    'tokens grow, also if the clock goes back': async (bench) => {
+    'tokens increase even if the clock goes back': async (bench) => {
       const ahead = Date.now() * 1_000 + 3_600_000_000;
       await bench.call('SET', 'fence', ahead, 'PX', LEASE);
       const [first, second] = [bench.member(), bench.member()];
@@ -70,10 +70,10 @@ export const locks: Feature = {
       assert.equal(await bench.run('renew', `${other}/${token}`, LEASE), -1, 'somebody else renews the lock');
       assert.deepEqual(await bench.release(other, token), ['lost'], 'somebody else releases the lock');
       assert.deepEqual(await bench.release(owner, token), ['released'], 'the owner has lost its lock');
-      assert.equal(await bench.call('EXISTS', 'lock'), 0, 'a released lock stays');
+      assert.equal(await bench.call('EXISTS', 'lock'), 0, 'a released lock still exists');
     },
 
-    'a lease that nobody renews ends, but not before its time': async (bench) => {
+    'an unrenewed lease expires, but not early': async (bench) => {
       const from = performance.now();
       await bench.take(bench.member(), SHORT);
       const isFree = async (): Promise<boolean> => (await bench.run('inspect')) === null;
@@ -84,18 +84,18 @@ export const locks: Feature = {
 
     'a command that arrives too late does nothing': async (bench) => {
       const answer = (await bench.run('acquire', bench.member(), LEASE, 1)) as Answer;
-      assert.equal(answer[0], 'late', 'a late command locks for nobody');
-      assert.match(String(answer[1]), /^\d{16}$/, "the answer doesn't tell the time");
+      assert.equal(answer[0], 'late', 'a late command acquires the lock');
+      assert.match(String(answer[1]), /^\d{16}$/, 'the reply does not include the server time');
       assert.equal(await bench.call('EXISTS', 'lock'), 0, 'a late command leaves a lock');
     },
 
-    'a time that is no whole number closes no lock forever': async (bench) => {
+    'a non-integer duration never blocks a lock forever': async (bench) => {
       const member = bench.member();
       const lease = bench.run('acquire', member, 1.5, ANY_TIME);
       assert.equal(await lease.then(String, () => 'refused'), 'refused', 'such a lease is granted');
       assert.equal(await bench.call('EXISTS', 'lock'), 0, 'the lock stays closed');
       await bench.release(member, await bench.take(member), 1.5).catch(() => undefined);
-      await bench.until(async () => (await bench.call('EXISTS', 'lock')) === 0, 'the lock rests forever');
+      await bench.until(async () => (await bench.call('EXISTS', 'lock')) === 0, 'the cooldown never ends');
     },
 
     'minHold keeps a released lock closed for its time': async (bench) => {
@@ -103,32 +103,32 @@ export const locks: Feature = {
       const token = await bench.take(member);
       assert.deepEqual(await bench.release(member, token, SHORT), ['kept'], 'the lock is free too early');
       const [, holder] = await bench.acquire(bench.member('b'));
-      assert.equal(holder, `@rest#${member}/${token}`, 'somebody gets a lock that rests');
+      assert.equal(holder, `@rest#${member}/${token}`, 'a lock is granted during its cooldown');
       assert.equal(
         await bench.run('renew', `${member}/${token}`, LEASE),
         -1,
-        'its last owner renews a lock that rests',
+        'the last owner renews a lock during its cooldown',
       );
-      await bench.until(async () => (await bench.call('EXISTS', 'lock')) === 0, 'the lock rests forever', SHORT);
+      await bench.until(async () => (await bench.call('EXISTS', 'lock')) === 0, 'the cooldown never ends', SHORT);
     },
 
-    'what somebody else has stored stays as it is': async (bench) => {
+    'unrelated data is left untouched': async (bench) => {
       await bench.call('HSET', 'lock', FOREIGN_FIELD, 1);
       await bench.call('PEXPIRE', 'lock', LEASE);
       const refused = await bench.acquire(bench.member()).catch((error: Error) => error.message);
-      assert.match(String(refused), /FOREIGN KEYS\[1\]/, 'nobody is told that it is no lock');
+      assert.match(String(refused), /FOREIGN KEYS\[1\]/, 'unrelated data is not reported');
       assert.deepEqual(await bench.call('HKEYS', 'lock'), [FOREIGN_FIELD], 'it was changed');
       const [[kind, field, , isOurs] = []] = (await bench.run('look')) as Answer[];
       assert.deepEqual(
         [kind, field, isOurs],
         ['hash', FOREIGN_FIELD, 0],
-        'the script that looks at it finds something else',
+        'the inspection script reports different data',
       );
     },
 
-    'a script that the server does not know is NOSCRIPT': async ({ wire }) => {
+    'an unknown script returns NOSCRIPT': async ({ wire }) => {
       const unknown = wire.call('EVALSHA', 'f'.repeat(40), 0).then(String, (error: Error) => error.message);
-      assert.match(await unknown, /^NOSCRIPT/, 'nobody learns that the script has to be sent in full');
+      assert.match(await unknown, /^NOSCRIPT/, 'the client cannot tell that it must send the full script');
     },
 
     'a server that could hold locks answers the ping': async (bench) => {

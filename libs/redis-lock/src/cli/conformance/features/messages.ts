@@ -7,7 +7,7 @@ const WRONG = 'the message is about something else';
 
 export const messages: Feature = {
   name: 'messages',
-  without: "Nobody is told that it's their turn: waiting callers keep asking, with growing pauses",
+  without: 'Waiters are not notified, so they poll with backoff',
   rules: {
     'a grant is announced in the inbox of its client': async (bench) => {
       const heard = await bench.listen('b');
@@ -31,7 +31,7 @@ export const messages: Feature = {
       assert.deepEqual([member, heard], [waiting, [`${token}*2 ${waiting} ${bench.key('lock')}`]], WRONG);
     },
 
-    'whoever loses a lock to an operator is told': async (bench) => {
+    'the holder of a force-released lock is notified': async (bench) => {
       const [heard, holder] = [await bench.listen('a'), bench.member()];
       await bench.take(holder);
       await bench.run('force', '', 'conformance');
@@ -43,7 +43,7 @@ export const messages: Feature = {
 
 export const listenerCount: Feature = {
   name: 'listener count',
-  without: 'A process that dies while it waits delays the next one by 3 s',
+  without: 'A process that dies while waiting delays the next waiter by 3 s',
   // A node of a Cluster knows only its own subscribers, so nobody is counted there.
   only: 'alone',
   rules: {
@@ -51,10 +51,10 @@ export const listenerCount: Feature = {
       await bench.listen('b');
       await bench.take(bench.member());
       assert.equal((await bench.queue(bench.member('b'), SEEN))[6], 1, "an open inbox isn't seen");
-      assert.equal((await bench.queue(bench.member('deaf'), SEEN))[6], 0, 'an inbox is seen where none is');
+      assert.equal((await bench.queue(bench.member('deaf'), SEEN))[6], 0, 'a closed inbox is reported as open');
     },
 
-    'a client that does not listen is passed over': async (bench) => {
+    'an unsubscribed client is skipped': async (bench) => {
       await bench.listen('b');
       const [holder, deaf, waiting] = [bench.member(), bench.member('deaf'), bench.member('b')];
       const token = await bench.take(holder);

@@ -9,7 +9,7 @@ const [CONFIRM, DRIFT] = [3_000, 50];
 
 export const queue: Feature = {
   name: 'queue',
-  without: 'Waiting callers get the lock in no order: they keep asking, with growing pauses',
+  without: 'Waiters are not served in order, and poll with backoff',
   rules: {
     'a released lock goes to whoever has waited longest': async (bench) => {
       const [first, second, third] = [bench.member(), bench.member('b'), bench.member('c')];
@@ -19,13 +19,13 @@ export const queue: Feature = {
       assert.deepEqual((await bench.holder())[0], second, NOBODY);
       const [status, next, left, isGrant] = await bench.acquire(second);
       assert.deepEqual([status, isGrant], ['acquired', 1], "the new owner doesn't learn that it has to confirm");
-      assert.ok(Number(left) <= CONFIRM && Number(next) > Number(token), 'the grant has an old token, or no end');
+      assert.ok(Number(left) <= CONFIRM && Number(next) > Number(token), 'the grant has an old token, or no expiry');
       assert.equal(await bench.run('renew', `${second}/${next}`, LEASE), LEASE, "the grant can't be confirmed");
       await bench.release(second, String(next));
       assert.equal((await bench.holder())[0], third, NOBODY);
     },
 
-    'the next caller of the releasing process gets the lock in the answer': async (bench) => {
+    'the release reply grants the lock to the next caller in the same process': async (bench) => {
       const [first, next] = [bench.member(), bench.member()];
       const token = await bench.take(first);
       const answer = (await bench.run('release', first, token, 0, next, LEASE, '0', '')) as Answer;
@@ -40,8 +40,12 @@ export const queue: Feature = {
       await bench.queue(third, UNSEEN);
       await bench.call('ZREM', 'queue', `${second}!`);
       const back = await bench.acquire(second, LEASE, String(arrival), '!');
-      assert.deepEqual(back.slice(3, 6), [2, arrival, 1], 'it has another number');
-      assert.deepEqual(await bench.call('ZRANGE', 'queue', 0, -1), [`${second}!`, `${third}!`], 'it is the last now');
+      assert.deepEqual(back.slice(3, 6), [2, arrival, 1], 'its number has changed');
+      assert.deepEqual(
+        await bench.call('ZRANGE', 'queue', 0, -1),
+        [`${second}!`, `${third}!`],
+        'it moved to the back of the queue',
+      );
     },
 
     'nobody overtakes the queue of a lock whose lease has ended': async (bench) => {
@@ -53,7 +57,7 @@ export const queue: Feature = {
       assert.deepEqual([status, (await bench.holder())[0]], ['held', waiting], 'a newcomer was first');
     },
 
-    'a grant that nobody confirms is void after 3 s, with all that its client waits for': async (bench) => {
+    "an unconfirmed grant expires after 3 s, along with its client's queue entries": async (bench) => {
       const [first, dead, next] = [bench.member(), bench.member('dead'), bench.member('c')];
       const token = await bench.take(first);
       for (const member of [dead, bench.member('dead'), next]) await bench.queue(member, UNSEEN);
@@ -62,7 +66,7 @@ export const queue: Feature = {
       assert.equal((await bench.holder())[0], dead, NOBODY);
       const asks = async (): Promise<boolean> => (await bench.acquire(next, LEASE, ...UNSEEN))[0] === 'acquired';
       await bench.until(asks, 'a dead process keeps the lock', CONFIRM);
-      assert.ok(performance.now() - from >= CONFIRM - DRIFT, 'the grant was void too early');
+      assert.ok(performance.now() - from >= CONFIRM - DRIFT, 'the grant expired too early');
     },
   },
 };

@@ -19,7 +19,7 @@ export const redlockNode: Feature = {
     'a node grants a free lock under the proposed token': async (bench) => {
       const [owner, other] = [bench.member(), bench.member('b')];
       const known = Number(await bench.call('GET', 'fence'));
-      assert.equal(await propose(bench, owner, AT), known, "the answer isn't the highest number so far");
+      assert.equal(await propose(bench, owner, AT), known, "the reply isn't the highest number so far");
       assert.equal(Number(await bench.call('GET', 'fence')), AT + RESERVED, 'the token is not remembered');
       const own = [`own`, String(AT), String(AT + RESERVED), 1];
       assert.deepEqual(await propose(bench, owner, AT + 50), own, 'asking twice gives two tokens');
@@ -32,7 +32,7 @@ export const redlockNode: Feature = {
     'a node marks a token that it does not accept, until it is agreed on': async (bench) => {
       const owner = bench.member();
       await bench.call('SET', 'fence', AT + 100, 'PX', LEASE);
-      assert.equal(await propose(bench, owner, AT), AT + 100, "the answer isn't the highest number so far");
+      assert.equal(await propose(bench, owner, AT), AT + 100, "the reply isn't the highest number so far");
       assert.equal(((await propose(bench, owner, AT)) as Answer)[3], 0, 'an old token counts as accepted');
       assert.ok(Number(await bench.run('redlock/token', owner, AT + 200)) > 0, 'the owner has lost its lock');
       const agreed = ['own', String(AT + 200), String(AT + 200 + RESERVED), 1];
@@ -63,7 +63,7 @@ export const redlockNode: Feature = {
 
 export const redlockMessages: Feature = {
   name: 'Redlock hints',
-  without: 'With Redlock, nobody is told that a lock may be free: waiting callers keep asking, with growing pauses',
+  without: 'Redlock waiters are not notified, so they poll with backoff',
   only: 'alone',
   rules: {
     'a release wakes whoever has waited longest': async (bench) => {

@@ -10,7 +10,7 @@ export const replicas: Feature = {
       const member = bench.member();
       const owner = `${member}/${await bench.take(member)}`;
       assert.ok(Number(await bench.run('renew', owner, LEASE, 'write')) > 0, 'the owner has lost its lock');
-      assert.equal(typeof (await bench.wire.call('WAIT', 0, 100)), 'number', 'the answer is no number');
+      assert.equal(typeof (await bench.wire.call('WAIT', 0, 100)), 'number', 'the reply is not a number');
     },
   },
 };

@@ -6,14 +6,14 @@ export const results: Feature = {
   name: 'stored results',
   without: 'Idempotent calls fail',
   rules: {
-    'the owner of a lock stores a result, for a time': async (bench) => {
+    'the owner of a lock stores a result with an expiry': async (bench) => {
       const member = bench.member();
       const owner = `${member}/${await bench.take(member)}`;
-      assert.equal(await bench.run('read-result'), null, 'there is a result before the first');
+      assert.equal(await bench.run('read-result'), null, 'a result exists before one is stored');
       assert.equal(await bench.run('store-result', owner, '"paid"', LEASE), 1, "the owner can't store a result");
-      assert.equal(await bench.run('read-result'), '"paid"', 'the result is another one');
+      assert.equal(await bench.run('read-result'), '"paid"', 'a different result is returned');
       const left = Number(await bench.call('PTTL', 'answer'));
-      assert.ok(left > 0 && left <= LEASE, 'the result stays forever');
+      assert.ok(left > 0 && left <= LEASE, 'the result never expires');
     },
 
     'whoever has lost the lock stores nothing': async (bench) => {
@@ -39,11 +39,11 @@ export const fencedWrites: Feature = {
       assert.equal(await bench.call('GET', 'value'), 'new', 'a former holder has written');
     },
 
-    'the highest token that was seen is kept, for a time': async (bench) => {
+    'the highest token seen is stored with an expiry': async (bench) => {
       assert.equal(await bench.run('fence', 20, LEASE), '20', 'a token is refused');
-      assert.equal(await bench.run('fence', 10, LEASE), '20', 'an older token counts');
+      assert.equal(await bench.run('fence', 10, LEASE), '20', 'an older token is accepted');
       const left = Number(await bench.call('PTTL', 'highest'));
-      assert.ok(left > 0 && left <= LEASE, 'the token stays forever');
+      assert.ok(left > 0 && left <= LEASE, 'the token never expires');
     },
   },
 };

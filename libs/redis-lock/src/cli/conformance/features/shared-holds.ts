@@ -4,17 +4,17 @@ import type { Feature } from '../feature.js';
 
 export const sharedHolds: Feature = {
   name: 'shared holds',
-  without: "A lock can't be handed over to another process",
+  without: "A lock can't be shared with another process",
   rules: {
     'a joined lock lasts until everybody has left it': async (bench) => {
       const [first, second] = [bench.member(), bench.member('b')];
       const token = await bench.take(first);
       assert.equal(await bench.run('join', second, token, LEASE), LEASE, "nobody can join under the lock's token");
-      assert.equal(await bench.run('join', second, Number(token) + 1, LEASE), -1, 'any token will do');
+      assert.equal(await bench.run('join', second, Number(token) + 1, LEASE), -1, 'any token is accepted');
       await bench.release(first, token);
-      assert.equal((await bench.holder())[0], second, 'the lock is free while somebody is in it');
+      assert.equal((await bench.holder())[0], second, 'the lock is free while a member still holds it');
       assert.deepEqual(await bench.release(second, token), ['released'], 'a member has lost a lock that it joined');
-      assert.equal(await bench.call('EXISTS', 'lock'), 0, 'the lock stays when everybody has left');
+      assert.equal(await bench.call('EXISTS', 'lock'), 0, 'the lock remains after all members have left');
     },
 
     'a lock that was handed off waits for whoever joins it': async (bench) => {

@@ -9,8 +9,8 @@ const slots: Check = {
   each: async (server) => {
     const served = (await readSlots(server)).reduce((sum, { first, last }) => sum + last - first + 1, 0);
     if (served === SLOTS) return pass('All are served');
-    const found = `${SLOTS - served} of ${SLOTS} slots are served by nobody, and their locks refused`;
-    return fail(found, 'See redis-cli --cluster check, then redis-cli --cluster fix.');
+    const found = `${SLOTS - served} of ${SLOTS} slots are not served, so their locks are unavailable`;
+    return fail(found, 'Run redis-cli --cluster check, then redis-cli --cluster fix.');
   },
 };
 
@@ -27,7 +27,7 @@ const nodes: Check = {
       return isAway ? [`${address.split('@')[0]} (${flags})`] : [];
     });
     if (failing.length === 0) return pass(`All ${lines.length} are connected`);
-    return warn(`Failing: ${failing.join(', ')}`, 'Start them again, or take them out: redis-cli --cluster del-node.');
+    return warn(`Failing: ${failing.join(', ')}`, 'Restart them, or remove them: redis-cli --cluster del-node.');
   },
 };
 

@@ -16,7 +16,7 @@ const version: Check = {
     const redis = await server.info('server', 'redis_version');
     const valkey = await server.info('server', 'valkey_version');
     const tooOld = whyTooOld(`redis_version:${redis}`);
-    if (redis === undefined) return skip('INFO names no version');
+    if (redis === undefined) return skip('INFO does not report a version');
     if (tooOld !== undefined) return fail(tooOld, 'Upgrade it, or use another server for the locks.');
     return pass(valkey === undefined ? `Redis ${redis}` : `Valkey ${valkey}`);
   },
@@ -27,19 +27,19 @@ const role: Check = {
   each: async (server, { topology }) => {
     const mode = (await server.info('server', 'redis_mode')) ?? (await server.info('server', 'server_mode'));
     if (mode === 'sentinel') {
-      return fail('This is a Sentinel, which holds no locks', 'Give it as --sentinel, with --master-name.');
+      return fail('This is a Sentinel, which holds no locks', 'Pass it with --sentinel and --master-name.');
     }
     const { perSlot, redirects } = server.capabilities;
     if (topology !== 'cluster' && (redirects || (mode === 'cluster' && !perSlot))) {
-      const remedy = topology === 'redlock' ? 'Redlock needs servers that stand alone.' : 'Connect to it as a Cluster.';
-      return fail('This is a node of a Cluster', remedy);
+      const remedy = topology === 'redlock' ? 'Redlock needs standalone servers.' : 'Connect to it as a Cluster.';
+      return fail('This is a Cluster node', remedy);
     }
     if (mode !== 'cluster' && topology === 'cluster' && !perSlot) {
-      return fail('This Redis is no Cluster', 'Connect to it without { cluster: … }, and here with --url.');
+      return fail('This Redis is not a Cluster', 'Connect to it without { cluster: … }, and here with --url.');
     }
     const is = await server.told('replication', 'role');
     return is === 'slave'
-      ? fail('This is a replica, which takes no locks', 'Connect to its master, or through the Sentinels.')
+      ? fail('This is a replica, which cannot grant locks', 'Connect to its master, or through the Sentinels.')
       : pass(perSlot && topology !== 'cluster' ? 'A master, sharded behind one endpoint' : 'A master');
   },
 };
@@ -50,12 +50,15 @@ const eviction: Check = {
     const limit = await server.info('memory', 'maxmemory');
     const policy = await server.info('memory', 'maxmemory_policy');
     if (policy === undefined) {
-      const remedy = 'Turn eviction off in the settings of your service, or keep the memory from filling up.';
-      return warn('INFO names no maxmemory_policy: a full memory may evict locks', remedy);
+      const remedy = "Turn off eviction in your provider's settings, or keep memory from filling up.";
+      return warn('INFO does not report maxmemory_policy: locks may be evicted when memory is full', remedy);
     }
     const evicts = evictionPolicyOf(`maxmemory:${limit}\nmaxmemory_policy:${policy}`);
     if (evicts !== undefined) {
-      return fail(`maxmemory-policy ${evicts}: a full memory evicts locks`, 'Set maxmemory-policy noeviction.');
+      return fail(
+        `maxmemory-policy ${evicts}: locks are evicted when memory is full`,
+        'Set maxmemory-policy noeviction.',
+      );
     }
     return pass(limit === '0' ? 'No maxmemory, so nothing is evicted' : 'maxmemory-policy noeviction');
   },
@@ -68,7 +71,7 @@ const clock: Check = {
     const off = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} ours`;
     return Math.abs(aheadMs) < CLOCKS_DIFFER_MS
       ? pass('Within a second of ours')
-      : warn(`The clock of the server is ${off}`, 'Set both by NTP: a clock that is put right may jump by a lease.');
+      : warn(`The server clock is ${off}`, 'Sync both with NTP: a large clock correction can expire leases early.');
   },
 };
 
@@ -81,9 +84,12 @@ const roundTrip: Check = {
     const names = topology === 'redlock' ? (['commandTimeout', 'nodeTimeout'] as const) : (['commandTimeout'] as const);
     const short = names.filter((name) => needed[name] > DEFAULTS[name]);
     const fits = names.map((name) => `${name} ${DEFAULTS[name]} ms`).join(' and ');
-    if (short.length === 0) return pass(`${measured}: ${fits} (the default) will do`);
+    if (short.length === 0) return pass(`${measured}: ${fits} (the default) is enough`);
     const remedy = short.map((name) => `${name}: '${Math.ceil(needed[name] / 10) * 10}ms'`).join(', ');
-    return warn(`${measured}: slower than the defaults allow for`, `Set ${remedy}, or use a Redis that is nearer.`);
+    return warn(
+      `${measured}: slower than the defaults allow for`,
+      `Set ${remedy}, or move Redis closer to the application.`,
+    );
   },
 };
 

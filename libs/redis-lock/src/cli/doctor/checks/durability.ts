@@ -8,7 +8,7 @@ const LAG_S = 10;
 /** How to change settings for good: CONFIG SET alone is forgotten when the server restarts. */
 function setting(...settings: readonly string[]): string {
   const commands = settings.map((each) => `redis-cli config set ${each}`).join(' and ');
-  return `Run ${commands}, then redis-cli config rewrite, or set it in redis.conf too: a restart forgets it otherwise.`;
+  return `Run ${commands}, then redis-cli config rewrite (or edit redis.conf) so that the change survives a restart.`;
 }
 
 interface Replica {
@@ -37,20 +37,21 @@ const persistence: Check = {
     if (topology === 'redlock') {
       if (isLogged && sync === 'always') return pass('appendfsync always: a restart keeps every lock');
       return warn(
-        `${isLogged ? `appendfsync ${sync}` : 'appendonly no'}: a node that restarts without its locks breaks exclusion`,
+        `${isLogged ? `appendfsync ${sync}` : 'appendonly no'}: a node that restarts without its locks breaks ` +
+          'mutual exclusion',
         `${setting('appendonly yes', 'appendfsync always')} Or restart a crashed node only after the longest ttl.`,
       );
     }
     if (isLogged) {
       return pass(
-        sync === 'always' ? 'A restart keeps every lock' : `appendfsync ${sync}: a crash may forget the last second`,
+        sync === 'always' ? 'A restart keeps every lock' : `appendfsync ${sync}: a crash may lose the last second`,
       );
     }
     const found =
       (await server.config('save')) === ''
-        ? 'Nothing is on disk: a restart forgets all locks while their holders work'
-        : 'Snapshots only: a restart forgets the locks since the last one';
-    const more = topology === 'redis' ? '' : ', and its replicas forget them too';
+        ? 'Persistence is off: a restart loses all locks while their holders are still running'
+        : 'Snapshots only: a restart loses the locks acquired since the last one';
+    const more = topology === 'redis' ? '' : ', and its replicas lose them too';
     return warn(found + more, `${setting('appendonly yes')} Or keep a crashed server down for the longest ttl.`);
   },
 };
@@ -64,11 +65,11 @@ const replicas: Check = {
       const names = behind.map(
         ({ name, isOnline, lagS }) => `${name} (${isOnline ? `${lagS} s behind` : 'not in sync'})`,
       );
-      return warn(`A failover to ${names.join(' or ')} would lose locks`, 'Look at its log, its load and the network.');
+      return warn(`A failover to ${names.join(' or ')} would lose locks`, 'Check its log, its load and the network.');
     }
     const needsOne = topology === 'sentinel' || topology === 'cluster';
     if (all.length === 0 && needsOne) {
-      return warn('None: nobody can take over from this master', 'Start a replica of it on another machine.');
+      return warn('None: this master cannot fail over', 'Start a replica of it on another machine.');
     }
     return pass(all.length === 0 ? 'None' : `${count(all.length, 'replica')}, in sync`);
   },
@@ -88,7 +89,7 @@ const writes: Check = {
     if (maxLag > 0 && good < needed) {
       return fail(
         `min-replicas-to-write ${needed}, but ${good} connected: every lock is refused`,
-        'Connect more replicas, or set min-replicas-to-write to fewer.',
+        'Connect more replicas, or lower min-replicas-to-write.',
       );
     }
     if (all.length > 0 && (needed === 0 || maxLag === 0)) {

@@ -36,7 +36,7 @@ const endless: Check = {
     const survey = await surveyOf(server, prefix);
     if (survey.endless.length === 0) return pass('Every lock has an expiry');
     return fail(
-      `No expiry, so nobody ever gets them: ${named(survey.endless)}`,
+      `No expiry, so they can never be acquired: ${named(survey.endless)}`,
       'DEL them, and find out who runs PERSIST.',
     );
   },
@@ -69,10 +69,10 @@ const queues: Check = {
       const still = await deafClients(survey.queues, server, servers, prefix);
       deaf = deaf.filter((client) => still.includes(client));
     }
-    if (deaf.length === 0) return pass(`Everybody in ${count(survey.queues.length, 'queue')} listens`);
+    if (deaf.length === 0) return pass(`All waiters in ${count(survey.queues.length, 'queue')} are subscribed`);
     return warn(
-      `Wait but don't listen, so they are passed over: ${named(deaf)}`,
-      'These processes are dead, or have lost their connection for messages: look at their logs.',
+      `Waiting but not subscribed, so they are skipped: ${named(deaf)}`,
+      'These processes have died or lost their pub/sub connection. Check their logs.',
     );
   },
 };

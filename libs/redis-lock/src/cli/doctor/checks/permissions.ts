@@ -32,7 +32,7 @@ const isAboutKeys = ({ message }: Refusal): boolean => /\bkeys?\b/i.test(message
 function outcome(refused: readonly Refusal[], found: string, remedy: string): Outcome {
   const prices = refused.flatMap(({ without }) => without ?? []);
   const all = `${found} ${refused.map(({ name }) => name).join(', ')}`;
-  return prices.length < refused.length ? fail(all, remedy) : warn(`${all}. Without, ${prices.join('; ')}`, remedy);
+  return prices.length < refused.length ? fail(all, remedy) : warn(`${all}. As a result, ${prices.join('; ')}`, remedy);
 }
 
 const permissions: Check = {
@@ -86,11 +86,7 @@ const scripts: Check = {
     await scratch.remove(server);
     const [[name, error] = []] = failed;
     if (!error) return pass(`All ${tried.size} run`);
-    const reason = explained(
-      toUnavailable('', error),
-      error,
-      'Look at the log, the memory and the disk of the server.',
-    );
+    const reason = explained(toUnavailable('', error), error, "Check the server's log, memory and disk.");
     return { ...reason, found: `${failed.size} of ${tried.size} fail, such as ${name}: ${reason.found}` };
   },
 };
@@ -101,19 +97,19 @@ const messages: Check = {
     const { inbox } = new Scratch(prefix, server);
     let heard!: () => void;
     const message = new Promise<void>((resolve) => (heard = resolve));
-    const remedy = `Allow subscribe, publish and the channels &${prefix}:* to user ${server.user}.`;
+    const remedy = `Grant subscribe, publish and the channels &${prefix}:* to user ${server.user}.`;
     try {
       const close = await server.subscribe(inbox, heard);
       try {
         await server.call('PUBLISH', inbox, 'hello');
         await withTimeout(message, server.timeoutMs, () => new Error('the message did not arrive'));
-        return pass(server.capabilities.relays ? "They arrive: scripts can't publish, so clients do" : 'They arrive');
+        return pass(server.capabilities.relays ? "Delivered: scripts can't publish, so clients do" : 'Delivered');
       } finally {
         await close();
       }
     } catch (error) {
       const why = (error as Error).message;
-      return warn(`Nobody can be told that it's their turn, so callers keep asking: ${why}`, remedy);
+      return warn(`Waiters cannot be notified, so they poll: ${why}`, remedy);
     }
   },
 };

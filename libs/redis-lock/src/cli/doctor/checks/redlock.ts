@@ -10,7 +10,7 @@ const nodeCount: Check = {
     if (length >= LEAST && length % 2 === 1) return pass(`${length} nodes, so ${(length - 1) / 2} may fail`);
     return fail(
       `${length} nodes`,
-      `Redlock takes an odd number of them, at least ${LEAST}: name them all with --node.`,
+      `Redlock needs an odd number of nodes, at least ${LEAST}. List them all with --node.`,
     );
   },
 };
@@ -22,7 +22,7 @@ async function dependencies({ servers }: Setup): Promise<readonly string[]> {
   for (const server of servers.filter(({ failure }) => !failure)) {
     const id = (await server.info('server', 'run_id')) ?? server.name;
     const twin = seen.get(id);
-    if (twin !== undefined) found.push(`${twin} and ${server.name} are one server`);
+    if (twin !== undefined) found.push(`${twin} and ${server.name} are the same server`);
     seen.set(id, server.name);
     if ((await server.info('replication', 'role')) !== 'slave') continue;
     const [host, port] = [
@@ -40,13 +40,13 @@ const independence: Check = {
   once: async (setup) => {
     const found = await dependencies(setup);
     if (found.length > 0) {
-      return fail(found.join('; '), 'Give each node its own server, without replication, on a machine of its own.');
+      return fail(found.join('; '), 'Run each node on a separate machine, without replication.');
     }
     // Finding nothing proves nothing if a node doesn't say who it is.
     for (const server of setup.servers.filter(({ failure }) => !failure)) {
       await Promise.all([server.told('server', 'run_id'), server.told('replication', 'role')]);
     }
-    return pass('Each node is a server of its own');
+    return pass('Each node is a separate server');
   },
 };
 

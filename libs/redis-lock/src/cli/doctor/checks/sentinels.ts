@@ -19,16 +19,13 @@ const quorum: Check = {
     const found = `${count(known, 'Sentinel')}, quorum ${needed}`;
     if (needed > known) return fail(`${found}: no failover is possible`, 'Lower the quorum, or start more Sentinels.');
     if (away.length > 0) {
-      return warn(`Out of reach: ${away.map(({ name }) => name).join(', ')}`, 'Start it, or correct its address.');
+      return warn(`Unreachable: ${away.map(({ name }) => name).join(', ')}`, 'Start it, or correct its address.');
     }
     if (known < ENOUGH) {
-      return warn(
-        `${found}: if one fails, nobody replaces the master`,
-        `Run at least ${ENOUGH}, on machines of their own.`,
-      );
+      return warn(`${found}: if one fails, failover is impossible`, `Run at least ${ENOUGH}, on separate machines.`);
     }
     const vote = await first.call('SENTINEL', 'CKQUORUM', setup.masterName).then(String, (error: Error) => error);
-    if (vote instanceof Error) return fail(vote.message, 'Start the Sentinels that are away.');
+    if (vote instanceof Error) return fail(vote.message, 'Start the Sentinels that are down.');
     return pass(found);
   },
 };
@@ -38,7 +35,7 @@ const agreement: Check = {
   only: ['sentinel'],
   once: async (setup) => {
     const asked = reachable(setup);
-    if (asked.length === 0) return skip('Nobody could be asked');
+    if (asked.length === 0) return skip('No Sentinel responded');
     const answers = await Promise.all(
       asked.map(async (sentinel) => {
         const address = await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', setup.masterName);
@@ -48,14 +45,15 @@ const agreement: Check = {
     const named = [...new Set(answers)];
     if (named.length > 1) {
       return fail(
-        `The Sentinels name ${named.join(' and ')}: two callers can hold one lock`,
-        'Wait until a failover is over. If it lasts, let the Sentinels find each other: SENTINEL RESET.',
+        `The Sentinels report ${named.join(' and ')}: two callers can hold one lock`,
+        'Wait for the failover to finish. If this persists, run SENTINEL RESET so that the Sentinels rediscover ' +
+          'each other.',
       );
     }
     if (named[0] === 'no master') {
       return fail(`No Sentinel knows ${setup.masterName}`, 'Correct --master-name: SENTINEL MASTERS lists them.');
     }
-    return pass(`All name ${named[0]}`);
+    return pass(`All report ${named[0]}`);
   },
 };
 

@@ -41,10 +41,10 @@ export const NEEDED: readonly Needed[] = [
   { name: 'set', args: own('1', 'PX', 5_000) },
   { name: 'get', args: own() },
   { name: 'script|load', args: () => ['return 1'], without: 'scripts are sent in full whenever Redis lacks them' },
-  { name: 'info', args: () => ['server'], without: 'nobody can warn you that Redis may evict locks' },
+  { name: 'info', args: () => ['server'], without: 'the eviction policy cannot be checked' },
   {
     name: 'pubsub|numsub',
     args: ({ inbox }) => [inbox],
-    without: 'a process that dies while it waits delays the next one by 3 s',
+    without: 'a process that dies while waiting delays the next waiter by 3 s',
   },
 ];

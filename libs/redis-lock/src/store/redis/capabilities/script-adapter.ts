@@ -19,15 +19,16 @@ export interface ScriptAdapterOptions {
 }
 
 const SHARDED =
-  'This Redis is sharded behind one endpoint, so locks work as in a Cluster: a process that dies while it waits delays ' +
-  'the next one by 3 s. No action is needed.';
+  'This Redis is sharded behind one endpoint, so locks work as in a Cluster: a process that dies while waiting ' +
+  'delays the next waiter by 3 s. No action is needed.';
 
 const RELAYS =
   'This Redis does not let scripts publish, so the releasing process wakes the next caller itself, which takes one more ' +
   'round trip. No action is needed.';
 
 const BRACES =
-  'the hashing policy of this Redis splits a lock whose key has a {tag} over several slots; leave the braces out of the key';
+  'the hashing policy of this Redis splits a lock whose key has a {tag} over several slots; remove the braces ' +
+  'from the key';
 
 /** Keeps the capabilities of one server, and the scripts that fit them. */
 export class ScriptAdapter {

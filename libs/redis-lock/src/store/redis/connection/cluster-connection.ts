@@ -27,7 +27,7 @@ const SLOTS_REFRESH_MS = 5_000;
 /** The pause between two attempts while a slot is moving or isn't served, in ms. */
 const RETRY_MS = 50;
 
-const CHECK = 'see what redis-cli --cluster check says';
+const CHECK = 'run redis-cli --cluster check';
 
 /** From this attempt on, there is a pause before each redirection: two nodes may point at each other. */
 const AT_ONCE = 3;
@@ -54,7 +54,7 @@ export class ClusterConnection implements Servers {
     const { source, commandTimeoutMs, logger } = options;
     this.outage = new Outage({
       logger,
-      begins: 'The Cluster is out of reach, locks cannot be obtained until it is back',
+      begins: 'The Cluster is unreachable, so locks cannot be acquired until it is back',
       ends: 'The Cluster is back.',
     });
     this.cluster = openCluster(source, commandTimeoutMs, options.login);
@@ -177,7 +177,7 @@ export class ClusterConnection implements Servers {
     const known = this.nodes.get(address);
     if (known) return known;
     const logger = {
-      warn: (message: string) => this.options.logger.warn(`Node ${address} of the Cluster: ${message}`),
+      warn: (message: string) => this.options.logger.warn(`Cluster node ${address}: ${message}`),
     };
     const onBroken = (): void => this.refresh();
     const options = { ...this.options, source: this.optionsOf(address), logger, isOneOfMany: true, onBroken };
@@ -208,7 +208,7 @@ export class ClusterConnection implements Servers {
   private learn(): void {
     if (this.closed) return;
     this.moved.clear();
-    if (this.cluster.slots.length === 0) return this.outage.is(new Error(`no node has a slot yet; ${CHECK}`));
+    if (this.cluster.slots.length === 0) return this.outage.is(new Error(`no slots are assigned yet; ${CHECK}`));
     this.outage.over();
     const masters = new Set(this.cluster.slots.map((addresses) => addresses?.[0]));
     for (const address of masters) {
@@ -228,8 +228,7 @@ export class ClusterConnection implements Servers {
     if (this.closed)
       return new LockUnavailableError(name, 'the client was closed', { mayHaveRun: false, retryable: false });
     // The slots are known, but no node has this one.
-    const unserved =
-      this.cluster.slots.length > 0 ? new Error(`no node has the slot of this key; ${CHECK}`) : undefined;
+    const unserved = this.cluster.slots.length > 0 ? new Error(`no node serves this key's slot; ${CHECK}`) : undefined;
     return noNode(name, this.options.login?.whyNotYet ?? this.outage.reason ?? unserved);
   }
 
@@ -247,7 +246,7 @@ export class ClusterConnection implements Servers {
 function stillMoving(name: string, kind: Redirection['kind'], error: unknown): unknown {
   if (kind !== 'MOVED' && kind !== 'ASK') return error;
   const cause = error instanceof Error ? error.cause : undefined;
-  return new LockUnavailableError(name, 'the slot of this key is moving to another node of the Cluster', {
+  return new LockUnavailableError(name, "this key's slot is moving to another Cluster node", {
     cause,
     mayHaveRun: false,
     recovering: true,

@@ -40,7 +40,7 @@ export class ConnectedReplicas {
       const { last, most } = this.seen.get(server) ?? { last: Infinity, most: Infinity };
       const needed = Math.max(...[...this.acks].map((ack) => (ack === 'quorum' ? quorumOf(most) : ack)));
       if (last >= needed) continue;
-      const message = `${last} of the ${needed} replicas that locks wait for are connected; bring the others back.`;
+      const message = `${last} of the ${needed} required replicas are connected; reconnect the others.`;
       return [{ reason: 'replicas_missing', message }];
     }
     return [];

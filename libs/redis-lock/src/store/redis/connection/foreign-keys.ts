@@ -81,9 +81,9 @@ export function answerToForeign<Reply>(
 }
 
 function describe([kind, field, lasts, isOurs]: Found, isToken: boolean): string {
-  if (kind === 'string' && isToken && !isOurs) return 'a string that is no fencing token';
+  if (kind === 'string' && isToken && !isOurs) return 'a string that is not a fencing token';
   const end = lasts === -1 ? ' without an expiry' : '';
-  return WORDS[kind] + end + (field === '' ? '' : ` that has ${JSON.stringify(field)} in it`);
+  return WORDS[kind] + end + (field === '' ? '' : ` that contains ${JSON.stringify(field)}`);
 }
 
 function isExpected(part: string, [kind, , , isOurs]: Found = NOTHING): boolean {

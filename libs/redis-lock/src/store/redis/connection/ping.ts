@@ -29,7 +29,7 @@ export async function ping(server: RedisConnection, keys: readonly string[], wit
   const sent = time.now();
   try {
     const answer = server.run(pingScript, 'ping', keys, []);
-    await withTimeout(answer, left, () => new LockUnavailableError('ping', 'Redis did not answer in time'));
+    await withTimeout(answer, left, () => new LockUnavailableError('ping', 'Redis did not respond in time'));
   } catch (error) {
     if (!(error instanceof LockUnavailableError)) throw error;
     // A slot that moves is no problem of the server.

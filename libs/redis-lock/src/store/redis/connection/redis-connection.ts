@@ -157,7 +157,7 @@ export class RedisConnection {
   async askPermissionToPublish(channel: string): Promise<void> {
     const { commandTimeoutMs } = this.options;
     await this.untilReady(channel, commandTimeoutMs);
-    await withTimeout(this.redis.publish(channel, ''), commandTimeoutMs, () => new Error('not answered'));
+    await withTimeout(this.redis.publish(channel, ''), commandTimeoutMs, () => new Error('no response'));
   }
 
   /**

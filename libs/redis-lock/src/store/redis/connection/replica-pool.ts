@@ -1,8 +1,8 @@
 import type { LockLogger } from '../../../shared/logger.js';
 
 const UNCOUNTED =
-  'This Redis does not say how many replicas it has, so a quorum counts as one replica. If it has more than two, give ' +
-  '"ack" a number.';
+  'This Redis does not report how many replicas it has, so a quorum counts as one replica. If it has more than ' +
+  'two, set "ack" to a number.';
 
 /** How many locks can wait for replicas at once. A connection that waits answers nothing else. */
 const SIZE = 8;

@@ -51,7 +51,7 @@ export class SilenceWatch {
         const left = this.limitMs - (time.now() - this.since);
         if (stream.bytesRead > this.read) this.listen(this.limitMs);
         else if (left > 0) this.listen(left);
-        else stream.destroy(new Error(`No answer for ${this.limitMs} ms`));
+        else stream.destroy(new Error(`No response for ${this.limitMs} ms`));
       }, ms).unref();
     });
   }

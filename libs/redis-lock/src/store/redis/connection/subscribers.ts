@@ -1,6 +1,6 @@
 import type { RedisConnection } from './redis-connection.js';
 
-const NO_NUMSUB = 'this Redis has no PUBSUB NUMSUB, which tells who listens; allow it to this user';
+const NO_NUMSUB = 'PUBSUB NUMSUB is unavailable, so subscribers cannot be counted; grant it to this user';
 
 /**
  * Which of some channels have a subscriber, on any of these servers. A channel is missing if nobody can tell. Each
@@ -34,7 +34,7 @@ export async function tellSubscriber(
   const told = [...servers].map(async (server) => {
     const [count = 0] = (await countedBy(server, [channel])) ?? [];
     if (count === 0) return false;
-    return server.call(channel, ['PUBLISH', channel, message], 'it refuses PUBLISH').then(
+    return server.call(channel, ['PUBLISH', channel, message], 'Redis refuses PUBLISH').then(
       () => true,
       () => false,
     );

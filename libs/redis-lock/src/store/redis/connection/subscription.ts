@@ -82,7 +82,7 @@ export class Subscription {
     try {
       // One command each: a server that shards its channels refuses several slots at once.
       const subscribed = Promise.all(channels.map((channel) => redis.subscribe(channel)));
-      await withTimeout(subscribed, commandTimeoutMs, () => new Error('not answered'));
+      await withTimeout(subscribed, commandTimeoutMs, () => new Error('no response'));
       await servers.askPermissionToPublish(channels[0]);
       if (!this.closed && generation === this.generation) opened?.();
     } catch (error) {

@@ -5,8 +5,8 @@ import { meaningOf } from './redis-errors.js';
 export const POLLING: LockProblem = {
   reason: 'polling',
   message:
-    'Redis refuses pub/sub, so waiting callers ask again and again; allow SUBSCRIBE, PUBLISH and the channels of the ' +
-    'prefix to this user, then restart the application.',
+    "Redis refuses pub/sub, so waiters fall back to polling. Grant SUBSCRIBE, PUBLISH and the prefix's channels " +
+    'to this user, then restart the application.',
 };
 
 /** What is known of each server: why it can't keep locks, or undefined if it can. */
@@ -25,10 +25,10 @@ export function problemsOf(servers: Troubles, needed: number, partly: string): r
   const { reason, message } = problemOf(first);
   if (servers.length === 1) return [{ reason, message }];
   if (left >= needed) {
-    const who = `${errors.length} of ${servers.length} Redis servers ${errors.length === 1 ? 'is' : 'are'} missing`;
+    const who = `${errors.length} of ${servers.length} Redis servers ${errors.length === 1 ? 'is' : 'are'} unavailable`;
     return [{ reason: 'node_away', message: `${who}, so ${partly}: ${message}` }];
   }
-  const who = `Only ${left} of ${servers.length} Redis servers can keep locks, and ${needed} must`;
+  const who = `Only ${left} of ${servers.length} Redis servers are available (${needed} required)`;
   return [{ reason, message: `${who}: ${message}` }];
 }
 
@@ -38,5 +38,5 @@ export function problemOf(error: LockUnavailableError): LockProblem {
   const meaning = meaningOf(cause) ?? (retryable || cause !== undefined ? undefined : what.replace(/ \(.*/s, ''));
   if (meaning !== undefined)
     return { reason: 'refusing', message: `${meaning.charAt(0).toUpperCase()}${meaning.slice(1)}.` };
-  return { reason: 'unreachable', message: 'Redis is out of reach; check Redis and the way to it (the log says why).' };
+  return { reason: 'unreachable', message: 'Redis is unreachable. Check Redis and the network; the log has details.' };
 }

@@ -10,7 +10,7 @@ const OTHERS: readonly [begins: RegExp, what: string][] = [
   [/^(SSH-|S$)/, 'SSH'],
   [/^2(20|$)/, 'SMTP or FTP'],
   // The length of a packet, its number, and the protocol version.
-  [/^.\0\0\0\n/s, 'the protocol of MySQL'],
+  [/^.\0\0\0\n/s, 'the MySQL protocol'],
 ];
 
 /** The parser of ioredis 5 keeps everything it received, as JSON. */
@@ -25,12 +25,12 @@ export function explainProtocolError(error: Error & { readonly buffer?: string }
     const words = error.buffer ? textIn(error.buffer) : first;
     const [, other] = OTHERS.find(([begins]) => begins.test(words)) ?? [];
     const speaks = other ? `: it speaks ${other}` : '';
-    return new Error(`what answers there is not Redis${speaks}; check host and port`, { cause: error });
+    return new Error(`the server is not Redis${speaks}; check host and port`, { cause: error });
   }
   const [, why] = OPENSSL.exec(error.message) ?? [];
   if (why === undefined) return error;
   const what = /wrong version number|packet length too long/.test(why)
-    ? 'what answers there does not speak TLS; check host and port, or try redis:// instead of rediss://'
-    : `TLS fails: ${why.trim()}`;
+    ? 'the server does not speak TLS; check host and port, or try redis:// instead of rediss://'
+    : `TLS failed: ${why.trim()}`;
   return new Error(what, { cause: error });
 }

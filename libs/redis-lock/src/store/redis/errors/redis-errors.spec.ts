@@ -52,24 +52,21 @@ describe('toUnavailable', () => {
   ])('what ioredis says of its own doings is not passed on: %s', (words) => {
     const error = toUnavailable('order', new Error(words), new Error('read ECONNRESET'));
     expect(error).toMatchObject({
-      what: 'Redis is out of reach (the connection broke: read ECONNRESET)',
+      what: 'Redis is unreachable (the connection was lost: read ECONNRESET)',
       cause: new Error('read ECONNRESET'),
       retryable: true,
       mayHaveRun: true,
     });
-    expect(toUnavailable('order', new Error(words)).what).toBe('Redis is out of reach (the connection broke)');
+    expect(toUnavailable('order', new Error(words)).what).toBe('Redis is unreachable (the connection was lost)');
   });
 
   test.each([
     [
       "ERR unknown command 'evalsha', with args beginning with: ",
-      /^this Redis runs no scripts, which the locks are made of \(/,
+      /^this Redis does not support scripts, which locks need \(/,
     ],
-    ['ERR command eval not support for normal user', /^this Redis runs no scripts/],
-    [
-      'ERR Unknown Redis command called from script script: c78aa7',
-      /^this Redis lacks a command that the locks are made of/,
-    ],
+    ['ERR command eval not support for normal user', /^this Redis does not support scripts/],
+    ['ERR Unknown Redis command called from script script: c78aa7', /^this Redis lacks a command that locks need/],
   ])('%s → says what that means for locks, and that it lasts', (answer, what) => {
     const error = toUnavailable('order', new Error(answer));
     expect(error).toMatchObject({ what: expect.stringMatching(what), retryable: false });

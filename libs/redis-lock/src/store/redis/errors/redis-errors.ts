@@ -23,7 +23,7 @@ function lasting(begins: RegExp, means: string, remedy?: string): Answer {
 
 const NO_CLUSTER = lasting(
   /^ERR This instance has cluster support disabled/,
-  'this Redis is no Cluster',
+  'this Redis is not a Cluster',
   'connect to it without { cluster: … } (see docs/deployment.md)',
 );
 
@@ -38,62 +38,62 @@ const CROSS_SLOT: Answer = {
 
 const ANSWERS: readonly Answer[] = [
   passing(/^LOADING /, 'Redis is still loading its data'),
-  passing(/^BUSY /, 'Redis is busy with a script that does not end'),
+  passing(/^BUSY /, 'Redis is busy with a long-running script'),
   passing(/^READONLY /, 'this Redis is a replica', 'connect to the master'),
   passing(/^MASTERDOWN /, 'Redis lost its master'),
   passing(/^NOREPLICAS /, 'Redis refuses writes because too few replicas are connected'),
   passing(/^OOM /, 'Redis is out of memory', 'raise maxmemory'),
   passing(/^MISCONF /, 'Redis refuses writes because it cannot save its data'),
-  passing(/^ERR max number of clients/, 'Redis takes no more clients', 'raise maxclients, or let others go'),
-  passing(/^DENIED /, 'Redis is in protected mode and takes nobody from another machine', 'set a password'),
+  passing(
+    /^ERR max number of clients/,
+    'Redis has reached its connection limit',
+    'raise maxclients, or close other connections',
+  ),
+  passing(/^DENIED /, 'Redis is in protected mode and rejects remote connections', 'set a password'),
   passing(
     /^CLUSTERDOWN /,
-    'the Cluster does not serve the slot of this key now',
-    'if that does not pass, see what redis-cli --cluster check says',
+    "the Cluster is not serving this key's slot",
+    'if this persists, run redis-cli --cluster check',
   ),
-  passing(/^TRYAGAIN /, 'the slot of this key is moving to another node of the Cluster'),
+  passing(/^TRYAGAIN /, "this key's slot is moving to another Cluster node"),
   {
     // The script deleted a key and then went on using it, which the node that gives the slot away doesn't allow.
     ...passing(
       /^ERR (Lua s|S)cript attempted to access (a non local key|keys that do not hash)/,
-      'the slot of this key moved while a script ran',
+      "this key's slot moved while a script was running",
     ),
     mayHaveRun: true,
   },
   {
-    ...lasting(
-      /^(MOVED|ASK) /,
-      'this Redis is a node of a Cluster',
-      'connect to it as a Cluster (see docs/deployment.md)',
-    ),
+    ...lasting(/^(MOVED|ASK) /, 'this Redis is a Cluster node', 'connect to it as a Cluster (see docs/deployment.md)'),
     mayHaveRun: false,
   },
   lasting(
     /^(NOPERM |ERR The user executing the script can't |ERR ACL failure in script)/,
-    'the user of this connection lacks a permission',
+    'the Redis user lacks a permission',
     'see the ACL in docs/deployment.md',
   ),
   lasting(
     /^ERR Unknown (\w+ )?command called from (Lua )?script/i,
-    'this Redis lacks a command that the locks are made of',
-    'they are in the ACL in docs/deployment.md',
+    'this Redis lacks a command that locks need',
+    'see the ACL in docs/deployment.md for the list',
   ),
-  lasting(/^ERR .*command [`'"]?eval/i, 'this Redis runs no scripts, which the locks are made of'),
+  lasting(/^ERR .*command [`'"]?eval/i, 'this Redis does not support scripts, which locks need'),
   lasting(
     /^ERR This Redis command is not allowed from script/,
-    'this Redis forbids scripts a command that locks need, such as TIME',
+    'this Redis does not let scripts run a command that locks need, such as TIME',
     'upgrade it, or use another server for the locks',
   ),
   lasting(
     /^ERR bad lua script for redis cluster/,
-    'the proxy of this Redis rejects the scripts of the locks',
+    'the Redis proxy rejects the lock scripts',
     'turn its script check off (see docs/deployment.md)',
   ),
   CROSS_SLOT,
   NO_CLUSTER,
-  lasting(/^ERR .*command [`'"]?cluster/i, 'this Redis does not tell which node of the Cluster has which slot'),
-  lasting(/^WRONGPASS /, 'Redis refuses the password of this connection', 'correct it'),
-  lasting(/^NOAUTH /, 'Redis wants a password', 'give this connection one'),
+  lasting(/^ERR .*command [`'"]?cluster/i, "this Redis does not report the Cluster's slot map"),
+  lasting(/^WRONGPASS /, 'Redis rejected the password', 'check the credentials'),
+  lasting(/^NOAUTH /, 'Redis requires a password', 'add one to the connection'),
 ];
 
 const REFUSED = lasting(/^[A-Z]+ /, 'Redis refused the command');
@@ -115,11 +115,11 @@ export function toUnavailable(key: string, error: unknown, broke?: Error): LockU
   if (error instanceof LockUnavailableError) return error;
   if (isHousekeeping(error)) {
     const why = broke ? `: ${broke.message}` : '';
-    return new LockUnavailableError(key, `Redis is out of reach (the connection broke${why})`, { cause: broke });
+    return new LockUnavailableError(key, `Redis is unreachable (the connection was lost${why})`, { cause: broke });
   }
   const text = textOf(error);
   const answer = answerOf(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
-  if (!answer) return new LockUnavailableError(key, `Redis is out of reach (${text})`, { cause: error });
+  if (!answer) return new LockUnavailableError(key, `Redis is unreachable (${text})`, { cause: error });
   const { retryable, mayHaveRun } = answer;
   const options = { cause: error, retryable, mayHaveRun, recovering: RECOVERING.test(unwrapped(text)) };
   return new LockUnavailableError(key, `${explain(answer)} (${text})`, options);
@@ -129,7 +129,7 @@ export function toUnavailable(key: string, error: unknown, broke?: Error): LockU
 export function notConnected(key: string, reason: unknown): LockUnavailableError {
   const text = reason === undefined ? '' : ` (${textOf(reason)})`;
   const answer = answerOf(textOf(reason));
-  const what = `${answer ? explain(answer) : 'Redis is out of reach'}${text}`;
+  const what = `${answer ? explain(answer) : 'Redis is unreachable'}${text}`;
   return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false });
 }
 
@@ -138,7 +138,7 @@ export function noNode(key: string, reason: Error | undefined): LockUnavailableE
   const text = textOf(reason);
   const refusal = isRefusal(reason) || NO_CLUSTER.begins.test(text) ? (answerOf(text) ?? REFUSED) : undefined;
   const why = reason ? ` (${text})` : '';
-  const what = `${refusal ? explain(refusal) : 'no node of the Cluster is within reach'}${why}`;
+  const what = `${refusal ? explain(refusal) : 'no Cluster node is reachable'}${why}`;
   return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false, retryable: !refusal });
 }
 
@@ -201,7 +201,7 @@ export function isAboutDatabase(error: Refused): boolean {
 export function wrongDatabase({ command, message }: Refused): string | undefined {
   // A Cluster has only one database.
   if (/cluster mode/.test(message)) return undefined;
-  const remedy = 'allow SELECT to this user, or correct the "db" of the connection';
+  const remedy = `grant SELECT to this user, or correct the connection's "db"`;
   return `Redis refuses database ${String(command?.args[0])}; ${remedy} (${message.trim()})`;
 }
 

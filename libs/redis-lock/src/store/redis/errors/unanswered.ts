@@ -20,17 +20,17 @@ export function whyNotYet(redis: Redis): Error | undefined {
   if (isUnanswered(redis)) return silent(redis);
   if (redis.status !== 'connecting') return undefined;
   const { sentinels, host, port } = redis.options;
-  return new Error(sentinels ? 'no Sentinel has answered yet' : `nobody answers at ${host}:${port}`);
+  return new Error(sentinels ? 'no Sentinel has responded yet' : `no response from ${host}:${port}`);
 }
 
 /** Why a server that accepted the connection stays silent, as far as can be told from here. */
 export function silent(redis: Redis): Error {
-  return new Error(`it takes the connection, but does not answer; if it does not hang, ${otherTls(redis)}`);
+  return new Error(`it accepts the connection but does not respond; unless it is hung, ${otherTls(redis)}`);
 }
 
 /** The same for a server that closes the connection again. */
 export function closesUnanswered(redis: Redis): Error {
-  return new Error(`it closes the connection without an answer; ${otherTls(redis)}`);
+  return new Error(`it closes the connection without responding; ${otherTls(redis)}`);
 }
 
 /**
@@ -57,5 +57,5 @@ export function endIfUnanswered(redis: Redis, limitMs: number): void {
 function otherTls({ options }: Redis): string {
   const hasTls = options.tls && (!options.sentinels || options.enableTLSForSentinelMode);
   const [used, other] = hasTls ? ['rediss://', 'redis://'] : ['redis://', 'rediss://'];
-  return `TLS is a likely reason: try ${other} instead of ${used}`;
+  return `a TLS mismatch is likely: try ${other} instead of ${used}`;
 }

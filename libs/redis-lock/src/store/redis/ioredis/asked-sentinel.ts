@@ -41,30 +41,30 @@ export class AskedSentinel {
 
   /** Ends the connection to a Sentinel that has had enough time, and returns the reason. */
   giveUp(): SentinelError {
-    const reason = this.whyNotYet ?? this.unreachable(new Error('no answer'));
+    const reason = this.whyNotYet ?? this.unreachable(new Error('no response'));
     this.client.disconnect();
     return reason;
   }
 
   refuses({ message }: Error): SentinelError {
-    return this.because(`does not name the master: ${message}`);
+    return this.because(`does not report the master: ${message}`);
   }
 
   unreachable({ message }: Error): SentinelError {
     const isOther = message.startsWith('Protocol error');
-    return this.because(isOther ? 'does not answer as a Sentinel does' : `cannot be reached: ${message}`);
+    return this.because(isOther ? 'does not respond like a Sentinel' : `cannot be reached: ${message}`);
   }
 
   closes(): SentinelError {
-    return this.because(`closes the connection without an answer; ${this.otherTls()}`);
+    return this.because(`closes the connection without responding; ${this.otherTls()}`);
   }
 
   private hangs(): SentinelError {
-    return this.because(`takes the connection, but does not answer; if it does not hang, ${this.otherTls()}`);
+    return this.because(`accepts the connection but does not respond; unless it is hung, ${this.otherTls()}`);
   }
 
   private otherTls(): string {
-    return `TLS is a likely reason: ${this.client.options.tls ? 'leave "sentinelTLS" out' : 'give "sentinelTLS"'}`;
+    return `a TLS mismatch is likely: ${this.client.options.tls ? 'remove "sentinelTLS"' : 'set "sentinelTLS"'}`;
   }
 
   private because(what: string): SentinelError {

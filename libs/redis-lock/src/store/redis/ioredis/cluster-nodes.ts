@@ -20,8 +20,8 @@ export function knownNodes(given: readonly ClusterNode[]): KnownNodes {
     const { host = '127.0.0.1', port = 6_379, db = 0, ...others } = optionsOf(node);
     if (Number(db) !== 0) {
       // The first release ignores it, so its locks would be in database 0 and wouldn't exclude ours.
-      const remedy = 'Leave it out, or on Valkey 9 or later set "db" in "redisOptions"';
-      throw refusedNode(`names database ${db}, but a node cannot choose the database. ${remedy}`);
+      const remedy = 'Remove it, or on Valkey 9 or later set "db" in "redisOptions"';
+      throw refusedNode(`specifies database ${db}, but the database cannot be set per node. ${remedy}`);
     }
     for (const [name, value] of Object.entries(others)) {
       if (name in common && !isDeepStrictEqual(common[name], value)) throw contradiction(name);
@@ -46,13 +46,13 @@ function optionsOf(node: ClusterNode): Omit<RedisOptions, 'tls'> & { tls?: unkno
 }
 
 function contradiction(name: string): LockArgumentError {
-  const what = name === 'tls' ? 'some with TLS (rediss://) and some without' : `with more than one "${name}"`;
+  const what = name === 'tls' ? 'both with TLS (rediss://) and without' : `with more than one "${name}"`;
   return new LockArgumentError(
-    `Option "connection": the nodes of the Cluster are given ${what}, but all of them are spoken to in the same way.`,
+    `Option "connection": the Cluster nodes are configured ${what}, but they must all use the same settings.`,
     'connection',
   );
 }
 
 function refusedNode(what: string): LockArgumentError {
-  return new LockArgumentError(`Option "connection": a node of the Cluster ${what}.`, 'connection');
+  return new LockArgumentError(`Option "connection": a Cluster node ${what}.`, 'connection');
 }

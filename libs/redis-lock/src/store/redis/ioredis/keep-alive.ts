@@ -24,7 +24,7 @@ export function keepAlive(redis: Redis, limitMs: number): void {
     if (!isIdle) return;
     // A refusal is a sign of life too.
     const answered = touch(redis).catch(() => undefined);
-    withTimeout(answered, limitMs, () => new Error(`No answer for ${limitMs} ms`)).catch((error: Error) =>
+    withTimeout(answered, limitMs, () => new Error(`No response for ${limitMs} ms`)).catch((error: Error) =>
       stream.destroy(error),
     );
   };

@@ -11,7 +11,7 @@ type Read = (value: unknown, name: string, warn: Warn) => unknown;
 
 const host: Read = (value, name, warn) => {
   const text = String(value).trim();
-  if (text === '') warn(`"${name}" is empty, so the locks are on localhost. Set it to the host of your Redis.`);
+  if (text === '') warn(`"${name}" is empty, so localhost is used. Set it to your Redis host.`);
   // A URL in this place is refused later, with a remedy of its own.
   if (text.includes('://') || !/[\s"'$,/@]|^[^:]*:[^:]*$/.test(text)) return text;
   throw refusedValue(name, 'one host name or IP address, without a port or quotes');
@@ -20,7 +20,7 @@ const host: Read = (value, name, warn) => {
 const flag: Read = (value, name, warn) => {
   if (typeof value !== 'string') return value;
   const read = value.trim() !== '' && flagFromText(value);
-  if (typeof read !== 'boolean') warn(`"${name}" is neither true nor false, and counts as true. Write one of them.`);
+  if (typeof read !== 'boolean') warn(`"${name}" is neither true nor false, and counts as true. Set it to a boolean.`);
   return read !== false;
 };
 

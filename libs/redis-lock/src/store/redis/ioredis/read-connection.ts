@@ -46,7 +46,7 @@ function readServer(source: RedisOptions, warn: Warn): RedisOptions {
   if (flagFromText(Reflect.get(source, 'ssl')) && !options.tls) warn('"ssl" is ignored, so TLS is off. Write tls: {}.');
   // ioredis would connect to localhost.
   if (cluster && !(host || port || path || sentinels)) throw refusedValue('cluster', 'a list of nodes');
-  if (sentinels && !name && !Connector) throw refusedValue('name', 'the name by which the Sentinels know the master');
+  if (sentinels && !name && !Connector) throw refusedValue('name', 'the master name configured in Sentinel');
   return options;
 }
 

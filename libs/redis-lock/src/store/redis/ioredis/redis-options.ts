@@ -212,11 +212,11 @@ function checkOptions(options: RedisOptions): void {
   const { url, host, sentinels } = options as RedisOptions & { url?: unknown };
   const remedy =
     url !== undefined || String(host).includes('://')
-      ? 'Give a URL as "connection" itself.'
-      : sentinels?.some((sentinel) => typeof sentinel !== 'object') && 'Give each of "sentinels" as { host, port }.';
+      ? 'Pass a URL directly as "connection".'
+      : sentinels?.some((sentinel) => typeof sentinel !== 'object') && 'Pass each of "sentinels" as { host, port }.';
   if (remedy)
     throw new LockArgumentError(
-      `Option "connection" has a URL or a text in place of an address. ${remedy}`,
+      `Option "connection" has a URL or a string where an address is expected. ${remedy}`,
       'connection',
     );
 }
@@ -248,12 +248,12 @@ export function nodesOf(source: RedisClusterSource): ClusterNode[] {
 function refused(source: unknown): LockArgumentError {
   const described =
     typeof source === 'object' && source !== null ? `a ${source.constructor?.name ?? 'bare object'}` : typeof source;
-  const text = source === '' ? 'an empty text' : 'a text that is no URL of a Redis';
+  const text = source === '' ? 'an empty string' : 'not a valid Redis URL';
   const given = typeof source === 'string' ? text : described;
   return new LockArgumentError(
-    `Option "connection" is ${given}, but must be a URL (redis://…, rediss://… or the path of a socket), ioredis ` +
-      'options, { cluster: [{ host, port }] }, or an ioredis client (new Redis(…) or new Cluster(…)). Other clients, ' +
-      'such as node-redis, are not supported; pass their URL, or make an ioredis client.',
+    `Option "connection" is ${given}. It must be a URL (redis://…, rediss://… or a socket path), ioredis ` +
+      'options, { cluster: [{ host, port }] }, or an ioredis client (new Redis(…) or new Cluster(…)). Other ' +
+      'clients, such as node-redis, are not supported; pass their URL, or create an ioredis client.',
     'connection',
   );
 }

@@ -27,13 +27,13 @@ describe('A URL of a server', () => {
 
   test.each([
     ['redis://locks:12#hunter2@redis.internal:6379', '"#"'],
-    ['redis://locks:12/hunter2@redis.internal:6379', 'not the number of a database'],
-    ['redis://redis.internal/shop', 'not the number of a database'],
+    ['redis://locks:12/hunter2@redis.internal:6379', 'not a database number'],
+    ['redis://redis.internal/shop', 'not a database number'],
     ['redis://:hunter2#@redis.internal', 'write / ? # @ % as %2F'],
-    ['redis://:hunter2%@redis.internal', 'cannot be read'],
-    ['redis://redis.internal?ssl=true', 'Begin it with rediss://'],
-    [{ url: 'redis://:hunter2@redis.internal' }, 'Give a URL as "connection" itself'],
-    [{ host: 'rediss://:hunter2@redis.internal' }, 'Give a URL as "connection" itself'],
+    ['redis://:hunter2%@redis.internal', 'cannot be parsed'],
+    ['redis://redis.internal?ssl=true', 'Start it with rediss://'],
+    [{ url: 'redis://:hunter2@redis.internal' }, 'Pass a URL directly as "connection"'],
+    [{ host: 'rediss://:hunter2@redis.internal' }, 'Pass a URL directly as "connection"'],
     [{ sentinels: ['redis://a:26379'], name: 'locks' }, '"sentinels" as { host, port }'],
   ])('%j → refused, as a part of it would be lost', (source, what) => {
     const message = refusal(() => openRedis(source as RedisServerSource, 1_000));
@@ -68,9 +68,9 @@ describe('Nodes of a Cluster', () => {
   });
 
   test.each([
-    [['rediss://a', 'redis://b'], 'some with TLS (rediss://) and some without'],
+    [['rediss://a', 'redis://b'], 'both with TLS (rediss://) and without'],
     [['redis://:one@a', 'redis://:other@b'], 'more than one "password"'],
-    [['redis://a/3'], 'names database 3, but a node cannot choose the database'],
+    [['redis://a/3'], 'specifies database 3, but the database cannot be set per node'],
     [['REDISS://a'], 'must be redis://host:port, rediss://… or { host, port }'],
     [['/run/redis.sock'], 'must be redis://host:port, rediss://… or { host, port }'],
     [['redis://a#b'], '"#"'],

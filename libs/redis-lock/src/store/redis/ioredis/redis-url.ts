@@ -36,7 +36,7 @@ function withKnownQuery(url: string, known: readonly string[], warn: Warn): stri
   const kept = new URLSearchParams();
   for (const [name, value] of new URLSearchParams(url.slice(start))) {
     if (name.includes('@')) throw unread('has a "?" before its "@"');
-    if (name === 'sentinels') throw refusedValue(name, 'given in ioredis options, not in a URL');
+    if (name === 'sentinels') throw refusedValue(name, 'set in ioredis options, not in a URL');
     const repeatsScheme = name === 'ssl' && flagFromText(value) === url.startsWith('rediss:');
     if (known.includes(name)) kept.append(name, value);
     else if (!repeatsScheme) {
@@ -50,10 +50,10 @@ function withKnownQuery(url: string, known: readonly string[], warn: Warn): stri
 
 function checkParts(url: string): void {
   const { pathname, hash, searchParams, protocol } = parse(url);
-  if (hash) throw unread('has a "#", and nothing behind it would be read');
-  if (!/^\/?\d*$/.test(pathname)) throw unread('has a path that is not the number of a database');
+  if (hash) throw unread('has a "#", so everything after it would be ignored');
+  if (!/^\/?\d*$/.test(pathname)) throw unread('has a path that is not a database number');
   if (protocol === 'redis:' && [...searchParams].some(asksForSsl)) {
-    throw refusedUrl('asks for TLS in its query, where it would not be read. Begin it with rediss://.');
+    throw refusedUrl('enables TLS in its query string, which has no effect. Start it with rediss://.');
   }
 }
 
@@ -68,7 +68,7 @@ function parse(url: string): URL {
     return parsed;
   } catch {
     // The original error contains the password.
-    throw unread('cannot be read');
+    throw unread('cannot be parsed');
   }
 }
 

@@ -106,7 +106,7 @@ export function onceEachSentinel(logger: LockLogger): (away: SentinelError) => v
   return ({ at, message }) => {
     if (told.has(at)) return;
     told.add(at);
-    logger.warn(`Not all Sentinels answer, so the others are asked: ${message}`);
+    logger.warn(`A Sentinel is not responding, so the others are used: ${message}`);
   };
 }
 

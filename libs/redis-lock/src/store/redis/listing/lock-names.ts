@@ -18,7 +18,7 @@ export interface NamedLocks {
 /** How many keys of Redis one SCAN looks at. That takes well under a millisecond. */
 const SCANNED = 500;
 
-const NO_SCAN = 'this user may not run SCAN, which finds the locks; allow it (see docs/deployment.md)';
+const NO_SCAN = 'this user may not run SCAN, which is needed to list locks; grant it (see docs/deployment.md)';
 
 /**
  * Finds the next locks, with one or a few SCANs of one server after another. What is locked all the time is found

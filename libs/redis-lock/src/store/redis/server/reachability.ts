@@ -46,7 +46,7 @@ export class Reachability {
   }
 
   private noMaster({ message }: Error): void {
-    const [, reason = `no Sentinel names a master "${this.redis.options.name}"`] =
+    const [, reason = `no Sentinel knows a master "${this.redis.options.name}"`] =
       /Last error: (.*)/s.exec(message) ?? [];
     this.outage.is(new Error(reason));
   }

@@ -69,8 +69,8 @@ export class ServerLink {
     const { source, commandTimeoutMs, logger, isOneOfMany } = options;
     this.ready = this.whenPrepared();
     this.own = onceEach(logger);
-    const until = isOneOfMany ? '' : ', locks cannot be obtained until it is back';
-    this.outage = new Outage({ logger, begins: `Redis is out of reach${until}`, ends: 'Redis is back.' });
+    const until = isOneOfMany ? '' : ', so locks cannot be acquired until it is back';
+    this.outage = new Outage({ logger, begins: `Redis is unreachable${until}`, ends: 'Redis is back.' });
     this.redis = openRedis(source, commandTimeoutMs, true, options.login);
     this.reachability = new Reachability(this.redis, this.outage);
     this.adapter = new ScriptAdapter({
@@ -120,7 +120,7 @@ export class ServerLink {
   async inTime<T>(answer: Promise<T>, withinMs: number): Promise<T> {
     const { stream } = this.redis;
     return withTimeout(answer, withinMs, () => {
-      const error = new Error(`No answer for ${withinMs} ms`);
+      const error = new Error(`No response for ${withinMs} ms`);
       stream.destroy(error);
       return error;
     });
@@ -150,7 +150,7 @@ export class ServerLink {
     this.prepared = true;
     this.becomeReady(true);
     const { acks = [], common = this.own } = this.options;
-    if (this.unfit) this.own.warn(`${this.unfit}. Until then it keeps no locks.`);
+    if (this.unfit) this.own.warn(`${this.unfit}. Until then it cannot grant locks.`);
     warnOf(greeting, acks, this.own, common);
   }
 

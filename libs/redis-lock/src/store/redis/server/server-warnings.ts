@@ -3,9 +3,9 @@ import type { Ack, Greeting } from './greeting.js';
 import { evictionPolicyOf, ignoresMinReplicas } from './server-info.js';
 
 /** The error of a lock with `replicas` if a command that it needs is unavailable. */
-export const NO_WAIT = 'this Redis has no WAIT, which "replicas" needs; allow it to this user, or leave "replicas" out';
+export const NO_WAIT = 'this Redis has no WAIT, which "replicas" needs; grant it to this user, or remove "replicas"';
 export const NO_INFO =
-  'this Redis has no INFO, which tells how many replicas are a quorum; allow it to this user, or give "ack" a number';
+  'this Redis has no INFO, which is needed to size a quorum; grant it to this user, or set "ack" to a number';
 
 /**
  * Warns about what a server said when we connected.
@@ -28,19 +28,19 @@ export function warnOf(
   }
   if (info !== '' && !/^maxmemory_policy:\S/m.test(info)) {
     common.warn(
-      'This Redis does not report its maxmemory-policy, so it may evict locks when its memory is full. Turn eviction off ' +
-        'in the settings of your service, or keep the memory from filling up.',
+      'This Redis does not report its maxmemory-policy, so it may evict locks when its memory is full. Turn off ' +
+        "eviction in your provider's settings, or keep memory from filling up.",
     );
   }
   if (noInfo) {
     common.warn(
-      `This Redis has no INFO (${noInfo.message.trim()}), so nobody can see whether it evicts locks. Make sure that its ` +
-        'maxmemory-policy is noeviction.',
+      `This Redis has no INFO (${noInfo.message.trim()}), so its eviction policy cannot be checked. Make sure ` +
+        'that its maxmemory-policy is noeviction.',
     );
     if (acks.includes('quorum')) {
       common.warn(
-        'Without INFO nobody can see either how many replicas are a quorum, so every lock with "ack: \'quorum\'" will be ' +
-          'refused. Allow it to this user, or give "ack" a number.',
+        `Without INFO the quorum size is unknown, so every lock with "ack: 'quorum'" will be refused. Grant it ` +
+          'to this user, or set "ack" to a number.',
       );
     }
   }
@@ -52,8 +52,8 @@ export function warnOf(
   }
   if (noWait) {
     common.warn(
-      `This Redis has no WAIT (${noWait.message.trim()}), so every lock with "replicas" will be refused. Allow it to this ` +
-        'user, or leave "replicas" out if the service does not have it.',
+      `This Redis has no WAIT (${noWait.message.trim()}), so every lock with "replicas" will be refused. Grant ` +
+        'it to this user, or remove "replicas" if your provider does not support it.',
     );
   }
 }
