@@ -113,7 +113,9 @@ describeWithRedisServer('Input: options', () => {
 
   test.each(['take', 'permits'])('case 51: %s is null → an error, and not the default', async (option) => {
     const call = fixture.client().acquire('order', { permits: 2, [option]: null });
-    expect(await rejection(call)).toMatchObject({ message: expect.stringContaining(`option "${option}" is null`) });
+    expect(await rejection(call)).toMatchObject({
+      message: expect.stringMatching(`option "${option}" must be .*\\(got null\\)`),
+    });
   });
 
   test.each([
@@ -123,7 +125,7 @@ describeWithRedisServer('Input: options', () => {
     [{ renew: '16s' }, 'at most half of "ttl", 15000 ms'],
     [{ renew: '2s', ttl: '3s' }, 'at most half of "ttl", 1500 ms'],
   ])('case 51: %o → an error that says when renewals may come', async (options, why) => {
-    const message: unknown = expect.stringMatching(new RegExp(`"renew" is .*${why}`));
+    const message: unknown = expect.stringMatching(new RegExp(`"renew" must be .*${why}`));
     expect(await rejection(fixture.client().acquire('order', options as never))).toMatchObject({ message });
   });
 

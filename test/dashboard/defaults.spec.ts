@@ -25,7 +25,7 @@ describeWithRedis('LockDashboardModule in an application', () => {
 
   test('says at each start that everybody may see the locks', async () => {
     await fixture.server({ imports: [LockDashboardModule.forRoot({ path: 'locks', insecure: true })] });
-    expect(warnings()).toEqual([expect.stringContaining('everybody who reaches "/locks" may see all locks. Give it')]);
+    expect(warnings()).toEqual([expect.stringContaining('anyone who can reach "/locks" can see all locks. Set')]);
   });
 
   test('says nothing if guards decide', async () => {

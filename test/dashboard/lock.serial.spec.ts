@@ -75,7 +75,7 @@ describeWithRedis('The page of one lock', () => {
       await dialog.getByRole('button', { name: 'Release the lock' }).click();
       await dialog.waitFor({ state: 'hidden' });
       expect(await textOf(page.locator('.outcome'))).toMatch(
-        /^The lock was taken from web-2 \(pid 411\)\. Its process couldn’t be told/,
+        /^The lock was taken from web-2 \(pid 411\)\. Its process couldn’t be notified/,
       );
       const next = table(page, 'Holders').filter({ hasText: `(pid ${process.pid})` });
       expect(await textOf(next)).toContain('Release…');

@@ -25,7 +25,7 @@ describeWithRedis('The list of locks', () => {
       const calm = await fixture.lockElsewhere('report');
       const page = await openLocks(browser, `${url}/locks`);
       await page.getByRole('heading', { level: 1, name: '2 locks held · 0 callers waiting' }).waitFor();
-      expect(await textOf(page.locator('.verdict:not(.trouble)'))).toBe('No lock keeps its callers waiting for long.');
+      expect(await textOf(page.locator('.verdict:not(.trouble)'))).toBe('No long waits.');
       const waiting = locks.run('order:7', () => 'done', { wait: '1m' });
       const verdict = await textOf(page.locator('.verdict.trouble'));
       expect(verdict).toBe('⚠ order:7 has been held for 4 minutes by web-2 (pid 411), and 1 caller is waiting for it.');

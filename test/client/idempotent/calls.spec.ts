@@ -199,10 +199,10 @@ describeWithRedisServer('Idempotent calls', () => {
     ['maxBytes as a text', { maxBytes: '64KB' }, /option "maxBytes" must be .*\(got '64KB'\)/],
     ['a semaphore', { permits: 2 }, /option "permits" must be omitted.*\(got 2\)/],
     ['a reader', { mode: 'read' }, /option "mode" must be omitted.*\(got 'read'\)/],
-    ['another option', { keepFor: '1h' }, /no option "keepFor"/],
+    ['another option', { keepFor: '1h' }, /unknown option "keepFor"/],
     ['a bad lease', { ttl: -1 }, /option "ttl"/],
     ['null', null, /options must be an object/],
-    ['a text', '24h', /no option "0"|options must be an object/],
+    ['a text', '24h', /unknown option "0"|options must be an object/],
   ];
   test.each(refused)('refused before anything is sent: %s', async (_, options, named) => {
     const client = fixture.client();

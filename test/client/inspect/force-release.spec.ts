@@ -63,7 +63,7 @@ describeWithRedisServer('forceRelease', () => {
     const noticesWithinMs = early.released[0]?.noticesWithinMs;
     expect(noticesWithinMs).toBeGreaterThan(30_000);
     expect(noticesWithinMs).toBeLessThanOrEqual(60_000);
-    expect(fixture.warnings.at(-1)).toMatch(/could not be told, and may keep working for up to 60 s\.$/);
+    expect(fixture.warnings.at(-1)).toMatch(/could not be notified and may keep working for up to 60 s\.$/);
     expect(await lock.release()).toBe('lost');
 
     const second = await holder.acquire('order', { ttl: '1m' });
@@ -191,7 +191,7 @@ describeWithRedisServer('forceRelease', () => {
     [{ by: '\ud83d' }, /"by"/],
     [{ member: '' }, /"member"/],
     [{ member: 'a b' }, /"member"/],
-    [{ force: true } as never, /no option "force"/],
+    [{ force: true } as never, /unknown option "force"/],
   ])('%j is refused', async (options: object, message) => {
     expect(await rejection(fixture.client().forceRelease('order', options))).toMatchObject({
       code: 'LOCK_ARGUMENT',

@@ -145,7 +145,7 @@ describeWithRedisServer('list', () => {
     [{ cursor: 'none' }, /"cursor" must be .*\(got "none"\)\. Omit it/],
     [{ cursor: Buffer.from('["","x"]').toString('base64url') }, /"cursor"/],
     [{ cursor: 7 as never }, /"cursor"/],
-    [{ pattern: 'order:*' } as never, /no option "pattern"/],
+    [{ pattern: 'order:*' } as never, /unknown option "pattern"/],
   ])('%j is refused', async (options: ListOptions, message) => {
     expect(await rejection(fixture.client().list(options))).toMatchObject({
       code: 'LOCK_ARGUMENT',

@@ -48,7 +48,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     const { key, holding, message } = reason as LockTimeoutError;
     expect([key, ...holding].sort()).toEqual(['a', 'b']);
     expect(message).toContain(
-      `while it holds "${holding[0]}"${TOGETHER(`both at once with run(['${holding[0]}', '${key}'], …)`)}`,
+      `while holding "${holding[0]}"${TOGETHER(`both at once with run(['${holding[0]}', '${key}'], …)`)}`,
     );
   });
 
@@ -59,7 +59,7 @@ describe('A caller that waits for one lock while it holds another', () => {
       ),
     );
     expect(holding).toEqual(['a', 'x']);
-    expect(message).toContain(`while it holds "a" and "x"${TOGETHER("all at once with run(['a', 'x', 'b'], …)")}`);
+    expect(message).toContain(`while holding "a" and "x"${TOGETHER("all at once with run(['a', 'x', 'b'], …)")}`);
   });
 
   test('where several keys are wanted, all of them are to be taken at once', async () => {
@@ -67,7 +67,7 @@ describe('A caller that waits for one lock while it holds another', () => {
       client.run('a', async () => client.run(['d', 'b'], () => 1, BRIEFLY)),
     );
     expect([key, holding]).toEqual(['b', ['a']]);
-    expect(message).toContain(`while it holds "a"${TOGETHER("all at once with run(['a', 'd', 'b'], …)")}`);
+    expect(message).toContain(`while holding "a"${TOGETHER("all at once with run(['a', 'd', 'b'], …)")}`);
     expect(waitedMs).toBeGreaterThanOrEqual(49);
   });
 

@@ -60,7 +60,7 @@ describeWithRedisServer('Several keys at once', () => {
   });
 
   const wrong: [what: string, keys: unknown][] = [
-    ['keys is empty', []],
+    ['no key', []],
     ['one that is empty', ['a', '']],
     ['one that is no key', ['a', 7]],
     ['101', Array.from({ length: 101 }, (_, n) => `key ${n}`)],

@@ -154,7 +154,7 @@ describe('@Idempotent when the class is defined', () => {
     ['keep', 'pay:<id>', { keep: '1 century' }, /@Idempotent on Bad\.pay.*"keep"/],
     ['maxBytes', 'pay:<id>', { maxBytes: -1 }, /@Idempotent on Bad\.pay.*"maxBytes"/],
     ['permits', 'pay:<id>', { permits: 3 }, /@Idempotent on Bad\.pay.*"permits"/],
-    ['onBusy', 'pay:<id>', { onBusy: 'skip' }, /@Idempotent on Bad\.pay.*no option "onBusy"/],
+    ['onBusy', 'pay:<id>', { onBusy: 'skip' }, /@Idempotent on Bad\.pay.*unknown option "onBusy"/],
     ['a signal', 'pay:<id>', { signal: AbortSignal.abort() }, /@Idempotent on Bad\.pay.*"signal"/],
     ['several keys', ['pay:<id>', 'b'] as never, undefined, /@Idempotent on Bad\.pay.*only one key is allowed/],
   ])('%s is refused', (_, key, options, message) => {

@@ -220,7 +220,7 @@ describe('@IdempotentHandler when the class is defined', () => {
     ['a root that no request has', 'pay:<session.id>', {}, /<session\.id>.*user, params, query, body, headers/],
     ['required', 'pay', { required: 'no' }, /"required" must be true or false/],
     ['keep', 'pay', { keep: 0 }, /"keep"/],
-    ['an option that is none', 'pay', { header: 'X-Key' }, /no option "header"/],
+    ['an option that is none', 'pay', { header: 'X-Key' }, /unknown option "header"/],
     ['permits', 'pay', { permits: 2 }, /"permits"/],
   ])('%s is refused', (_, scope, options, message) => {
     const error = define(scope as never, options);

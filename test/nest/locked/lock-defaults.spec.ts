@@ -105,7 +105,7 @@ describeWithRedis('@LockDefaults', () => {
   });
 
   test.each<[string, object, RegExp]>([
-    ['an option that is none', { tll: 1 }, /@LockDefaults on Wrong.*no option "tll"/],
+    ['an option that is none', { tll: 1 }, /@LockDefaults on Wrong.*unknown option "tll"/],
     ['a wrong value', { ttl: 0 }, /@LockDefaults on Wrong.*"ttl"/],
     ['what belongs to one lock', { permits: 2 }, /"permits" can only be set per lock/],
     ['an empty namespace', { namespace: '' }, /"namespace" must be .*\(got ''\)/],

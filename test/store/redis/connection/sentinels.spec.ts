@@ -117,7 +117,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
       await connected(client);
       expect(fixture.warnings).toEqual([
         expect.stringMatching(
-          `^Not all Sentinels answer, .* the Sentinel at 127.0.0.1:${hanging?.port} takes the conn`,
+          `^A Sentinel is not responding, .* the Sentinel at 127.0.0.1:${hanging?.port} accepts the conn`,
         ),
       ]);
     });

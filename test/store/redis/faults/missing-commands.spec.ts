@@ -123,9 +123,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
         expect(await rejection(client.acquire('order', { wait }))).toMatchObject({
           code: 'LOCK_UNAVAILABLE',
           retryable: false,
-          message: expect.stringMatching(
-            /: this Redis has no WAIT, which "replicas" needs; .* leave "replicas" out \(/,
-          ),
+          message: expect.stringMatching(/: this Redis has no WAIT, which "replicas" needs; .* remove "replicas" \(/),
         });
       }
       expect(await client.run('order', () => 'done', { replicas: false, wait: '30s' })).toBe('done');

@@ -119,7 +119,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
     expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', retryable: false });
     expect(error).toHaveProperty(
       'message',
-      expect.stringMatching(/something else is stored.*":answer" behind it; delete it/),
+      expect.stringMatching(/something else is stored.*followed by ":answer"\); delete it/),
     );
     expect(await fixture.redis.get(key)).toBe(text);
     expect(await held.release()).toBe('released');

@@ -8,7 +8,7 @@ import type { LockAdmin, LockStore } from '../../store/lock-store.js';
 export function adminOf({ admin }: LockStore, lock: string): LockAdmin {
   if (admin) return admin;
   throw new LockArgumentError(
-    `Lock "${lock}": this store cannot tell who holds what, or take a lock away; give it "admin".`,
+    `Lock "${lock}": this store cannot list or force-release locks; implement its "admin" capability.`,
     lock,
   );
 }

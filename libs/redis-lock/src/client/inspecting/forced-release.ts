@@ -56,7 +56,7 @@ function forcedWarning(key: string, by: string, { released, removed }: ForcedRel
   const untold =
     deaf.length === 0
       ? ''
-      : ` ${namesOf(deaf.map(({ member }) => member))} could not be told, and may keep working for up to ` +
+      : ` ${namesOf(deaf.map(({ member }) => member))} could not be notified and may keep working for up to ` +
         `${Math.ceil(notices / 1000)} s.`;
   if (removed.length > 0) return `${by} removed ${namesOf(removed)} from the queue of lock "${key}".${untold}`;
   const whom = released.length > 0 ? ` from ${namesOf(released.map(({ member }) => member))}` : ', which nobody held';

@@ -38,12 +38,12 @@ test('a plain key in a namespace is labelled without its ids, and with the whole
 test.each(['', ':int', ':uuid', ':lower'])(
   'a huge value of <id%s> is refused unescaped, in a short message',
   (type) => {
-    expect(() => fill(`k:<id${type}>`, ':'.repeat(1e6))).toThrow(/^.{1,100}the key has 1000002 bytes.{1,100}$/);
+    expect(() => fill(`k:<id${type}>`, ':'.repeat(1e6))).toThrow(/^.{1,100}the key is 1000002 bytes.{1,100}$/);
     expect(() => fill(`k:<id${type}>`, ' '.repeat(1e6))).toThrow(/^.{1,300}$/);
   },
 );
 
 test('keys beyond the limit are not looked at', () => {
   const keys = Array.from({ length: 101 }, (_, index) => `k:${index}`);
-  expect(() => LockKey.allOf([...keys, ''])).toThrow('102 keys were given');
+  expect(() => LockKey.allOf([...keys, ''])).toThrow('Cannot lock 102 keys');
 });
