@@ -129,6 +129,13 @@ describeWithRedisServer('Input: options', () => {
     expect(await rejection(fixture.client().acquire('order', options as never))).toMatchObject({ message });
   });
 
+  test('a message names the client for its own options, and the lock for those of a call', async () => {
+    expect(() => createLockClient({ store: 'memory', ttl: -1 })).toThrow(/^createLockClient: option "ttl" must be /);
+    await expect(fixture.client().acquire('order', { ttl: -1 })).rejects.toThrow(
+      /^Lock "order": option "ttl" must be /,
+    );
+  });
+
   test('a telemetry or logger that is none → an error when the client is made', () => {
     const make = (options: object) => () => createLockClient({ store: 'memory', ...options });
     expect(make({ telemetry: {} })).toThrow('option "telemetry" must be an object with observe (got {})');
