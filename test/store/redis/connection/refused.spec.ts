@@ -34,7 +34,7 @@ describe('A connection that is none', () => {
   });
 
   test('names node-redis, and what to pass instead', () => {
-    expect((refusal(nodeRedis) as Error).message).toMatch(/is a node-redis client, .* Pass its URL instead/);
+    expect((refusal(nodeRedis) as Error).message).toMatch(/is a node-redis client\. .* Pass its URL instead/);
   });
 
   test('points from ioredis-mock to the memory store', () => {

@@ -33,7 +33,7 @@ function refuseOtherClient(source: object): void {
   }
   if ('isOpen' in source && 'sendCommand' in source && !('defineCommand' in source)) {
     throw new LockArgumentError(
-      'Option "connection" is a node-redis client, but must be a URL, ioredis options or an ioredis client. ' +
+      'Option "connection" is a node-redis client. It must be a URL, ioredis options or an ioredis client. ' +
         "Pass its URL instead: connection: 'redis://…', or for a Cluster, { cluster: [{ host, port }] }.",
       'connection',
     );
