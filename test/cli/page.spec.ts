@@ -38,6 +38,6 @@ describe('The page on the command line', () => {
         .map(({ flags }) => `${command.name()} ${flags.replace(/^-\w, /, '')}`),
     );
     expect(cells('Flags', 1)).toEqual(common);
-    expect(cells('Flags of one command', 2).sort()).toEqual(own.sort());
+    expect(cells('Command flags', 2).sort()).toEqual(own.sort());
   });
 });

@@ -14,8 +14,8 @@ function prometheusName({ name, kind }: Metric): string {
 
 describe('The page on telemetry', () => {
   test.each([
-    ['Of locks', ['template', 'mode', 'client']],
-    ['Of clients', ['client']],
+    ['Lock metrics', ['template', 'mode', 'client']],
+    ['Client metrics', ['client']],
   ])('%s: has the metrics of the code', (heading, common) => {
     const metrics = Object.values<Metric>(METRICS).filter(
       ({ attributes }) => attributes.includes('template') === common.includes('template'),
