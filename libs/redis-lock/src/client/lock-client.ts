@@ -16,6 +16,8 @@ import { resolveFenceOptions, type FenceOptions } from './options/fence-options.
 import { splitIdempotentOptions, type IdempotentOptions } from './options/idempotent-options.js';
 import { resolveJoinSettings, type JoinOptions } from './options/join-options.js';
 import { runOutsideContext } from '../shared/async-context.js';
+import type { TryRunResult } from './running/try-run.js';
+import { TASK_PREFIX } from './tasks/scheduled-task.js';
 
 /**
  * Acquires locks, renews their leases and releases them. Create one with `createLockClient`; in Nest, inject
@@ -98,6 +100,22 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     options: GuardOptions = {},
   ): (...args: Args) => Promise<Result | undefined> {
     return guardTask(this, name, work, options);
+  }
+
+  /**
+   * Runs a scheduled task now, on this node, unless it's running anywhere. The run belongs to no tick and isn't retried.
+   * @param name the name that was passed to `@CronLocked` or {@link guard}.
+   * @returns the task's result, or the reason why it didn't run.
+   * @throws the same errors as `tryRun`. LockArgumentError if this client has no such task.
+   */
+  async runTask(name: string): Promise<TryRunResult<unknown>> {
+    const key = TASK_PREFIX + LockKey.of(name).text;
+    const task = this.tasks.find(key);
+    if (task) return task.runNow();
+    throw new LockArgumentError(
+      `runTask: there is no task named "${name}". Use the name given to @CronLocked or guard, once the application has started.`,
+      key,
+    );
   }
 
   /**

@@ -45,6 +45,9 @@ export type {
   ObservedLock,
   Refused,
   StoreCommand,
+  RecordedRun,
+  TaskHistory,
+  TaskProblemCount,
   TaskRun,
 } from '../shared/telemetry.js';
 export type { HotKey } from '../engine/observing/hot-keys.js';
@@ -71,7 +74,9 @@ export { LockAnswerNotKeptError, type AnswerNotKeptReason } from '../shared/answ
 export type { LockHolder } from '../shared/holder-text.js';
 export { ReadWriteLock, type ReadWriteState } from '../client/kinds/read-write-lock.js';
 export { Semaphore, type PermitOptions, type SemaphoreState } from '../client/kinds/semaphore.js';
-export type { TaskOptions } from '../client/tasks/scheduled-task.js';
+export type { TaskOptions } from '../client/tasks/task-options.js';
+export type { CronJobLike } from '../client/tasks/task-watch.js';
+export { currentTask, type CurrentTask } from '../client/tasks/current-task.js';
 export type { ElectionCallbacks, RevocationReason } from '../client/kinds/leader-term.js';
 export type { TryRunResult } from '../client/running/try-run.js';
 export {

@@ -216,6 +216,10 @@ export interface TaskRow {
   readonly key: string;
   /** The last runs, the latest first. */
   readonly runs: readonly TaskRun[];
+  /** The latest report of missed ticks. */
+  readonly missed?: { readonly tick: number; readonly count: number } | undefined;
+  /** When the last successful run ended. */
+  readonly lastSuccess?: number | undefined;
   /** Where the last tick was skipped, because another process had it. */
   readonly skipped: readonly {
     readonly at: number;
@@ -231,6 +235,12 @@ export interface TaskRun {
   /** How long it took; absent while it runs. */
   readonly ms?: number;
   readonly failed: boolean;
+  /** Whether its node died or lost the lock. It has no `ms` then. */
+  readonly abandoned?: boolean;
+  /** Whether it failed and was the last attempt at its tick. */
+  readonly exhausted?: boolean;
+  readonly tick?: number;
+  readonly attempt?: number;
   readonly host: string;
   readonly pid: number;
 }

@@ -31,6 +31,10 @@ export interface ClientTelemetry {
   renewed?(lock: ObservedLock, error: unknown): void;
   /** A scheduled task was due on this node. */
   taskDue?(run: TaskRun): void;
+  /** Ticks of a task with `catchUp` or `attempts` didn't run as planned. */
+  taskProblem?(problem: TaskProblemCount): void;
+  /** This node has read or written the record of such a task. */
+  taskRecorded?(history: TaskHistory): void;
   /** The store has answered a command, or failed to. */
   answered?(command: StoreCommand): void;
   /** The client has closed. Nothing is reported any more. */
@@ -130,6 +134,42 @@ export interface TaskRun {
   readonly outcome: 'run' | 'skipped' | 'failed';
   /** Why it was skipped. */
   readonly code?: LockErrorCode;
+}
+
+/** Ticks that didn't run as planned; see the events of the same names. */
+export interface TaskProblemCount {
+  readonly template: string;
+  readonly kind: 'missed' | 'abandoned' | 'exhausted';
+  readonly count: number;
+}
+
+/** The runs of a task on all nodes. */
+export interface TaskHistory {
+  readonly template: string;
+  /** When its last successful run ended, in ms since 1970. */
+  readonly lastSuccess: number | undefined;
+  /** The latest report of missed ticks. */
+  readonly missed?: { readonly tick: number; readonly count: number } | undefined;
+  /** The last few, the latest first. */
+  readonly runs: readonly RecordedRun[];
+}
+
+/** One run of a scheduled task. */
+export interface RecordedRun {
+  /** When it began, in ms since 1970. */
+  readonly at: number;
+  /** How long it took; absent while it runs, and if it was abandoned. */
+  readonly ms?: number;
+  readonly failed: boolean;
+  /** Whether its node died or lost the lock. */
+  readonly abandoned?: boolean;
+  /** Whether it failed and was the last attempt at its tick. */
+  readonly exhausted?: boolean;
+  readonly host: string;
+  readonly pid: number;
+  /** Absent for a run by hand, as is `attempt`. */
+  readonly tick?: number;
+  readonly attempt?: number;
 }
 
 /** A command that was sent to the store. */

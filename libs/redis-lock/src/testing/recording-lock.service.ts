@@ -6,6 +6,7 @@ import { LockKey, type LockKeys } from '../client/key/lock-key.js';
 import type { LockOptions } from '../client/options/lock-options.js';
 import type { TryRunResult } from '../client/running/try-run.js';
 import { LockService } from '../nest/service/lock.service.js';
+import type { ScopeHandle } from '../engine/holding/scope-handle.js';
 
 /** A recorded call. */
 export interface RecordedCall {
@@ -83,9 +84,10 @@ export class RecordingLockService extends LockService {
     key: LockKey,
     options: LockOptions,
     rest: (minHoldMs: number) => number,
-  ): Promise<LockHandle> {
+    retryMs?: number,
+  ): Promise<ScopeHandle> {
     this.record('acquire', key, options);
-    return super.acquireTask(key, options, rest);
+    return super.acquireTask(key, options, rest, retryMs);
   }
 
   override async tryAcquire(key: LockKeys, options?: LockOptions): Promise<LockHandle | null> {

@@ -92,7 +92,7 @@ export class StoredResults {
    * Retries for as long as the lock is held. A call that has lost its lock stores nothing, and finds out when it
    * releases.
    */
-  private async write({ key, hold }: ScopeHandle, answer: string, keepMs: number): Promise<void> {
+  async write({ key, hold }: ScopeHandle, answer: string, keepMs: number): Promise<void> {
     const { member, token } = hold.lease;
     while (!hold.checkLoss()) {
       try {

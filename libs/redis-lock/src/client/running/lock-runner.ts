@@ -190,7 +190,7 @@ export class LockRunner {
     options: LockOptions,
     rest: (minHoldMs: number) => number,
     retryMs?: number,
-  ): Promise<LockHandle> {
+  ): Promise<ScopeHandle> {
     const { settings } = this.prepare(key, options, this.parts.settings.lock);
     return this.engine.acquire(key, {
       ...settings,

@@ -1,18 +1,24 @@
 import type { LockLogger } from '../../shared/logger.js';
 import type { LockKey } from '../key/lock-key.js';
+import type { TryRunResult } from './try-run.js';
+
+interface Runnable {
+  runNow(): Promise<TryRunResult<unknown>>;
+}
 
 interface Named {
-  /** Each task has a key object of its own, which lives as long as the task does. */
-  readonly key: WeakRef<LockKey>;
+  readonly runnable: WeakRef<Runnable>;
   readonly task: string;
   readonly isReplaceable: boolean;
 }
 
-/** Warns if two scheduled tasks have the same key, because each would skip its run while the other is running. */
+/** A client's scheduled tasks. Warns if two have the same key, because each would skip its run during the other's. */
 export class TaskNames {
+  /** Looks up a job in the application's scheduler, if there is one. */
+  findJob: ((name: string) => { readonly cronTime: unknown } | undefined) | undefined;
   private readonly latest = new Map<string, Named>();
   private readonly dropped = new FinalizationRegistry<string>((text) => {
-    if (!this.latest.get(text)?.key.deref()) this.latest.delete(text);
+    if (!this.find(text)) this.latest.delete(text);
   });
 
   constructor(private readonly logger: LockLogger) {}
@@ -23,11 +29,11 @@ export class TaskNames {
    * @param task names the task in messages: `Jobs.report`.
    * @returns what a replaceable task calls before each run.
    */
-  add(key: LockKey, task: string, isReplaceable = false): () => void {
+  add(key: LockKey, runnable: Runnable, task: string, isReplaceable = false): () => void {
     const other = this.latest.get(key.text);
-    const own: Named = { key: new WeakRef(key), task, isReplaceable };
+    const own: Named = { runnable: new WeakRef(runnable), task, isReplaceable };
     this.latest.set(key.text, own);
-    this.dropped.register(key, key.text);
+    this.dropped.register(runnable, key.text);
     if (other && !(other.isReplaceable && isReplaceable)) this.warn(key, other, own);
     let hasWarned = false;
     return () => {
@@ -36,6 +42,11 @@ export class TaskNames {
       hasWarned = true;
       this.warn(key, own, latest);
     };
+  }
+
+  /** The latest task with this key. */
+  find(key: string): Runnable | undefined {
+    return this.latest.get(key)?.runnable.deref();
   }
 
   private warn({ text }: LockKey, first: Named, second: Named): void {

@@ -6,7 +6,7 @@ export type TryRunResult<T> =
   { readonly ran: true; readonly value: T } | { readonly ran: false; readonly reason: 'busy' | 'timeout' };
 
 /** Turns LockBusyError and LockTimeoutError into a reason, and rethrows all other errors. */
-export async function orNotObtained(lock: Promise<LockHandle>): Promise<LockHandle | 'busy' | 'timeout'> {
+export async function orNotObtained<Lock extends LockHandle>(lock: Promise<Lock>): Promise<Lock | 'busy' | 'timeout'> {
   try {
     return await lock;
   } catch (error) {

@@ -3,8 +3,11 @@ import { parseDuration, type Duration } from '../../shared/duration.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseNoObject } from '../../shared/refuse.js';
-import { ScheduledTask, type TaskOptions } from './scheduled-task.js';
+import { ScheduledTask } from './scheduled-task.js';
 import { now } from '../../shared/clock.js';
+import { RegisteredTask } from './registered-task.js';
+import { needsCron, type TaskOptions } from './task-options.js';
+import type { CronJobLike } from './task-watch.js';
 
 /** Options of `guard`, for a scheduled task that you create at runtime. */
 export interface GuardOptions extends TaskOptions {
@@ -13,6 +16,11 @@ export interface GuardOptions extends TaskOptions {
    * `CronJob` doesn't need this option, because its schedule is known.
    */
   every?: Duration;
+  /**
+   * Returns the task's `CronJob`. `catchUp` and `attempts` need it to recover after a restart, before the job has fired.
+   * In Nest, the default is the job that `SchedulerRegistry` has under the task's name.
+   */
+  job?: () => CronJobLike | undefined;
 }
 
 /** How many periods of a schedule are checked to find the shortest one. */
@@ -36,23 +44,39 @@ export function guardTask<Args extends unknown[], Result>(
     throw new LockArgumentError(`${where}: the work must be a function; the options come last.`, where);
   }
   refuseNoObject(guardOptions, where);
-  const { every, ...options } = guardOptions;
+  const { every, job, ...options } = guardOptions;
   const task = new ScheduledTask(name, options, where);
   const periodMs = every === undefined ? undefined : parseDuration(every, 'every', where, { min: 1 });
-  const warnIfReplaced = locks.tasks.add(task.key, where, true);
+  if (task.recovery && every !== undefined) throw new LockArgumentError(needsCron(where), where);
+  if (job !== undefined && typeof job !== 'function') {
+    throw new LockArgumentError(`${where}: option "job" must be a function that returns the CronJob.`, where);
+  }
+  let firedBy: CronJobLike | undefined;
+  // Once the task has been replaced, the job with its name belongs to its successor.
+  const findJob = (): CronJobLike | undefined =>
+    locks.tasks.find(task.key.text) === registered ? (job?.() ?? firedBy ?? locks.tasks.findJob?.(name)) : firedBy;
+  const source = { called: where, job: findJob, work: (): unknown => Reflect.apply(work, findJob(), []) };
+  const registered: RegisteredTask = new RegisteredTask(locks, task, source, true);
   task.warnOfSkippedTicks(locks.logger, where, periodMs);
   let isKnown = false;
+  let hasWarned = false;
 
   return async function (this: unknown, ...args: Args): Promise<Result | undefined> {
-    warnIfReplaced();
+    if (task.recovery && !hasWarned && !findJob()) {
+      hasWarned = true;
+      locks.logger.warn(
+        `${where} can't recover after a restart, because it doesn't know its CronJob. Set the option "job".`,
+      );
+    }
     let tick: ScheduledCall = { ...NO_TICK, periodMs };
-    const time = (this as { readonly cronTime?: unknown } | null | undefined)?.cronTime;
+    const caller = this as CronJobLike | null | undefined;
+    if (isCronTime(caller?.cronTime)) firedBy = caller;
+    const time = caller?.cronTime ?? (task.recovery || job ? findJob()?.cronTime : undefined);
     if (isCronTime(time)) {
       if (!isKnown) task.warnOfSkippedTicks(locks.logger, where, shortestPeriod(time));
       isKnown = true;
       tick = tickOf(time, now().wall);
     }
-    const lock = await task.acquire(locks, where, tick);
-    return lock && locks.complete(lock, () => task.run(locks, () => work.apply(this, args)), options.onLost);
+    return registered.call(tick, () => work.apply(this, args));
   };
 }

@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { LockEventEmitter } from '../../engine/common/lock-events.js';
-import type { LockHandle } from '../../engine/common/lock-handle.js';
-import { ScheduledTask, type TaskLocks } from './scheduled-task.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import { ScheduledTask } from './scheduled-task.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 
 const TICK = Date.UTC(2026, 0, 1);
@@ -10,17 +9,13 @@ const TICK = Date.UTC(2026, 0, 1);
 async function restAfter(lateMs: number, periodMs: number): Promise<number | undefined> {
   jest.setSystemTime(TICK + lateMs);
   let restMs: number | undefined;
-  const locks: TaskLocks = {
-    events: new LockEventEmitter({ warn: () => undefined }),
-    logger: { warn: () => undefined },
-    engine: { monitor: { taskDue: () => undefined }, isShuttingDown: false },
-    takeTick: async () => ({ release: async () => 'released' }) as unknown as ScopeHandle,
+  const locks: Pick<LockRunner, 'acquireTask'> = {
     acquireTask: async (_key, _options, rest) => {
       restMs = rest(1_000);
-      return {} as LockHandle;
+      return {} as ScopeHandle;
     },
   };
-  await new ScheduledTask('report', { minHold: '1s' }, 'report').acquire(locks, 'report', { tick: TICK, periodMs });
+  await new ScheduledTask('report', { minHold: '1s' }, 'report').lock(locks as LockRunner, { tick: TICK, periodMs });
   return restMs;
 }
 

@@ -1,19 +1,17 @@
 import { NO_TICK, TICK_WINDOW_MS, type ScheduledCall } from './tick.js';
-import type { LockEventEmitter } from '../../engine/common/lock-events.js';
 import type { LockLogger } from '../../shared/logger.js';
-import type { Monitor } from '../../engine/observing/monitor.js';
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import { asCall } from '../../engine/common/lock-handle.js';
 import { LockKey } from '../key/lock-key.js';
-import type { AccessOptions, LockOptions } from '../options/lock-options.js';
+import type { LockOptions } from '../options/lock-options.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../options/lock-settings.js';
 import { mayPass } from '../../engine/common/retries.js';
 import { type LockSettings } from '../../engine/common/settings.js';
-import { isLockError, LockShutdownError, type LockError } from '../../shared/lock.errors.js';
+import { isLockError, LockShutdownError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { time } from '../../shared/time.js';
-
-/** Lock options of a scheduled task. `wait` defaults to 0, a single attempt. */
-export type TaskOptions = Omit<AccessOptions, 'signal' | 'reentrant'>;
+import type { LockRunner } from '../running/lock-runner.js';
+import { runsByLock, type CurrentTask } from './current-task.js';
+import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } from './task-options.js';
 
 /** Starts the key of every scheduled task. */
 export const TASK_PREFIX = 'scheduler:';
@@ -27,7 +25,7 @@ const FREE_MS = 500;
 const RETRY_MS = TICK_WINDOW_MS / 2;
 
 /** The lock of a tick stays closed until no node can arrive later, however far its clock is behind. */
-const TICK_SETTINGS = {
+export const TICK_SETTINGS = {
   ttlMs: TICK_WINDOW_MS,
   waitMs: 0,
   minHoldMs: TICK_WINDOW_MS,
@@ -36,21 +34,6 @@ const TICK_SETTINGS = {
   silent: true,
 } satisfies Partial<LockSettings>;
 
-/** What a task needs from the client. */
-export interface TaskLocks {
-  readonly events: LockEventEmitter;
-  readonly logger: LockLogger;
-  /** Acquires the lock of the task itself. `rest` computes its `minHold` from the one in the options. */
-  acquireTask(
-    key: LockKey,
-    options: LockOptions,
-    rest: (minHoldMs: number) => number,
-    retryMs?: number,
-  ): Promise<LockHandle>;
-  takeTick(key: LockKey, own: Partial<LockSettings>): Promise<ScopeHandle>;
-  readonly engine: { readonly monitor: Pick<Monitor, 'taskDue'>; readonly isShuttingDown: boolean };
-}
-
 /**
  * A task that's due on every node and runs on one. Each tick has its own lock, which is named after the tick's nominal
  * time and stays closed for a minute. So a node whose clock is behind finds it taken, however short the work was. The
@@ -58,6 +41,8 @@ export interface TaskLocks {
  */
 export class ScheduledTask {
   readonly key: LockKey;
+  readonly recovery: Recovery | undefined;
+  readonly options: LockOptions;
   private readonly minHoldMs: number;
 
   /**
@@ -65,13 +50,32 @@ export class ScheduledTask {
    * @throws LockArgumentError for an invalid name or option.
    */
   constructor(
-    name: string,
-    private readonly options: TaskOptions,
+    private readonly name: string,
+    options: TaskOptions,
     where: string,
   ) {
     this.key = LockKey.compose([TASK_PREFIX + LockKey.of(name).text], []);
     this.tickKey(0);
-    this.minHoldMs = resolveLockSettings(options, DEFAULT_SETTINGS, where, { at: 'task', where }).minHoldMs;
+    const settings = resolveLockSettings(options, DEFAULT_SETTINGS, where, {
+      at: 'task',
+      where,
+      extra: RECOVERY_OPTIONS,
+    });
+    this.minHoldMs = settings.minHoldMs;
+    const { catchUp, attempts, ...lockOptions } = options;
+    this.options = lockOptions;
+    this.recovery = resolveRecovery({ catchUp, attempts }, Math.max(RETRY_MS, settings.waitMs), where);
+  }
+
+  /** Runs the work if this node gets the call's locks. It keeps no record. */
+  async call<T>(
+    locks: LockRunner,
+    task: string,
+    call: ScheduledCall,
+    work: () => T | PromiseLike<T>,
+  ): Promise<T | undefined> {
+    const lock = await this.acquire(locks, task, call);
+    return lock && this.complete(locks, lock, task, work, { tick: call.tick, attempt: 1 });
   }
 
   /**
@@ -80,10 +84,10 @@ export class ScheduledTask {
    * @throws LockArgumentError
    */
   async acquire(
-    locks: TaskLocks,
+    locks: LockRunner,
     task: string,
     { tick, periodMs }: ScheduledCall = NO_TICK,
-  ): Promise<LockHandle | undefined> {
+  ): Promise<ScopeHandle | undefined> {
     const isScheduled = (tick ?? periodMs) !== undefined;
     if (isScheduled && locks.engine.isShuttingDown) return this.skip(locks, task, new LockShutdownError(this.key.text));
     const until = retriedUntil(tick, periodMs);
@@ -99,14 +103,17 @@ export class ScheduledTask {
     }
     try {
       const { wait = 0 } = this.options;
-      const rest = (minHoldMs: number): number => restOf(minHoldMs, tick, periodMs);
-      const acquire = async (within: TaskOptions['wait']): Promise<LockHandle> =>
-        locks.acquireTask(this.key, { ...this.options, wait: within }, rest, retryMs());
+      const acquire = async (within: TaskOptions['wait']): Promise<ScopeHandle> =>
+        this.lock(locks, { tick, periodMs }, within, retryMs());
       const lock = await acquire(wait).catch(async (error: unknown) => {
         // The outage has outlasted `wait`, but not the tick.
         if (wait !== 0 && mayPass(error) && (retryMs() ?? 0) > 0) return acquire(0);
         throw error;
       });
+      if (isScheduled && locks.engine.isShuttingDown) {
+        await lock.releaseUnused();
+        throw new LockShutdownError(this.key.text);
+      }
       await taken?.release();
       return lock;
     } catch (error) {
@@ -116,8 +123,30 @@ export class ScheduledTask {
     }
   }
 
-  /** Does the work of a run that this node has, and reports how it ended. */
-  async run<T>(locks: TaskLocks, work: () => T | PromiseLike<T>): Promise<T> {
+  /** Acquires the lock of the task itself. Without a call, it's for a run by hand, to which `minHold` doesn't apply. */
+  async lock(
+    locks: LockRunner,
+    call: ScheduledCall | undefined,
+    wait = this.options.wait ?? 0,
+    retryMs?: number,
+  ): Promise<ScopeHandle> {
+    const rest = (minHoldMs: number): number => (call ? restOf(minHoldMs, call.tick, call.periodMs) : 0);
+    return locks.acquireTask(this.key, { ...this.options, wait }, rest, retryMs);
+  }
+
+  /** Does the work of a run that this node has, reports how it ended, and releases the lock. */
+  async complete<T>(
+    locks: LockRunner,
+    lock: ScopeHandle,
+    task: string,
+    work: () => T | PromiseLike<T>,
+    run?: Omit<CurrentTask, 'name'>,
+  ): Promise<T> {
+    runsByLock.set(lock, { name: this.name, tick: run?.tick, attempt: run?.attempt ?? 1 });
+    return locks.complete(asCall(lock, { name: task }), async () => this.run(locks, work), this.options.onLost);
+  }
+
+  private async run<T>(locks: LockRunner, work: () => T | PromiseLike<T>): Promise<T> {
     const { template } = this.key;
     try {
       const result = await work();
@@ -141,24 +170,26 @@ export class ScheduledTask {
     );
   }
 
-  private tickKey(tick: number): LockKey {
+  /** The key of a tick's own lock. */
+  tickKey(tick: number): LockKey {
     return LockKey.of(`${this.key.text}:${new Date(tick).toISOString()}`);
   }
 
-  private skip(locks: TaskLocks, task: string, error: unknown, tick?: number): undefined {
-    const { logger, events } = locks;
+  /** Reports that an error kept this node from running the task. Rethrows one that is no reason to skip. */
+  skip(locks: LockRunner, task: string, error: unknown, tick?: number): undefined {
+    const { logger } = locks;
     if (!isLockError(error) || !isReasonToSkip(error)) throw error;
     if (error.code === 'LOCK_UNAVAILABLE') {
       logger.warn(`${task} was skipped, because nobody can tell whether another node runs it. ${error.message}`);
     }
+    return this.skipped(locks, error.code, error.code === 'LOCK_BUSY' ? tick : undefined);
+  }
+
+  /** Reports a skipped run. `tick` is set if that tick was already taken. */
+  skipped(locks: LockRunner, code: LockErrorCode, tick?: number): undefined {
     const { text, template } = this.key;
-    locks.engine.monitor.taskDue({ template, outcome: 'skipped', code: error.code });
-    events.tell('skipped', {
-      key: text,
-      template,
-      code: error.code,
-      tick: error.code === 'LOCK_BUSY' ? tick : undefined,
-    });
+    locks.engine.monitor.taskDue({ template, outcome: 'skipped', code });
+    locks.events.tell('skipped', { key: text, template, code, tick });
   }
 }
 
@@ -186,6 +217,7 @@ function restOf(minHoldMs: number, tick: number | undefined, periodMs: number | 
   return Math.max(0, Math.floor(Math.min(minHoldMs, longestMs)));
 }
 
-function isReasonToSkip({ code }: LockError): boolean {
+/** Whether the error means that this node can't have the lock now. */
+export function isReasonToSkip({ code }: LockError): boolean {
   return code === 'LOCK_BUSY' || code === 'LOCK_TIMEOUT' || code === 'LOCK_UNAVAILABLE' || code === 'LOCK_SHUTDOWN';
 }

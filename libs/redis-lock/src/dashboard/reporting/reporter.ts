@@ -10,6 +10,7 @@ import type {
   HoldTelemetry,
   ObservedLock,
   Refused,
+  TaskHistory,
   TaskRun,
 } from '../../shared/telemetry.js';
 import type { PeerSubscription } from '../../store/lock-store.js';
@@ -55,6 +56,10 @@ export class Reporter implements ClientTelemetry {
   taskDue({ template, outcome, code = 'LOCK_BUSY' }: TaskRun): void {
     if (outcome === 'failed') this.tasks.failed(template);
     if (outcome === 'skipped') this.tasks.skipped(template, code);
+  }
+
+  taskRecorded(history: TaskHistory): void {
+    this.tasks.recorded(history);
   }
 
   /** What a page gets to know. */

@@ -1,14 +1,10 @@
 import type { TraceStore } from '../../store/lock-store.js';
 import type { TaskRow, TaskRun } from '../frames.js';
+import { historyKey, KEPT_MS, KEPT_RUNS, lastSuccessOf, parseHistory } from '../../client/tasks/task-record.js';
+import type { TaskHistory } from '../../shared/telemetry.js';
 
-/** How many runs of a task are remembered. */
-const RUNS = 5;
-
-/** How many tasks are. Their names may come from the data of an application. */
+/** How many tasks are remembered. Their names may come from the data of an application. */
 const TASKS = 200;
-
-/** How long the runs are kept in the store, in ms: a monthly task is still there after a deployment. */
-const KEPT_MS = 35 * 24 * 3_600_000;
 
 /** The shortest time between two writes about one task, in ms. One that runs so often soon runs again. */
 const WRITTEN_EVERY_MS = 60_000;
@@ -19,6 +15,8 @@ interface Log {
   runs: Run[];
   skipped: TaskRow['skipped'];
   writtenAt: number;
+  lastSuccess?: number | undefined;
+  record?: TaskHistory;
 }
 
 /** Remembers the last runs of the scheduled tasks, also after the processes that ran them are gone. */
@@ -33,18 +31,25 @@ export class TaskLog {
   /** There is such a task, which may not have run in this process yet. */
   async knows(key: string): Promise<void> {
     const log = this.of(key);
-    const text = await this.store.readTrace?.(placeOf(key));
-    if (text !== undefined) log.runs = latestOf([...log.runs, ...(JSON.parse(text) as Run[])], RUNS);
+    const text = await this.store.readTrace?.(historyKey(key));
+    log.runs = latestOf([...log.runs, ...parseHistory(text)], KEPT_RUNS);
+    log.lastSuccess ??= lastSuccessOf(log.runs);
+  }
+
+  /** The task keeps its own record, which takes the place of this log. */
+  recorded(history: TaskHistory): void {
+    this.of(history.template).record = history;
   }
 
   /** A run has begun. Returns what to call when it's over. */
   begins(key: string): () => void {
     const log = this.of(key);
     const run: Run = { at: Date.now(), failed: false, ...this.where };
-    log.runs = latestOf([run, ...log.runs], RUNS);
+    log.runs = latestOf([run, ...log.runs], KEPT_RUNS);
     return () => {
       run.ms = Date.now() - run.at;
-      this.keep(key, log);
+      if (!run.failed) log.lastSuccess = run.at + run.ms;
+      if (!log.record) this.keep(key, log);
     };
   }
 
@@ -59,7 +64,10 @@ export class TaskLog {
   }
 
   rows(): TaskRow[] {
-    return [...this.byKey].map(([key, { runs, skipped }]) => ({ key, runs, skipped }));
+    return [...this.byKey].map(([key, log]) => {
+      const { runs, lastSuccess } = log.record ?? log;
+      return { key, runs, skipped: log.skipped, lastSuccess, missed: log.record?.missed };
+    });
   }
 
   /** If that fails, the run is remembered in this process only. */
@@ -67,7 +75,7 @@ export class TaskLog {
     if (Date.now() - log.writtenAt < WRITTEN_EVERY_MS) return;
     log.writtenAt = Date.now();
     const text = JSON.stringify(log.runs);
-    this.store.keepTrace?.({ key: placeOf(key), text, keepMs: KEPT_MS }).catch(() => undefined);
+    this.store.keepTrace?.({ key: historyKey(key), text, keepMs: KEPT_MS }).catch(() => undefined);
   }
 
   private of(key: string): Log {
@@ -83,11 +91,9 @@ export class TaskLog {
 
 /** The latest runs, each of them once: several processes remember the same ones. */
 export function latestOf<Run extends TaskRun>(runs: readonly Run[], count: number): Run[] {
-  const unique = new Map(runs.map((run) => [`${run.at} ${run.host} ${run.pid}`, run]));
+  // A process may not have heard yet that a run is over.
+  const isOver = (run: Run): number => Number(run.ms !== undefined || run.failed);
+  const overLast = [...runs].sort((one, other) => isOver(one) - isOver(other));
+  const unique = new Map(overLast.map((run) => [`${run.at} ${run.host} ${run.pid}`, run]));
   return [...unique.values()].sort((one, other) => other.at - one.at).slice(0, count);
-}
-
-/** Where the store keeps the runs: with the traces, under a name that is no lock's. */
-function placeOf(key: string): string {
-  return `${key}:runs`;
 }

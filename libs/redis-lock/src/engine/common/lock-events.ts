@@ -47,6 +47,15 @@ export interface LockEvents {
    * the lock.
    */
   skipped: [LockEvent & { readonly code: LockErrorCode; readonly tick: number | undefined }];
+  /**
+   * No node started the ticks from `firstTick` to `tick`, and none will. `count` stops at 100. Like `abandoned` and
+   * `exhausted`, it's emitted on one node, for tasks with `catchUp` or `attempts`.
+   */
+  missed: [LockEvent & { readonly tick: number; readonly firstTick: number; readonly count: number }];
+  /** The node that ran this attempt at a tick died or lost its lock. */
+  abandoned: [LockEvent & { readonly tick: number; readonly attempt: number }];
+  /** The last attempt at a tick has failed. `cause` is what it threw; undefined if it was abandoned. */
+  exhausted: [LockEvent & { readonly tick: number; readonly attempt: number; readonly cause: unknown }];
   /** A renewal failed. Nothing is lost yet: it's retried until `remainingMs` have passed. */
   renewalFailed: [LockEvent & { readonly fencingToken: number; readonly remainingMs: number; readonly cause: unknown }];
   /** A lock without `maxHold` has been held for a minute. The work takes long, or never returns. */

@@ -5,6 +5,8 @@ import type {
   ExpectedLock,
   ObservedLock,
   StoreCommand,
+  TaskHistory,
+  TaskProblemCount,
   TaskRun,
 } from '../../shared/telemetry.js';
 import { labelOf, type KeyName } from '../common/key-name.js';
@@ -115,6 +117,14 @@ export class Monitor {
 
   taskDue(run: TaskRun): void {
     this.tell((everybody) => everybody.taskDue?.(run));
+  }
+
+  taskProblem(problem: TaskProblemCount): void {
+    this.tell((everybody) => everybody.taskProblem?.(problem));
+  }
+
+  taskRecorded(history: TaskHistory): void {
+    this.tell((everybody) => everybody.taskRecorded?.(history));
   }
 
   answered(command: StoreCommand): void {

@@ -13,6 +13,8 @@ export function together(all: readonly ClientTelemetry[], complain: Complain): C
       ),
     renewed: (lock, error) => void each(all, complain, (one) => one.renewed?.(lock, error)),
     taskDue: (run) => void each(all, complain, (one) => one.taskDue?.(run)),
+    taskProblem: (problem) => void each(all, complain, (one) => one.taskProblem?.(problem)),
+    taskRecorded: (history) => void each(all, complain, (one) => one.taskRecorded?.(history)),
     answered: (command) => void each(all, complain, (one) => one.answered?.(command)),
     closed: () => void each(all, complain, (one) => one.closed?.()),
   };

@@ -1,10 +1,11 @@
-import { ScheduledTask, type TaskOptions } from '../../client/tasks/scheduled-task.js';
+import { ScheduledTask } from '../../client/tasks/scheduled-task.js';
 import { promiseOf } from '../locked/locked-kinds.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/locked-method.js';
 import { checkOptions, type LockedDecorator, type LockedOptions } from '../locked/locked.decorator.js';
 import { tickNow } from './cron-times.js';
-import { asCall } from '../../engine/common/lock-handle.js';
+import { RECOVERY_OPTIONS, type TaskOptions } from '../../client/tasks/task-options.js';
+import { TaskMethod } from './task-method.js';
 
 /** Options of a scheduled task. */
 export interface CronLockedOptions extends TaskOptions, Pick<LockedOptions, 'instance'> {}
@@ -21,7 +22,9 @@ export interface CronLockedOptions extends TaskOptions, Pick<LockedOptions, 'ins
  *   within that time skip it.
  *
  * If you call the method yourself within a minute after a tick, the call belongs to that tick. Otherwise, it runs
- * unless the task is already running.
+ * unless the task is already running. `LockService.runTask` runs it at any time, and tells you whether it ran.
+ *
+ * With `catchUp`, a tick that no node started runs late. With `attempts`, a run that throws or whose node dies is retried.
  *
  * @param name the name of the task. Its key is `scheduler:<name>`, and that of a tick `scheduler:<name>:<time>`.
  * @param options `wait` defaults to 0, a single attempt. A `minHold` of up to one period ends before the next tick. A
@@ -38,18 +41,18 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
   return (target, property, descriptor) => {
     const method = decoratedMethod('@CronLocked', target, property, descriptor);
     const { called, where } = method;
-    const { instance, ...checked } = checkOptions(options, where, ['instance']);
+    const { instance, ...checked } = checkOptions(options, where, ['instance', ...RECOVERY_OPTIONS]);
     const task = new ScheduledTask(name, checked, where);
     lockMethod(method, {
       key: task.key.text,
-      options: checked,
+      options: task.options,
       instance,
       hasClassDefaults: false,
       task,
       call: async (locks, call, _args, self) => {
-        const lock = await task.acquire(locks, called, tickNow(locks, self, property));
-        const work = (): Promise<unknown> => task.run(locks, () => promiseOf(call, called));
-        return lock && locks.complete(asCall(lock, { name: called }), work, checked.onLost);
+        const due = tickNow(locks, self, property);
+        const work = async (): Promise<unknown> => promiseOf(call, called);
+        return TaskMethod.of(locks, task)?.call(due, work) ?? task.call(locks, called, due, work);
       },
     });
   };

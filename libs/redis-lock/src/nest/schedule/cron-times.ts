@@ -3,10 +3,16 @@ import { isCronTime, NO_TICK, tickOf, type CronTimeLike, type ScheduledCall } fr
 import type { LockService } from '../service/lock.service.js';
 import { scheduleOf, type CronMetadata } from './schedule.js';
 import { now } from '../../shared/clock.js';
+import type { CronJobLike } from '../../client/tasks/task-watch.js';
 
 /** The part of `SchedulerRegistry` from @nestjs/schedule that we use. */
 interface JobRegistry {
-  getCronJobs(): ReadonlyMap<string, { readonly cronTime: unknown }>;
+  getCronJobs(): ReadonlyMap<string, CronJobLike>;
+}
+
+/** The part of its `SchedulerOrchestrator`, which alone knows the random name of a job that was given none. */
+interface JobOrchestrator {
+  readonly cronJobs?: Readonly<Record<string, { readonly options?: unknown }>>;
 }
 
 type CronTimeClass = new (cronTime: unknown, timeZone?: string, utcOffset?: number) => unknown;
@@ -18,6 +24,7 @@ type CronTimeClass = new (cronTime: unknown, timeZone?: string, utcOffset?: numb
  */
 export class CronTimes {
   private registry: JobRegistry | undefined;
+  private readonly names = new WeakMap<CronMetadata, string | undefined>();
   private readonly known = new WeakMap<CronMetadata, CronTimeLike | undefined>();
 
   constructor(private readonly modules: ModulesContainer) {}
@@ -27,9 +34,23 @@ export class CronTimes {
     return this.anyJob() !== undefined;
   }
 
-  /** The schedule of a method. For a job with a name, it's the current one. */
+  /** The job that is registered under a name. */
+  jobNamed(name: string | undefined): CronJobLike | undefined {
+    return name === undefined ? undefined : this.findRegistry()?.getCronJobs().get(name);
+  }
+
+  /** The job of a method; undefined until it's created, and once it's deleted. */
+  jobOf(cron: CronMetadata): CronJobLike | undefined {
+    if (!this.names.has(cron) && this.areKnown) {
+      const { cronJobs = {} } = (this.provider('SchedulerOrchestrator', 'cronJobs') ?? {}) as JobOrchestrator;
+      this.names.set(cron, cron.name || Object.keys(cronJobs).find((name) => cronJobs[name]?.options === cron));
+    }
+    return this.jobNamed(this.names.get(cron));
+  }
+
+  /** The current schedule of a method. */
   of(cron: CronMetadata): CronTimeLike | undefined {
-    const job = cron.name === undefined ? undefined : this.findRegistry()?.getCronJobs().get(cron.name);
+    const job = this.jobOf(cron);
     if (isCronTime(job?.cronTime)) return job.cronTime;
     const any = this.known.has(cron) ? undefined : this.anyJob();
     if (any) this.known.set(cron, likeThat(any.cronTime, cron));
@@ -42,13 +63,13 @@ export class CronTimes {
   }
 
   private findRegistry(): JobRegistry | undefined {
-    if (this.registry) return this.registry;
+    return (this.registry ??= this.provider('SchedulerRegistry', 'getCronJobs') as JobRegistry | undefined);
+  }
+
+  private provider(className: string, member: string): unknown {
     for (const { providers } of this.modules.values()) {
       for (const { name, instance } of providers.values()) {
-        const found = instance as Partial<JobRegistry> | null | undefined;
-        if (name === 'SchedulerRegistry' && typeof found?.getCronJobs === 'function') {
-          return (this.registry = found as JobRegistry);
-        }
+        if (name === className && member in Object(instance)) return instance;
       }
     }
     return undefined;

@@ -1,4 +1,4 @@
-import type { OnApplicationBootstrap, OnApplicationShutdown } from '@nestjs/common';
+import type { OnApplicationBootstrap, OnApplicationShutdown, Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { methodName } from '../locked/decorated-method.js';
 import { methodLocksOf } from '../locked/method-locks.js';
@@ -9,6 +9,11 @@ import { CronTimes, cronTimesOf } from './cron-times.js';
 import { classesIn } from '../service/classes-in.js';
 import type { LockService } from '../service/lock.service.js';
 import { time } from '../../shared/time.js';
+import { needsCron } from '../../client/tasks/task-options.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
+import { isMock } from '../service/mocked-service.js';
+import { TaskMethod } from './task-method.js';
+import type { CronJobLike } from '../../client/tasks/task-watch.js';
 
 /** How long to wait for the jobs of @nestjs/schedule after the application has started, in ms. */
 const JOBS_WITHIN_MS = 10_000;
@@ -18,6 +23,8 @@ interface Task {
   /** `Jobs.report`. */
   readonly method: string;
   readonly schedule: Schedule;
+  readonly type: Type;
+  readonly name: PropertyKey;
 }
 
 /**
@@ -39,8 +46,10 @@ export class ScheduledTasks implements OnApplicationBootstrap, OnApplicationShut
   }
 
   onApplicationBootstrap(): void {
+    if (isMock(this.locks)) return;
+    this.locks.tasks.findJob = (name): CronJobLike | undefined => this.times.jobNamed(name);
     const tasks = [...this.tasks()];
-    for (const { task, method } of tasks) this.locks.tasks.add(task.key, method);
+    for (const task of tasks) this.register(task);
     for (const { task, method, schedule } of tasks)
       task.warnOfSkippedTicks(this.locks.logger, method, schedule.intervalMs);
     const ofCron = tasks.filter(({ schedule }) => schedule.cron !== undefined);
@@ -51,13 +60,29 @@ export class ScheduledTasks implements OnApplicationBootstrap, OnApplicationShut
     time.clearTimeout(this.timer);
   }
 
+  private register({ task, method, schedule: { cron }, type, name }: Task): void {
+    if (task.recovery && !cron) throw new LockArgumentError(needsCron(method), task.key.text);
+    const job = (): CronJobLike | undefined => cron && this.times.jobOf(cron);
+    TaskMethod.register(this.locks, task, { called: method, job, name, owner: this.singletonOf(type) });
+  }
+
+  private singletonOf(type: Type): object | undefined {
+    for (const { providers, controllers } of this.modules.values()) {
+      for (const wrapper of [...providers.values(), ...controllers.values()]) {
+        const instance = wrapper.instance as object | undefined;
+        if (instance?.constructor === type && wrapper.isDependencyTreeStatic() && !wrapper.isTransient) return instance;
+      }
+    }
+    return undefined;
+  }
+
   private *tasks(): Generator<Task> {
     for (const type of classesIn(this.modules)) {
       for (const [name, locks] of methodLocksOf(type)) {
         for (const { task, instance } of locks) {
           if (!task || instance !== this.instance) continue;
           const schedule = scheduleOf(type.prototype as object, name);
-          yield { task, method: methodName(type, name), schedule };
+          yield { task, method: methodName(type, name), schedule, type, name };
         }
       }
     }

@@ -15,14 +15,18 @@ const NEEDED: readonly unknown[] = [
   'elect',
 ] satisfies (keyof LockService)[];
 
+/** Whether a test has replaced the service. Some mocks inherit from the class, but none runs its constructor. */
+export function isMock(locks: LockService): boolean {
+  return !((locks as unknown) instanceof LockClient && Object.hasOwn(locks, 'engine'));
+}
+
 /**
  * Returns the service for a decorator to use. An automatic mock would skip the locked method without a word, so its
  * empty methods throw a LockArgumentError instead. What a test has stubbed, such as an `acquire` that rejects, works.
  * @param called names the locked method in the message.
  */
 export function refuseEmptyMock(locks: LockService, called: string): LockService {
-  // Some mocks inherit from the class, but none runs its constructor.
-  if ((locks as unknown) instanceof LockClient && Object.hasOwn(locks, 'engine')) return locks;
+  if (!isMock(locks)) return locks;
   return new Proxy(locks, {
     get(mock, name): unknown {
       const member: unknown = Reflect.get(mock, name);

@@ -1,0 +1,60 @@
+import { inspect } from 'node:util';
+import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
+import { numberFromText } from '../../shared/from-text.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
+import type { AccessOptions } from '../options/lock-options.js';
+
+/** Options of a scheduled task. `wait` defaults to 0, a single attempt to get the lock. */
+export interface TaskOptions extends Omit<AccessOptions, 'signal' | 'reentrant'> {
+  /**
+   * Runs a tick that no node started, as long as it's younger than this. Of several missed ticks, only the latest runs.
+   * Needs a cron schedule.
+   */
+  catchUp?: Duration;
+  /**
+   * How many times a tick is started at most, from 1 to 1,000, if its run throws or its node dies. With more than one,
+   * the work must be safe to repeat. Needs a cron schedule.
+   * @default 1
+   */
+  attempts?: number;
+}
+
+/** What a task does about missed ticks and failed runs. */
+export interface Recovery {
+  /** 0 without `catchUp`. */
+  readonly catchUpMs: number;
+  readonly attempts: number;
+  /** How late a node may start a tick that has fired there, even without `catchUp`. */
+  readonly graceMs: number;
+}
+
+/** The options that tasks have and locks don't. */
+export const RECOVERY_OPTIONS = ['catchUp', 'attempts'] as const;
+
+const MAX_ATTEMPTS = 1_000;
+
+/**
+ * Returns undefined if neither option is set.
+ * @throws LockArgumentError for an invalid value.
+ */
+export function resolveRecovery(
+  { catchUp, attempts }: TaskOptions,
+  graceMs: number,
+  where: string,
+): Recovery | undefined {
+  if (catchUp === undefined && attempts === undefined) return undefined;
+  const count = attempts === undefined ? 1 : numberFromText(attempts);
+  if (typeof count !== 'number' || !Number.isInteger(count) || count < 1 || count > MAX_ATTEMPTS) {
+    throw new LockArgumentError(
+      `${where}: option "attempts" must be a whole number from 1 to ${MAX_ATTEMPTS} (got ${inspect(attempts, { depth: 0 })}).`,
+      where,
+    );
+  }
+  const catchUpMs = catchUp === undefined ? 0 : parseDuration(catchUp, 'catchUp', where, RETENTION);
+  return { catchUpMs, attempts: count, graceMs };
+}
+
+/** The message for a task that has `catchUp` or `attempts`, but no ticks. */
+export function needsCron(where: string): string {
+  return `${where}: "catchUp" and "attempts" need a cron schedule. Use @Cron on the same method, or a CronJob, or remove these options.`;
+}

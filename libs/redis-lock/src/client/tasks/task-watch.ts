@@ -1,0 +1,103 @@
+import { runOutsideContext } from '../../shared/async-context.js';
+import { backoffDelay } from '../../shared/backoff.js';
+import { time } from '../../shared/time.js';
+import type { LocalView } from './task-plan.js';
+import { nextTick } from './tick-range.js';
+import { isCronTime, type CronTimeLike } from './tick.js';
+
+/** The part of a `CronJob` that the library reads. */
+export interface CronJobLike {
+  readonly cronTime: unknown;
+  /** Whether the job is started. */
+  readonly isActive?: boolean;
+  /** The same before version 4 of `cron`. */
+  readonly running?: boolean;
+  /** When it last fired. */
+  readonly lastExecution?: Date | null;
+}
+
+/** The pauses between checks while a tick isn't settled. The longest bounds the time to recover. */
+const PAUSES = { initialMs: 500, maxMs: 5_000 };
+
+/** How long after a tick the watch steps in, in ms. Normally, the job has fired by then. */
+const AFTER_TICK_MS = 500;
+
+/** What a watch needs from its task. */
+export interface Watched {
+  job(): CronJobLike | undefined;
+  /** Does what is due. Resolves to whether there's nothing more to do until the next tick. */
+  check(view: LocalView): Promise<boolean>;
+  failed(error: unknown): void;
+  isOver(): boolean;
+}
+
+/**
+ * Decides when a node checks a task's record: at startup, and after each tick until that tick is settled. Every node
+ * knows the schedule, so there is nothing to ask the store in between.
+ */
+export class TaskWatch {
+  private view: LocalView | undefined;
+  /** When the next check is due, in ms since 1970; 0 for the next time the timer fires. */
+  private dueAt = 0;
+  private wokeAt = time.wallNow();
+  private rounds = 0;
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(private readonly task: Watched) {
+    this.sleep(1);
+  }
+
+  /** What this node has seen of a schedule. A changed schedule starts afresh. */
+  viewOf(cron: CronTimeLike): LocalView {
+    if (this.view?.cron === cron) return this.view;
+    this.dueAt = 0;
+    return (this.view = { cron, started: 0, stoppedAt: 0 });
+  }
+
+  /** Checks again soon. */
+  hurry(): void {
+    this.dueAt = this.rounds = 0;
+    this.sleep(AFTER_TICK_MS);
+  }
+
+  private async wake(): Promise<void> {
+    if (this.task.isOver()) return;
+    try {
+      await this.look();
+    } catch (error) {
+      this.task.failed(error);
+    }
+    if (this.dueAt > 0) this.rounds = 0;
+    // An idle watch wakes too, without a command: the job may have been stopped or given another schedule.
+    this.sleep(
+      this.dueAt > 0 ? Math.min(PAUSES.maxMs, this.dueAt - time.wallNow()) : backoffDelay(this.rounds++, PAUSES),
+    );
+  }
+
+  private async look(): Promise<void> {
+    const [before, now] = [this.wokeAt, time.wallNow()];
+    this.wokeAt = now;
+    const job = this.task.job();
+    if (!isCronTime(job?.cronTime)) return;
+    const view = this.viewOf(job.cronTime);
+    if (now < this.dueAt && now >= before) return;
+    this.dueAt = 0;
+    const next = nextTick(view.cron, now);
+    // A job for a single date stops by itself when it fires.
+    if ((job.isActive ?? job.running) === false && !(view.cron.realDate && job.lastExecution)) {
+      if (nextTick(view.cron, before - AFTER_TICK_MS) <= now) view.stoppedAt = now;
+      view.fired = undefined;
+      if (next - now < PAUSES.maxMs) this.dueAt = next;
+    } else if (await this.task.check(view)) this.dueAt = next + AFTER_TICK_MS;
+  }
+
+  private sleep(ms: number): void {
+    time.clearTimeout(this.timer);
+    this.timer = TaskWatch.timerFor(new WeakRef(this), Math.max(1, ms));
+  }
+
+  /** Nobody tells us when a job is deleted, so the timer must not keep its task alive. */
+  private static timerFor(watch: WeakRef<TaskWatch>, ms: number): NodeJS.Timeout {
+    return runOutsideContext(() => time.setTimeout(() => void watch.deref()?.wake(), ms).unref());
+  }
+}

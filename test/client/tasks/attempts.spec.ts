@@ -1,0 +1,130 @@
+import { describe, expect, test } from '@jest/globals';
+import { currentTask } from 'nestjs-redis-lock';
+import { deferred } from '../../support/wait-for.js';
+import { CronNodes, MINUTE, TICK } from './cron-nodes.js';
+
+const nodes = new CronNodes();
+const cause = new Error('the export broke');
+const fail = async (): Promise<never> => Promise.reject(cause);
+
+describe('attempts', () => {
+  test.each(['0 * * * *', new Date(TICK)])('a run at %s that throws is retried, then given up', async (cronTime) => {
+    nodes.start({ attempts: 3, cronTime, work: fail });
+    nodes.start({ attempts: 3, cronTime, work: fail });
+    await nodes.until(499);
+    expect(nodes.runs).toHaveLength(1);
+    await nodes.until(5 * MINUTE);
+    expect(nodes.runs).toEqual([1, 2, 3].map((attempt) => [TICK, attempt]));
+    expect(nodes.tokens).toEqual([...new Set(nodes.tokens)].sort((one, other) => one - other));
+    expect(nodes.problems).toMatchObject([{ kind: 'exhausted', tick: TICK, attempt: 3, cause }]);
+    expect(await nodes.record()).not.toHaveProperty('lastSuccess');
+  });
+
+  test('the count survives crashes, and a stale node marks nothing as done', async () => {
+    const gate = deferred();
+    const all = [1, 2, 3].map(() => {
+      const work = async (): Promise<void> => {
+        link.isDown = true;
+        await gate.promise;
+      };
+      const { link } = nodes.start({ attempts: 2, ttl: '5s', work });
+      return link;
+    });
+    await nodes.until(15_000);
+    expect(nodes.runs).toHaveLength(2);
+    await nodes.until(MINUTE);
+    for (const link of all) link.isDown = false;
+    gate.resolve();
+    await nodes.until(2 * MINUTE);
+    expect(nodes.runs).toHaveLength(2);
+    expect(nodes.problems).toMatchObject([
+      { kind: 'abandoned', attempt: 1 },
+      { kind: 'abandoned', attempt: 2 },
+      { kind: 'exhausted', attempt: 2 },
+    ]);
+    expect(await nodes.record()).toMatchObject({ runs: [{ exhausted: true }, { abandoned: true }] });
+    expect(await nodes.record()).not.toHaveProperty('lastSuccess');
+  });
+
+  test('the store refuses the success of a node that does not know that its lock is gone', async () => {
+    const work = async (): Promise<unknown> => {
+      const state = await nodes.store.inspect('scheduler:export');
+      if (currentTask().attempt > 1 || state.status !== 'held') return undefined;
+      return nodes.store.release({ key: 'scheduler:export', member: state.holder, token: state.token, minHoldMs: 0 });
+    };
+    nodes.start({ attempts: 3, work });
+    await nodes.until(MINUTE);
+    expect(await nodes.record()).toMatchObject({ runs: [{ attempt: 2, failed: false }, { abandoned: true }] });
+  });
+
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11])(
+    'a node dies at command %d of a tick: another completes it',
+    async (count) => {
+      const options = { attempts: 2, catchUp: '1h', ttl: '5s' } as const;
+      const { link } = nodes.start(options);
+      await nodes.until(-1);
+      let sent = 0;
+      link.before = (): void => void (link.isDown = ++sent >= count);
+      await nodes.until(100);
+      expect(link.isDown).toBe(true);
+      nodes.start(options);
+      await nodes.until(15_000);
+      expect(await nodes.record()).toMatchObject({ tick: TICK, lastSuccess: expect.any(Number) });
+    },
+  );
+});
+
+describe.each([{}, { catchUp: '1h', attempts: 2 } as const])('a task with %j', (options) => {
+  test.each(['acquire', ...('attempts' in options ? ['keep'] : [])])(
+    'leaves its tick to others if shutdown begins while it retries %s',
+    async (command) => {
+      const { link, locks } = nodes.start(options);
+      await nodes.until(-1);
+      link.before = (name): void => void (link.isDown = name === command && Date.now() < TICK + 200);
+      await nodes.until(100);
+      locks.engine.shutdown.begin();
+      await nodes.until(2_000);
+      expect(nodes.runs).toEqual([]);
+      await nodes.start(options).job.fireOnTick();
+      await nodes.until(3_000);
+      expect(nodes.runs).toEqual([[TICK, 1]]);
+    },
+  );
+
+  test('runs by hand right after a tick, but never beside it', async () => {
+    const gate = deferred();
+    const { locks } = nodes.start({ ...options, work: async () => gate.promise.then(() => 'done') });
+    await nodes.until(100);
+    expect(await locks.runTask('export')).toEqual({ ran: false, reason: 'busy' });
+    gate.resolve();
+    await nodes.until(200);
+    expect(await locks.runTask('export')).toEqual({ ran: true, value: 'done' });
+    expect(nodes.runs).toEqual([
+      [TICK, 1],
+      [undefined, 1],
+    ]);
+    expect((await nodes.record()) !== null).toBe('attempts' in options);
+  });
+
+  test('throws the error of a run by hand, and does not retry it', async () => {
+    await expect(nodes.start({ ...options, work: fail }).locks.runTask('export')).rejects.toBe(cause);
+    await nodes.until(-1);
+    expect([nodes.runs, nodes.problems]).toEqual([[[undefined, 1]], []]);
+  });
+});
+
+describe('bad input', () => {
+  test.each<[object, string]>([
+    ...[0, 1.5, 1_001, Infinity, null, 'many'].map((attempts): [object, string] => [{ attempts }, '"attempts"']),
+    ...[0, true, null, 'soon'].map((catchUp): [object, string] => [{ catchUp }, '"catchUp"']),
+    [{ attempts: 2, every: '1m' }, 'need a cron schedule'],
+    [{ job: {} }, '"job"'],
+  ])('guard refuses %j', (options, message) => {
+    expect(() => nodes.start({}).locks.guard('other', fail, options)).toThrow(message);
+  });
+
+  test('an unknown name, and currentTask outside a task', async () => {
+    await expect(nodes.start({}).locks.runTask('exprot')).rejects.toThrow('no task named "exprot"');
+    expect(currentTask).toThrow('outside a scheduled task');
+  });
+});

@@ -1,0 +1,155 @@
+import { describe, expect, jest, test } from '@jest/globals';
+import { CronTime } from 'cron';
+import { MemoryLockStore } from 'nestjs-redis-lock';
+import { deferred } from '../../support/wait-for.js';
+import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
+
+describe('catchUp', () => {
+  const nodes = new CronNodes();
+  const catchUp = '6h';
+
+  async function downUntil(ms: number, cronTime?: string): Promise<void> {
+    const node = nodes.start({ catchUp, cronTime });
+    await nodes.until(-MINUTE / 2);
+    await node.stop();
+    await nodes.until(ms);
+  }
+
+  test('a new task catches up nothing, runs each tick once, and sends nothing in between', async () => {
+    const both = [nodes.start({ catchUp }), nodes.start({ catchUp })];
+    await nodes.until(10_000);
+    const sent = jest.fn();
+    for (const { link } of both) link.before = sent;
+    await nodes.until(HOUR - 1);
+    expect(sent).not.toHaveBeenCalled();
+    await nodes.until(HOUR + MINUTE);
+    expect(nodes.runs).toEqual([
+      [TICK, 1],
+      [TICK + HOUR, 1],
+    ]);
+    expect(nodes.warnings).toEqual([]);
+  });
+
+  test('after all nodes were down, the latest tick runs once and the others are reported', async () => {
+    await downUntil(2.5 * HOUR);
+    for (let count = 0; count < 3; count++) nodes.start({ catchUp });
+    await nodes.until(2.5 * HOUR + 10_000);
+    expect(nodes.runs).toEqual([[TICK + 2 * HOUR, 1]]);
+    expect(nodes.problems).toMatchObject([{ kind: 'missed', firstTick: TICK, tick: TICK + HOUR, count: 2 }]);
+    expect(nodes.warnings).toEqual([expect.stringContaining('missed its ticks from 2026-01-05T02:00:00.000Z')]);
+  });
+
+  test('weeks of ticks every second are one report', async () => {
+    await downUntil(500 * HOUR + 100, '* * * * * *');
+    nodes.start({ catchUp, cronTime: '* * * * * *' });
+    await nodes.until(500 * HOUR + 200);
+    expect(nodes.runs.at(-1)).toEqual([TICK + 500 * HOUR, 1]);
+    expect(nodes.problems).toMatchObject([{ tick: TICK + 500 * HOUR - 1_000, count: 100 }]);
+    expect((await nodes.record()).runs).toHaveLength(5);
+  });
+
+  test.each([{ catchUp: '5m' } as const, { attempts: 2 }])(
+    'with %j, an older tick is only reported',
+    async (options) => {
+      await downUntil(5 * MINUTE);
+      nodes.start(options);
+      nodes.start(options);
+      await nodes.until(7 * MINUTE);
+      expect(nodes.runs).toEqual([]);
+      expect(nodes.problems).toMatchObject([{ kind: 'missed', tick: TICK, count: 1 }]);
+    },
+  );
+
+  test('a tick runs once the store is back', async () => {
+    const { link } = nodes.start({ catchUp });
+    await nodes.until(-1);
+    link.isDown = true;
+    await nodes.until(5 * MINUTE);
+    expect(nodes.runs).toEqual([]);
+    link.isDown = false;
+    await nodes.until(5 * MINUTE + 10_000);
+    expect(nodes.runs).toEqual([[TICK, 1]]);
+  });
+
+  test('a tick runs once the previous run is over', async () => {
+    const gate = deferred();
+    nodes.start({ catchUp, cronTime: '*/5 * * * *', work: async () => gate.promise });
+    await nodes.until(8 * MINUTE);
+    expect(nodes.runs).toHaveLength(1);
+    gate.resolve();
+    await nodes.until(8 * MINUTE + 10_000);
+    expect(nodes.runs.slice(1)).toEqual([[TICK + 5 * MINUTE, 1]]);
+  });
+
+  test.each<[string, () => unknown]>([
+    ['another expression', () => nodes.start({ catchUp, cronTime: '1 * * * *' })],
+    ['another time zone', () => nodes.start({ catchUp, timeZone: 'Europe/Paris' })],
+    ['a stopped job', () => nodes.start({ catchUp }).job.stop()],
+    ['a lost record', () => Object.assign(nodes, { store: new MemoryLockStore() }).start({ catchUp })],
+  ])('a restart with %s catches up nothing', async (_, restart) => {
+    await downUntil(5 * MINUTE);
+    restart();
+    await nodes.until(7 * MINUTE);
+    expect([nodes.runs, nodes.problems]).toEqual([[], []]);
+  });
+
+  test.each([200, 5 * MINUTE])('a job that is stopped until %d ms after a tick owes nothing', async (ms) => {
+    const { job } = nodes.start({ catchUp });
+    await nodes.until(-20_000);
+    await job.stop();
+    await nodes.until(ms);
+    job.start();
+    await nodes.until(7 * MINUTE);
+    expect([nodes.runs, nodes.problems]).toEqual([[], []]);
+  });
+
+  test('setTime invents no tick', async () => {
+    const { job } = nodes.start({ catchUp, cronTime: '30 * * * *' });
+    await nodes.until(5 * MINUTE);
+    job.setTime(new CronTime('2,8 * * * *', 'UTC'));
+    await nodes.until(10 * MINUTE);
+    expect([nodes.runs, nodes.problems]).toEqual([[[TICK + 8 * MINUTE, 1]], []]);
+  });
+
+  test.each([
+    'not JSON',
+    '{"schedule":"x","tick":"x"}',
+    JSON.stringify({ schedule: '0 * * * * UTC', since: 0, tick: TICK + 1_000 * HOUR, runs: [null] }),
+  ])('the record %s does not stop the task', async (answer) => {
+    const { read } = nodes.store.answers;
+    nodes.store.answers.read = async (key): Promise<string> => (await read(key)) ?? answer;
+    nodes.start({ catchUp });
+    await nodes.until(MINUTE);
+    expect(nodes.runs).toEqual([[TICK, 1]]);
+  });
+
+  test('a long run on a node without the option is not repeated', async () => {
+    const gate = deferred();
+    nodes.start({ work: async () => gate.promise });
+    await nodes.until(-1);
+    const { link } = nodes.start({ catchUp });
+    link.isDown = true;
+    await nodes.until(1_000);
+    link.isDown = false;
+    await nodes.until(5 * MINUTE);
+    gate.resolve();
+    await nodes.until(6 * MINUTE);
+    expect([nodes.runs, nodes.problems]).toEqual([[[TICK, 1]], []]);
+  });
+
+  describe.each([
+    ['Europe/Paris', '2026-03-29T01:00Z'],
+    ['Europe/Paris', '2026-10-25T01:00Z'],
+    ['America/New_York', '2026-03-08T07:00Z'],
+    ['America/New_York', '2026-11-01T06:00Z'],
+    ['Australia/Lord_Howe', '2026-10-03T15:30Z'],
+  ])('when the clocks change in %s at %s', (timeZone, change) => {
+    test.each(['15 1,2 * * *', '*/20 * * * *'])('%s runs as often as it fires', async (cronTime) => {
+      jest.setSystemTime(Date.parse(change) - 2 * HOUR - MINUTE);
+      const fired: unknown[] = [];
+      nodes.start({ catchUp, cronTime, timeZone }).job.addCallback(() => void fired.push([Date.now(), 1]));
+      await jest.advanceTimersByTimeAsync(4 * HOUR);
+      expect([nodes.runs, nodes.problems]).toEqual([fired, []]);
+    });
+  });
+});
