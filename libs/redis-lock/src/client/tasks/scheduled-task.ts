@@ -12,6 +12,7 @@ import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { runsByLock, type CurrentTask } from './current-task.js';
 import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } from './task-options.js';
+import { despiteSplitVote } from './split-vote.js';
 
 /** Starts the key of every scheduled task. */
 export const TASK_PREFIX = 'scheduler:';
@@ -94,10 +95,10 @@ export class ScheduledTask {
     const retryMs = (): number | undefined => (until === undefined ? undefined : until - time.wallNow());
     let taken: ScopeHandle | undefined;
     try {
+      const key = tick === undefined ? undefined : this.tickKey(tick);
       taken =
-        tick === undefined
-          ? undefined
-          : await locks.takeTick(this.tickKey(tick), { ...TICK_SETTINGS, retryMs: retryMs() });
+        key &&
+        (await despiteSplitVote(locks, key, async () => locks.takeTick(key, { ...TICK_SETTINGS, retryMs: retryMs() })));
     } catch (error) {
       return this.skip(locks, task, error, tick);
     }
@@ -105,7 +106,9 @@ export class ScheduledTask {
       const { wait = 0 } = this.options;
       const acquire = async (within: TaskOptions['wait']): Promise<ScopeHandle> =>
         this.lock(locks, { tick, periodMs }, within, retryMs());
-      const lock = await acquire(wait).catch(async (error: unknown) => {
+      const first =
+        isScheduled && !taken ? despiteSplitVote(locks, this.key, async () => acquire(wait)) : acquire(wait);
+      const lock = await first.catch(async (error: unknown) => {
         // The outage has outlasted `wait`, but not the tick.
         if (wait !== 0 && mayPass(error) && (retryMs() ?? 0) > 0) return acquire(0);
         throw error;

@@ -1,0 +1,33 @@
+import { expect, jest, test } from '@jest/globals';
+import { CronTime } from 'cron';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { RedlockServers } from './servers.js';
+
+describeWithRedisServer('Scheduled tasks on Redlock', () => {
+  const servers = RedlockServers.use(3);
+
+  test.each(['a tick', 'an interval'])('%s runs once although the vote was split', async (kind) => {
+    const locks = await servers.connectedClient();
+    const { store } = locks.parts;
+    const acquire = store.acquire.bind(store);
+    // Two rivals each reach one server first. Like this client, they find no majority and withdraw.
+    jest.spyOn(store, 'acquire').mockImplementationOnce(async (command) => {
+      const [name, theirs] = [servers.redisKey(command.key), servers.redis.slice(1)];
+      for (const [index, redis] of theirs.entries()) {
+        await redis.hset(name, `rival${index}#1/${Date.now() * 1_000}`, Date.now() + 60_000);
+        await redis.pexpire(name, 60_000);
+      }
+      const reply = await acquire(command);
+      expect(reply.status).toBe('held');
+      for (const redis of theirs) await redis.del(name);
+      return reply;
+    });
+    const job = kind === 'a tick' ? { cronTime: new CronTime(new Date()) } : undefined;
+    const guarded = locks.guard('report', () => 'ran', job ? {} : { every: '1h' });
+    expect([await guarded.call(job), await guarded.call(job)]).toEqual(['ran', undefined]);
+  });
+
+  test('catchUp is refused', () => {
+    expect(() => servers.client().guard('report', () => 'ran', { catchUp: '1h' })).toThrow('need a store');
+  });
+});
