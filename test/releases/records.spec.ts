@@ -21,6 +21,17 @@ describeWithRedisServer('What is built on locks:', () => {
       expect(await second.locks.guard('report', () => 'ran').call(job)).toBeUndefined();
     });
 
+    test("a tick runs once if today's node catches up", async () => {
+      const job = { cronTime: new CronTime(new Date()) };
+      let runs = 0;
+      const guarded = [first, second].map(({ locks, checkout }) =>
+        locks.guard('report', () => ++runs, checkout === release ? {} : { catchUp: '1h', attempts: 3 }),
+      );
+      for (const task of [...guarded, ...guarded]) await task.call(job);
+      const record = await waitFor(async () => servers[0]?.get('lock:{scheduler:report}:answer'));
+      expect([runs, JSON.parse(record).tick]).toEqual([1, Number(job.cronTime.source)]);
+    });
+
     test('an interval runs once a period', async () => {
       expect(await first.locks.guard('report', () => 'ran', { every: '1m' })()).toBe('ran');
       expect(await second.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();

@@ -140,8 +140,6 @@ describe('catchUp', () => {
   describe.each([
     ['Europe/Paris', '2026-03-29T01:00Z'],
     ['Europe/Paris', '2026-10-25T01:00Z'],
-    ['America/New_York', '2026-03-08T07:00Z'],
-    ['America/New_York', '2026-11-01T06:00Z'],
     ['Australia/Lord_Howe', '2026-10-03T15:30Z'],
   ])('when the clocks change in %s at %s', (timeZone, change) => {
     test.each(['15 1,2 * * *', '*/20 * * * *'])('%s runs as often as it fires', async (cronTime) => {

@@ -39,6 +39,8 @@ export class TaskWatch {
   private view: LocalView | undefined;
   /** When the next check is due, in ms since 1970; 0 for the next time the timer fires. */
   private dueAt = 0;
+  /** The upcoming tick; undefined until it's computed for the current schedule. */
+  private next: number | undefined;
   private wokeAt = time.wallNow();
   private rounds = 0;
   private timer: NodeJS.Timeout | undefined;
@@ -51,6 +53,7 @@ export class TaskWatch {
   viewOf(cron: CronTimeLike): LocalView {
     if (this.view?.cron === cron) return this.view;
     this.dueAt = 0;
+    this.next = undefined;
     return (this.view = { cron, started: 0, stoppedAt: 0 });
   }
 
@@ -65,6 +68,7 @@ export class TaskWatch {
     try {
       await this.look();
     } catch (error) {
+      this.dueAt = 0;
       this.task.failed(error);
     }
     if (this.dueAt > 0) this.rounds = 0;
@@ -78,17 +82,23 @@ export class TaskWatch {
     const [before, now] = [this.wokeAt, time.wallNow()];
     this.wokeAt = now;
     const job = this.task.job();
-    if (!isCronTime(job?.cronTime)) return;
+    if (!isCronTime(job?.cronTime)) {
+      this.dueAt = 0;
+      return;
+    }
     const view = this.viewOf(job.cronTime);
-    if (now < this.dueAt && now >= before) return;
-    this.dueAt = 0;
-    const next = nextTick(view.cron, now);
+    const hasPassed = this.next !== undefined && this.next <= now;
+    if (this.next === undefined || hasPassed || now < before) this.next = nextTick(view.cron, now);
+    const { next } = this;
     // A job for a single date stops by itself when it fires.
     if ((job.isActive ?? job.running) === false && !(view.cron.realDate && job.lastExecution)) {
-      if (nextTick(view.cron, before - AFTER_TICK_MS) <= now) view.stoppedAt = now;
+      if (hasPassed) view.stoppedAt = now;
       view.fired = undefined;
-      if (next - now < PAUSES.maxMs) this.dueAt = next;
-    } else if (await this.task.check(view)) this.dueAt = next + AFTER_TICK_MS;
+      this.dueAt = next - now <= PAUSES.maxMs ? next : 0;
+    } else if (now >= this.dueAt || now < before) {
+      this.dueAt = 0;
+      if (await this.task.check(view)) this.dueAt = next + AFTER_TICK_MS;
+    }
   }
 
   private sleep(ms: number): void {

@@ -14,8 +14,13 @@ export interface TickRange {
 
 /** The first tick after a time; Infinity if there is none. */
 export function nextTick(cron: CronTimeLike, after: number): number {
-  if (!cron.realDate) return after + (periodsAfter(cron, after, 1)[0] ?? Infinity);
-  return Number(cron.source) > after ? Number(cron.source) : Infinity;
+  if (cron.realDate) return Number(cron.source) > after ? Number(cron.source) : Infinity;
+  // When the clocks go back, the schedule's arithmetic may stand still for an hour.
+  for (const start of [after, after + 3_600_000]) {
+    const [periodMs] = periodsAfter(cron, start, 1);
+    if (periodMs !== undefined) return start + periodMs;
+  }
+  return Infinity;
 }
 
 /** The last tick that is later than `after` and no later than `until`. Found by bisection: `cron` only looks ahead. */

@@ -1,0 +1,55 @@
+import { expect, test } from '@jest/globals';
+import { CronTime } from 'cron';
+import { currentTask, type LockClientOptions } from 'nestjs-redis-lock';
+import { PROFILES, Service, type Profile } from '../../../scripts/lib/service-profiles.mjs';
+import { startCluster, startSentinelGroup } from '../../../scripts/lib/topologies/index.mjs';
+import { ClientFixture } from '../../support/client-fixture.js';
+import { describeWithRedisServer, newRedis, PATIENT } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
+
+describeWithRedisServer('A task is retried by another node', () => {
+  const fixture = ClientFixture.of(() => ({ commandTimeout: PATIENT }));
+
+  async function expectRetry(connection: LockClientOptions['connection']): Promise<void> {
+    const job = { cronTime: new CronTime(new Date()) };
+    const [one, other] = [fixture.client({ connection }), fixture.client({ connection })];
+    const failing = one.guard('export', async () => Promise.reject(new Error('broke')), { attempts: 2 });
+    await expect(failing.call(job)).rejects.toThrow('broke');
+    await one.close();
+    const attempts: number[] = [];
+    const guarded = other.guard('export', () => attempts.push(currentTask().attempt), { attempts: 2, job: () => job });
+    await waitFor(async () => (await other.parts.store.answers?.read('scheduler:export'))?.includes('lastSuccess'));
+    expect(await guarded.call(job)).toBeUndefined();
+    expect(attempts).toEqual([2]);
+  }
+
+  test("on one Redis, where the record expires and continues the dashboard's history", async () => {
+    const { url } = await fixture.ownRedis();
+    const redis = newRedis(url);
+    fixture.closeLater(() => redis.disconnect());
+    const earlier = { at: 1, failed: true, host: 'old', pid: 1, ms: 5 };
+    await redis.set(`${fixture.redisKey('scheduler:export:runs')}:trace`, JSON.stringify([earlier]), 'EX', 600);
+    await expectRetry(url);
+    const name = `${fixture.redisKey('scheduler:export')}:answer`;
+    expect(JSON.parse((await redis.get(name))!).runs).toMatchObject([{ attempt: 2 }, { attempt: 1 }, earlier]);
+    expect((await redis.ttl(name)) / 86_400).toBeCloseTo(35, 1);
+  });
+
+  test('with Sentinel', async () => {
+    const group = await startSentinelGroup();
+    fixture.closeLater(async () => group.stop());
+    await expectRetry(group.connection);
+  });
+
+  test('in a Cluster', async () => {
+    const { nodes, seeds } = await startCluster({ replicasPerMaster: 0 });
+    for (const node of nodes) fixture.closeLater(async () => node.stop());
+    await expectRetry({ cluster: seeds });
+  });
+
+  test.each(Object.entries<Profile>(PROFILES))('under the rules of %s', async (_, profile) => {
+    const service = await Service.before((await fixture.ownRedis()).port, profile);
+    fixture.closeLater(() => service.network.close());
+    await expectRetry(service.connection);
+  });
+});
