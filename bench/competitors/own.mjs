@@ -14,7 +14,7 @@ export function importLibrary(lib, entry = 'index.js') {
 /**
  * @param {string} url
  * @param {import('./index.mjs').OpenOptions} options
- * @param {object} acquireOptions
+ * @param {object} [acquireOptions]
  * @returns {Promise<import('./index.mjs').LockUser>}
  */
 async function open(url, { lib, onLost }, acquireOptions) {
@@ -44,7 +44,7 @@ export const own = {
   group: 'own',
   settings: 'The defaults, and `wait: Infinity`; the lease is renewed.',
   renews: true,
-  open: (url, options) => open(url, options, {}),
+  open: (url, options) => open(url, options),
 };
 
 /** @type {import('./index.mjs').Competitor} */

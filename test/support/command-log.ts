@@ -3,11 +3,12 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { acquireScript } from '../../libs/redis-lock/src/store/redis/scripts/acquire.js';
+import { batchScript } from '../../libs/redis-lock/src/store/redis/scripts/batch.js';
 import { inspectScript } from '../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { storeResultScript } from '../../libs/redis-lock/src/store/redis/scripts/store-result.js';
 import { readResultScript } from '../../libs/redis-lock/src/store/redis/scripts/read-result.js';
 import { releaseScript } from '../../libs/redis-lock/src/store/redis/scripts/release.js';
-import { renewAllScript, renewScript } from '../../libs/redis-lock/src/store/redis/scripts/renew.js';
+import { renewScript } from '../../libs/redis-lock/src/store/redis/scripts/renew.js';
 import { shareAcquireScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/acquire.js';
 import { shareReleaseScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/release.js';
 import { shareRenewScript } from '../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
@@ -36,7 +37,6 @@ const names = new Map<string, ScriptName>([
   [inspectScript.sha, 'inspect'],
   [releaseScript.sha, 'release'],
   [renewScript.sha, 'renew'],
-  [renewAllScript.sha, 'renew'],
   [storeResultScript.sha, 'keepAnswer'],
   [readResultScript.sha, 'readAnswer'],
   [shareAcquireScript.sha, 'acquire'],
@@ -76,7 +76,7 @@ export class CommandLog {
 
   /** The scripts that were called until now, or one of them, for one key of Redis. */
   async calls(only?: ScriptName, redisKey?: string): Promise<ScriptCall[]> {
-    const asked = redisKey === undefined ? await this.all() : await this.ofKey(redisKey);
+    const asked = redisKey === undefined ? (await this.all()).flatMap(unbatched) : await this.ofKey(redisKey);
     return asked.flatMap((each) => {
       const [name, sha = '', keys] = each.command;
       const script = name?.toLowerCase() === 'evalsha' ? names.get(sha) : undefined;
@@ -87,7 +87,12 @@ export class CommandLog {
 
   /** What was said until now to a script whose first key is this one. */
   async ofKey(redisKey: string): Promise<Command[]> {
-    return (await this.all()).filter(({ command }) => command[3] === redisKey);
+    return (await this.all()).flatMap(unbatched).filter(({ command }) => command[3] === redisKey);
+  }
+
+  /** How many calls each batch had. */
+  async batches(): Promise<number[]> {
+    return (await this.all()).map((each) => unbatched(each).length).filter((calls) => calls > 1);
   }
 
   async scripts(): Promise<ScriptName[]> {
@@ -122,6 +127,25 @@ export class CommandLog {
     });
     return this.commands;
   }
+}
+
+/** The calls in a batch, as if each had been sent alone. */
+function unbatched(sent: Command): Command[] {
+  const [name = '', sha, count, ...args] = sent.command;
+  if (sha !== batchScript.sha) return [sent];
+  const keys = args.splice(0, Number(count));
+  const fence = keys.pop() ?? '';
+  const calls: Command[] = [];
+  while (args.length > 0) {
+    const [called, callCount, argCount] = args.splice(0, 3);
+    const script = [acquireScript, releaseScript].find((each) => each.name === called) ?? renewScript;
+    const shared = args.splice(0, Number(argCount) - 1);
+    for (const first of args.splice(0, Number(callCount))) {
+      const own = [...keys.splice(0, 2), fence].slice(0, script.keys.length);
+      calls.push({ ...sent, command: [name, script.sha, String(own.length), ...own, first, ...shared] });
+    }
+  }
+  return calls;
 }
 
 function quoted(text: string): string[] {

@@ -84,8 +84,8 @@ export function format(how, value) {
 }
 
 /** @param {readonly unknown[]} table */
-export function unpack(table) {
-  return table.slice(1);
+export function unpack(table, from = 1, to = table.length - 1) {
+  return table.slice(from, to + 1);
 }
 
 /** @param {(...args: unknown[]) => unknown} run @param {unknown[]} args */
@@ -94,7 +94,7 @@ export function pcall(run, ...args) {
     return [true, run(...args)];
   } catch (failure) {
     if (failure instanceof TypeError) throw failure;
-    return [false, String(failure)];
+    return [false, /** @type {Error} */ (failure).message];
   }
 }
 

@@ -224,7 +224,7 @@ for (let ${index} = 1, ${value}; (${value} = ${list}[${index}]) !== undefined; $
       case 'VarargLiteral':
         return 'varargs[0]';
       case 'Identifier':
-        if (node.name === 'KEYS' || node.name === 'ARGV') return node.name;
+        if (node.name === 'KEYS' || node.name === 'ARGV') return this.scope.find(node.name)?.name ?? node.name;
         return this.scope.find(node.name)?.name ?? raise(unknown(node));
       case 'IndexExpression':
         return `${this.value(node.base)}[${this.value(node.index)}]`;

@@ -19,6 +19,7 @@ import {
 import { shareRenewScript } from '../../../libs/redis-lock/src/store/redis/scripts/shares/renew.js';
 import * as redlock from './redlock-scripts.js';
 import { describeWithRedis, newRedis, uniquePrefix } from '../../support/redis.js';
+import { batchScript } from '../../../libs/redis-lock/src/store/redis/scripts/batch.js';
 
 const MINUTE = 60_000;
 /** Far enough ahead that no lease ends on the way. */
@@ -51,6 +52,8 @@ class Steps {
       [releaseScript, member, token, this.any([0, MINUTE]), this.member, MINUTE, '0', '!'],
       [renewScript, owner, 3 * MINUTE],
       [renewAllScript, owner, 4 * MINUTE],
+      [batchScript, 'acquire', 1, 3 + place.length, MINUTE, 9e15, ...place, member],
+      [batchScript, 'release', 1, 3, token, 0, member],
       [joinScript, member, token, MINUTE],
       [handOffScript, member, token, MINUTE],
       [storeResultScript, owner, 'answer', MINUTE],

@@ -7,6 +7,7 @@ local source, records = assert(load(io.read('a')))()
 local function text(value)
   if type(value) ~= 'table' then return tostring(value or nil) end
   if value.err then return (value.err:gsub('^.*user_script:%d+: ', '')) end
+  if value[1] == 'error' then return text({err = value[2]}) end
   local items = {}
   for index, item in ipairs(value) do items[index] = text(item) end
   return '{' .. table.concat(items, ', ') .. '}'

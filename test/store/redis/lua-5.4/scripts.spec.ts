@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import { fencedWriteScript } from '../../../../libs/redis-lock/src/store/redis/fenced-writes.js';
+import { renewAllScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';
 import { keepTraceScript, readTraceScript } from '../../../../libs/redis-lock/src/store/redis/scripts/trace.js';
 import { RedlockLockStore } from '../../../../libs/redis-lock/src/store/redlock/redlock.store.js';
 import { findLua54, findRedisServer } from '../../../../scripts/lib/find-binary.mjs';
@@ -47,7 +48,7 @@ describeWithLua('In Lua 5.4, which Dragonfly runs', () => {
       [3, 60_000, ''],
     ])
       await fixture.redis.call('eval', fencedWriteScript.lua, 2, 'value', 'written', ...args);
-    for (const { lua } of [keepTraceScript, readTraceScript])
+    for (const { lua } of [renewAllScript, keepTraceScript, readTraceScript])
       await fixture.redis.call('eval', lua, 1, 'trace', 'a', 60_000);
 
     const digests = [...(await digestsIn('redis')), ...(await digestsIn('redlock'))];

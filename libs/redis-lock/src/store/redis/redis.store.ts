@@ -46,8 +46,8 @@ import { handOffScript, joinScript } from './scripts/join.js';
 import { storeResultScript } from './scripts/store-result.js';
 import { readResultScript } from './scripts/read-result.js';
 import { releaseScript } from './scripts/release.js';
-import { renewTogether } from './renewals-together.js';
-import { renewAllScript, renewScript } from './scripts/renew.js';
+import { batchScript } from './scripts/batch.js';
+import { renewScript } from './scripts/renew.js';
 import type { Script } from './scripts/script.js';
 import { shareAcquireScript } from './scripts/shares/acquire.js';
 import { shareHoldersScript } from './scripts/shares/holders.js';
@@ -71,7 +71,7 @@ const SCRIPTS = [
   acquireScript,
   releaseScript,
   renewScript,
-  renewAllScript,
+  batchScript,
   inspectScript,
   joinScript,
   handOffScript,
@@ -92,6 +92,7 @@ export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsu
     keep: (command) => this.run(storeResultScript, command.key, [holdOf(command), command.answer, command.keepMs]),
   };
   private readonly servers: Servers;
+  private readonly fence: string;
   private readonly commands = new ObservedCommands();
   readonly admin: LockAdmin;
   readonly peers: RedisPeers;
@@ -104,9 +105,11 @@ export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsu
     const { connection, commandTimeoutMs, logger, acks = [] } = options;
     const scripts = [...SCRIPTS, ...SHARE_SCRIPTS, ...ANSWER_SCRIPTS, ...TRACE_SCRIPTS, ...ADMIN_SCRIPTS];
     const shared = { commands: this.commands, commandTimeoutMs, logger, common: onceEach(logger), scripts, acks };
+    this.fence = tokenCounterKey(options.prefix);
+    const batching = { script: batchScript, fence: this.fence };
     this.servers = isCluster(connection)
       ? new ClusterConnection({ ...shared, prefix: options.prefix, source: connection, login: options.login })
-      : new RedisConnection({ ...shared, prefix: options.prefix, source: connection, login: options.login });
+      : new RedisConnection({ ...shared, batching, prefix: options.prefix, source: connection, login: options.login });
     this.admin = new RedisAdmin({
       ...options,
       servers: this.servers,
@@ -132,11 +135,13 @@ export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsu
   }
 
   renew(commands: readonly RenewCommand[]): Promise<RenewReply>[] {
-    const together = renewTogether(this.servers, this.options.prefix, commands, this.renewAlone);
-    return commands.map((command) => together.get(command) ?? this.renewAlone(command));
+    const replies = commands.map(this.renewOne);
+    // The next callback may block the event loop.
+    this.servers.flush?.();
+    return replies;
   }
 
-  private readonly renewAlone = (command: RenewCommand): Promise<RenewReply> => {
+  private readonly renewOne = (command: RenewCommand): Promise<RenewReply> => {
     const { key, leaseMs, share, replicas } = command;
     if (replicas) return this.replicated.renew(command, replicas);
     return share
@@ -214,7 +219,8 @@ export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsu
     if (!node?.isReady) {
       return this.servers.untilReady(key, left, lock).then(() => this.ask(command, called, now(), wasLate));
     }
-    const notAfter = node.clock.in(left, at);
+    // In whole ms, so that the calls of a batch can share their arguments.
+    const notAfter = Math.ceil(node.clock.in(left, at) / 1_000) * 1_000;
     const place = queue ? ([arrivalOf(queue), markOf(queue)] as const) : ([] as const);
     const asked = share
       ? this.run(
@@ -241,7 +247,7 @@ export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsu
     stillWanted?: () => boolean,
     lock = physicalKey(this.options.prefix, key),
   ): Promise<Reply> {
-    const names = namesOf(script.keys, lock, tokenCounterKey(this.options.prefix));
+    const names = namesOf(script.keys, lock, this.fence);
     return this.servers.run(script, key, names, args, stillWanted);
   }
 }

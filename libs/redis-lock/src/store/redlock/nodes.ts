@@ -7,6 +7,7 @@ import { onceEach } from '../redis/server/once-each.js';
 import { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
 import type { RedisServerSource } from '../redis/ioredis/redis-options.js';
+import type { Batching } from '../redis/connection/script-sender.js';
 
 export interface NodesOptions {
   readonly sources: readonly RedisServerSource[];
@@ -17,6 +18,7 @@ export interface NodesOptions {
   readonly commandTimeoutMs: number;
   readonly logger: LockLogger;
   readonly scripts: readonly ScriptText[];
+  readonly batching: Batching;
   readonly commands: ObservedCommands;
 }
 
@@ -28,7 +30,7 @@ export class Nodes {
   readonly deadlines = new Deadlines();
 
   /** @throws LockArgumentError if a source is invalid. */
-  constructor({ sources, logins, timeoutMs, commandTimeoutMs, logger, scripts, commands }: NodesOptions) {
+  constructor({ sources, logins, timeoutMs, commandTimeoutMs, logger, scripts, batching, commands }: NodesOptions) {
     this.timeoutMs = timeoutMs;
     this.majority = Math.floor(sources.length / 2) + 1;
     const common = onceEach(logger);
@@ -45,6 +47,7 @@ export class Nodes {
             logger: named,
             common,
             scripts,
+            batching,
             commands,
             isOneOfMany: true,
           }),

@@ -38,6 +38,7 @@ import { keepTraceScript, readTraceScript } from '../redis/scripts/trace.js';
 import { RedisPeers } from '../redis/peers.js';
 import { pingScript } from '../redis/scripts/ping.js';
 import { acquireScript } from './scripts/acquire.js';
+import { batchScript } from './scripts/batch.js';
 import { inspectScript } from './scripts/inspect.js';
 import { releaseScript } from './scripts/release.js';
 import { renewScript } from './scripts/renew.js';
@@ -69,6 +70,7 @@ const SCRIPTS = [
   acquireScript,
   releaseScript,
   renewScript,
+  batchScript,
   inspectScript,
   tokenScript,
   undoScript,
@@ -97,6 +99,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   constructor(private readonly options: RedlockStoreOptions) {
     const { prefix, nodeTimeoutMs, commandTimeoutMs, fencing, logger } = options;
     const sources = checkNodes(options.nodes);
+    this.fence = tokenCounterKey(prefix);
     const nodes = new Nodes({
       sources,
       logins: options.logins,
@@ -104,12 +107,12 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       commandTimeoutMs,
       logger,
       scripts: SCRIPTS,
+      batching: { script: batchScript, fence: fencing ? this.fence : undefined },
       commands: this.commands,
     });
     this.parts = { nodes, tokens: new Tokens(nodes), cancellations: new Cancellations(), fencing };
     this.admin = new RedlockAdmin(nodes, prefix, commandTimeoutMs);
     this.peers = new RedisPeers({ prefix, commandTimeoutMs, servers: nodes.all });
-    this.fence = tokenCounterKey(prefix);
     this.health = new RedlockHealth(nodes, prefix, this.opened, fencing);
     this.unsupported = fencing ? REDLOCK_UNSUPPORTED : [...REDLOCK_UNSUPPORTED, 'fencing'];
   }
@@ -131,11 +134,14 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   }
 
   renew(commands: readonly RenewCommand[]): Promise<RenewReply>[] {
-    return commands.map((command) => {
+    const replies = commands.map((command) => {
       const keys = this.keysOf(command.key);
       const start = (): Promise<RenewReply> => new Renewal(this.parts, command, keys).start();
       return this.whenReady(command.key, this.options.commandTimeoutMs, start);
     });
+    // The next callback may block the event loop.
+    for (const node of this.parts.nodes.all) node.flush();
+    return replies;
   }
 
   inspect(key: string): Promise<LockState> {

@@ -60,6 +60,11 @@ export const locks: Feature = {
       const owner = `${member}/${await bench.take(member)}`;
       assert.equal(await bench.run('renew', owner, 2 * LEASE), 2 * LEASE, 'the lease is not extended');
       assert.deepEqual(await bench.run('renew-all', owner, 3 * LEASE), [3 * LEASE], 'several leases are not extended');
+      assert.deepEqual(
+        await bench.run('batch', 'renew', 1, 2, 4 * LEASE, owner),
+        [4 * LEASE],
+        'a batch does not extend it',
+      );
       const left = Number(await bench.run('renew', owner, SHORT));
       assert.ok(left > LEASE && Number(await bench.call('PTTL', 'lock')) > LEASE, 'the lease was shortened');
     },
@@ -117,6 +122,8 @@ export const locks: Feature = {
       await bench.call('PEXPIRE', 'lock', LEASE);
       const refused = await bench.acquire(bench.member()).catch((error: Error) => error.message);
       assert.match(String(refused), /FOREIGN KEYS\[1\]/, 'unrelated data is not reported');
+      const batched = await bench.run('batch', 'acquire', 1, 3, LEASE, ANY_TIME, bench.member());
+      assert.match(String(batched), /^error,.*FOREIGN KEYS\[1\]/, 'a batch does not report the error of its call');
       assert.deepEqual(await bench.call('HKEYS', 'lock'), [FOREIGN_FIELD], 'it was changed');
       const [[kind, field, , isOurs] = []] = (await bench.run('look')) as Answer[];
       assert.deepEqual(

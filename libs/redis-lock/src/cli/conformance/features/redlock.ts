@@ -43,6 +43,8 @@ export const redlockNode: Feature = {
       const owner = bench.member();
       await propose(bench, owner, AT);
       assert.equal(await bench.run('redlock/renew', `${owner}/${AT}`, 2 * LEASE), 2 * LEASE, 'it is not extended');
+      const batched = await bench.run('redlock/batch', 'renew', 1, 2, 3 * LEASE, `${owner}/${AT}`);
+      assert.deepEqual(batched, [3 * LEASE], 'a batch does not extend the lease');
       assert.ok(Number(await bench.run('redlock/renew', `${owner}/${AT}`, SHORT)) > LEASE, 'the lease was shortened');
       assert.equal(await bench.run('redlock/renew', `b#1/${AT}`, LEASE), -1, 'somebody else renews the lock');
       assert.equal(await bench.run('redlock/release', 'b#1', AT, 0), 0, 'somebody else releases the lock');

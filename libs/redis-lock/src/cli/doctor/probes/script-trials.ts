@@ -1,4 +1,5 @@
 import { acquireScript } from '../../../store/redis/scripts/acquire.js';
+import { batchScript } from '../../../store/redis/scripts/batch.js';
 import { describeAllScript, describeScript } from '../../../store/redis/scripts/describe.js';
 import { fenceScript } from '../../../store/redis/scripts/fence.js';
 import { forceScript } from '../../../store/redis/scripts/force.js';
@@ -18,6 +19,7 @@ import { shareRenewScript } from '../../../store/redis/scripts/shares/renew.js';
 import { storeResultScript } from '../../../store/redis/scripts/store-result.js';
 import { keepTraceScript, readTraceScript } from '../../../store/redis/scripts/trace.js';
 import { acquireScript as nodeAcquireScript } from '../../../store/redlock/scripts/acquire.js';
+import { batchScript as nodeBatchScript } from '../../../store/redlock/scripts/batch.js';
 import { forceScript as nodeForceScript } from '../../../store/redlock/scripts/force.js';
 import { inspectScript as nodeInspectScript } from '../../../store/redlock/scripts/inspect.js';
 import { releaseScript as nodeReleaseScript } from '../../../store/redlock/scripts/release.js';
@@ -46,6 +48,7 @@ export async function tryScripts(attempt: Try, member: string): Promise<void> {
   const token = tokenOf(await attempt('acquire', acquireScript, first, LEASE_MS, AT_ANY_TIME));
   await attempt('renew', renewScript, `${first}/${token}`, LEASE_MS);
   await attempt('renew-all', renewAllScript, `${first}/${token}`, LEASE_MS);
+  await attempt('batch', batchScript, 'renew', 1, 2, LEASE_MS, `${first}/${token}`);
   await attempt('inspect', inspectScript);
   await attempt('store-result', storeResultScript, `${first}/${token}`, '1', LEASE_MS);
   await attempt('read-result', readResultScript);
@@ -88,6 +91,7 @@ export async function tryNodeScripts(attempt: Try, member: string): Promise<void
   await attempt('acquire', nodeAcquireScript, first, String(TOKEN), String(LEASE_MS), AT_ANY_TIME);
   await attempt('acquire', nodeAcquireScript, second, String(TOKEN + 1), String(LEASE_MS), AT_ANY_TIME, '1');
   await attempt('renew', nodeRenewScript, owner, LEASE_MS);
+  await attempt('batch', nodeBatchScript, 'renew', 1, 2, LEASE_MS, owner);
   await attempt('inspect', nodeInspectScript);
   await attempt('token', tokenScript, first, TOKEN + 100);
   await attempt('release', nodeReleaseScript, first, '', '0');

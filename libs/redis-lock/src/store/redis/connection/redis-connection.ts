@@ -1,6 +1,5 @@
 import type { Redis } from 'ioredis';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
-import { notWanted } from '../../store-errors.js';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { asLogged } from '../../../shared/logger.js';
 import { withTimeout } from '../../../shared/timeout.js';
@@ -9,7 +8,6 @@ import type { Capabilities } from '../capabilities/capabilities.js';
 import { answerToForeign, isForeign } from './foreign-keys.js';
 import { ServerLink, type ServerLinkOptions } from '../server/server-link.js';
 import { NO_INFO, NO_WAIT } from '../server/server-warnings.js';
-import { WriteBatch } from './write-batch.js';
 import { scratchKey } from '../physical-key.js';
 import { isCrossSlot, isRefusal, toUnavailable } from '../errors/redis-errors.js';
 import { openRedis } from '../ioredis/redis-options.js';
@@ -17,7 +15,7 @@ import { ReplicaPool } from './replica-pool.js';
 import type { Script } from '../scripts/script.js';
 import { lookScript } from '../scripts/look.js';
 import type { ServerClock } from '../server/server-clock.js';
-import { SilenceWatch } from './silence-watch.js';
+import { ScriptSender, type Batching, type ScriptCall } from './script-sender.js';
 import { spansSlots } from '../capabilities/capabilities.js';
 
 /** Logs nothing, because the connection for commands reports the same problems. */
@@ -34,19 +32,22 @@ export interface Keeper {
 
 /** Sends lock commands to one Redis while it is ready. Earlier callers wait for that, up to a limit. */
 export class RedisConnection {
-  /** How often a script was resent because the server didn't know it, and so ran after later commands. */
-  resent = 0;
   private readonly link: ServerLink;
   private readonly redis: Redis;
-  private readonly batch = new WriteBatch();
-  private readonly silence: SilenceWatch;
+  private readonly sender: ScriptSender;
   private pool: ReplicaPool<RedisConnection> | undefined;
 
   /** @throws LockArgumentError if the source is invalid. */
-  constructor(private readonly options: ServerLinkOptions) {
+  constructor(private readonly options: ServerLinkOptions & { readonly batching?: Batching }) {
     this.link = new ServerLink(options);
     this.redis = this.link.redis;
-    this.silence = new SilenceWatch(this.redis, 2 * options.commandTimeoutMs);
+    const { commandTimeoutMs, batching } = options;
+    this.sender = new ScriptSender({ link: this.link, commandTimeoutMs, batching, recover: this.recover });
+  }
+
+  /** See {@link ScriptSender.resent}. */
+  get resent(): number {
+    return this.sender.resent;
   }
 
   get isReady(): boolean {
@@ -101,7 +102,7 @@ export class RedisConnection {
     stillWanted?: () => boolean,
     asking = false,
   ): Promise<Reply> {
-    const { isReady, unfit, adapter } = this.link;
+    const { isReady, unfit } = this.link;
     if (!isReady) {
       const ready = this.untilReady(name, this.options.commandTimeoutMs);
       return ready.then(() => this.run(script, name, keys, args, stillWanted, asking));
@@ -110,39 +111,15 @@ export class RedisConnection {
       const error = new LockUnavailableError(name, unfit, { mayHaveRun: false, retryable: false });
       return Promise.reject(asLogged(error));
     }
-    const { capabilities } = adapter;
-    const adapted = adapter.script(script);
-    const names = adaptKeys(script, keys, capabilities);
-    const all: unknown[] = [adapted.sha, names.length, ...names, ...args];
-    const answered = this.options.commands?.sent(script.name);
-    const read = (answer: unknown): Reply => {
-      answered?.();
-      this.silence.answered();
-      adapter.scriptRan();
-      return adapted.read(answer, args);
-    };
-    const refuse = async (error: unknown): Promise<Reply> => {
-      answered?.(error);
-      this.silence.answered();
-      if (isCrossSlot(error)) {
-        await adapter.recover(name, error, capabilities);
-        return this.run(script, name, keys, args, stillWanted, asking);
-      }
-      // This script may have run in part, so only the next one is adapted.
-      if (!capabilities.perSlot && spansSlots(error)) await adapter.probe();
-      if (!isForeign(error) || script.sha === lookScript.sha) throw toUnavailable(name, error, this.link.brokeBecause);
-      const found = await this.run(lookScript, name, names, [], undefined, asking);
-      return answerToForeign(script, name, names, found, error);
-    };
-    if (asking) this.ask();
-    return this.send('evalsha', all, name, stillWanted).then(read, (error: unknown) => {
-      if (!isNoScript(error)) return refuse(error);
-      this.silence.answered();
-      this.resent++;
-      all[0] = adapted.lua;
-      if (asking) this.ask();
-      return this.send('eval', all, name, stillWanted).then(read, refuse);
+    const observed = this.options.commands?.sent(script.name);
+    return new Promise((resolve) => {
+      this.sender.add({ script, name, keys, args, stillWanted, asking, observed, resolve } as unknown as ScriptCall);
     });
+  }
+
+  /** Sends the calls that wait in a batch. */
+  flush(): void {
+    this.sender.flush();
   }
 
   /** See {@link ServerLink.untilReady}. */
@@ -217,23 +194,24 @@ export class RedisConnection {
 
   /** Makes waiting callers give up. */
   async close(): Promise<void> {
+    this.flush();
     await Promise.all([this.pool?.close(), this.link.close(false)]);
   }
 
-  private send(command: string, args: unknown[], name: string, stillWanted?: () => boolean): Promise<unknown> {
-    const isBusy = this.silence.unanswered > 0;
-    // Count the command even if it is rejected here, because the rejection counts as its answer.
-    this.silence.asked();
-    if (stillWanted?.() === false) return Promise.reject(notWanted(name));
-    this.batch.writing(this.redis.stream, isBusy);
-    // Not a Command of ours: the user's client may come from another copy of ioredis, which wouldn't accept it.
-    return this.redis.call(command, ...(args as string[]));
-  }
-
-  /** Applies to the next command. */
-  private ask(): void {
-    this.redis.asking().catch(() => undefined);
-  }
+  private readonly recover = async (call: ScriptCall, error: unknown, used: Capabilities): Promise<unknown> => {
+    const { script, name, keys, args, stillWanted, asking } = call;
+    const { adapter } = this.link;
+    if (isCrossSlot(error)) {
+      await adapter.recover(name, error, used);
+      return this.run(script, name, keys, args, stillWanted, asking);
+    }
+    // This script may have run in part, so only the next one is adapted.
+    if (!used.perSlot && spansSlots(error)) await adapter.probe();
+    if (!isForeign(error) || script.sha === lookScript.sha) throw toUnavailable(name, error, this.link.brokeBecause);
+    const names = adaptKeys(script, keys, used);
+    const found = await this.run(lookScript, name, names, [], undefined, asking);
+    return answerToForeign(script, name, names, found, error);
+  };
 
   /** A command, not a script. `without`: what follows if it's unavailable; `logged`: that was logged at the start. */
   private async tell<T>(
@@ -243,6 +221,7 @@ export class RedisConnection {
     { without, logged }: { without: string; logged: boolean | undefined },
   ): Promise<T> {
     await this.untilReady(name, this.options.commandTimeoutMs);
+    this.flush();
     return this.link.inTime(command(), withinMs).catch((error: unknown) => {
       if (!isRefusal(error)) throw toUnavailable(name, error, this.link.brokeBecause);
       const what = `${without} (${error.message.trim()})`;
@@ -250,8 +229,4 @@ export class RedisConnection {
       throw logged ? asLogged(refused) : refused;
     });
   }
-}
-
-function isNoScript(error: unknown): boolean {
-  return error instanceof Error && error.message.startsWith('NOSCRIPT');
 }

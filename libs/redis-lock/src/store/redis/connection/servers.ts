@@ -35,6 +35,9 @@ export interface Servers {
     stillWanted?: () => boolean,
   ): Promise<Reply>;
 
+  /** Sends the calls that wait in a batch. A Cluster has no batches. */
+  flush?(): void;
+
   /**
    * Publishes an empty message to find out whether publishing to a channel is allowed.
    * @throws the server's answer.

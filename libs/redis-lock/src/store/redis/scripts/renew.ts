@@ -24,6 +24,7 @@ return renew(KEYS[lock], ARGV[1], ARGV[2], ARGV[3])
 
 /**
  * The same for many locks of one server, whose keys follow each other. Not in a Cluster, where they are in many slots.
+ * Published for other clients: this one sends its renewals through `batch`.
  *
  * ARGV  for each lock its owner and its lease in ms
  * Answer: one for each lock, as above; -2 if that failed, so that it has to be renewed by itself to find out why

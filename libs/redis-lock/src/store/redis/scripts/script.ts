@@ -9,6 +9,8 @@ export interface Script<Args extends readonly unknown[], Reply> {
   readonly name: string;
   /** The names of its KEYS, in order. */
   readonly keys: readonly string[];
+  /** The pieces that `lua` was put together from. */
+  readonly source: Lua;
   readonly lua: string;
   readonly sha: string;
   readonly read: (answer: unknown, args: Args) => Reply;
@@ -39,10 +41,11 @@ export function lua(texts: TemplateStringsArray, ...values: readonly (string | n
 /**
  * Puts a script together.
  * @param keys the names of its KEYS.
+ * @param outer the Lua around it, whose pieces it can use without repeating them.
  * @throws Error if a piece uses a key that the script doesn't have, or is inserted inside a block, where its
  * definitions would end with the block.
  */
-export function compose(keys: readonly string[], script: Lua): string {
+export function compose(keys: readonly string[], script: Lua, outer?: Lua): string {
   const present = new Set<Lua>();
   let text = '';
   const add = (part: string | Lua): void => {
@@ -53,6 +56,8 @@ export function compose(keys: readonly string[], script: Lua): string {
       part.parts.forEach(add);
     }
   };
+  if (outer) add(outer);
+  text = '';
   add(script);
   return text.replace(/\bKEYS\[([a-z]\w*)\]/g, (used, name: string) => {
     if (!keys.includes(name)) throw new Error(`A script has the KEYS ${keys.join(', ')}, but uses ${used}.`);
@@ -78,6 +83,7 @@ export function defineScript<Args extends readonly unknown[], Answer, Reply>(
   return {
     name,
     keys,
+    source,
     lua: text,
     sha,
     read: read as (answer: unknown, args: Args) => Reply,

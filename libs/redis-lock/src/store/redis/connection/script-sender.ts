@@ -1,0 +1,195 @@
+import { time } from '../../../shared/time.js';
+import { notWanted } from '../../store-errors.js';
+import { adaptKeys } from '../capabilities/adapt-script.js';
+import { spansSlots, type Capabilities } from '../capabilities/capabilities.js';
+import { isCrossSlot, isRefusal } from '../errors/redis-errors.js';
+import { partOf } from '../physical-key.js';
+import type { BatchScript } from '../scripts/define-batch.js';
+import type { Script } from '../scripts/script.js';
+import type { ServerLink } from '../server/server-link.js';
+import { SilenceWatch } from './silence-watch.js';
+import { WriteBatch } from './write-batch.js';
+
+/** The most calls in one batch. Redis serves nobody else while it runs, and this process can fill the next meanwhile. */
+export const BATCH_SIZE = 32;
+
+/** How a store's calls are batched. */
+export interface Batching {
+  readonly script: BatchScript<readonly [string, number, number, ...unknown[]]>;
+  /** The key of the token counter. Undefined if fencing is off. */
+  readonly fence: string | undefined;
+}
+
+interface Command {
+  readonly script: Script<readonly unknown[], unknown>;
+  readonly keys: readonly string[];
+  readonly args: readonly unknown[];
+}
+
+/** One call of a script. See `RedisConnection.run`. */
+export interface ScriptCall extends Command {
+  readonly name: string;
+  readonly stillWanted: (() => boolean) | undefined;
+  readonly asking: boolean;
+  /** Tells the store's observer that the call is over. */
+  readonly observed: ((error?: unknown) => void) | undefined;
+  readonly resolve: (reply: unknown) => void;
+}
+
+/** What a {@link ScriptSender} needs of its connection. */
+export interface ScriptSenderParts {
+  readonly link: ServerLink;
+  readonly commandTimeoutMs: number;
+  readonly batching: Batching | undefined;
+  /** Turns a call's error into its outcome. `used`: the capabilities that it was sent with. */
+  readonly recover: (call: ScriptCall, error: unknown, used: Capabilities) => Promise<unknown>;
+}
+
+/**
+ * Sends calls of scripts to one server, in order. If the server owes no reply, a call is sent at once. Otherwise it joins
+ * a batch, which is sent when it's full, when the last reply arrives, or at the end of this turn of the event loop.
+ */
+export class ScriptSender {
+  /** How often calls were resent, and so ran after later ones. */
+  resent = 0;
+  private due: ScriptCall[] = [];
+  private batching: Batching | undefined;
+  private readonly writes = new WriteBatch();
+  private readonly silence: SilenceWatch;
+
+  constructor(private readonly parts: ScriptSenderParts) {
+    this.batching = parts.batching;
+    this.silence = new SilenceWatch(parts.link.redis, 2 * parts.commandTimeoutMs);
+  }
+
+  add(call: ScriptCall): void {
+    const mayWait = this.silence.unanswered > 0 && this.batchingNow?.script.scripts.includes(call.script);
+    if (!mayWait) {
+      this.flush();
+      this.send([call]);
+    } else if (this.due.push(call) === BATCH_SIZE) this.flush();
+    // Not nextTick: requests from different sockets arrive in different callbacks.
+    else if (this.due.length === 1) time.setImmediate(this.flush);
+  }
+
+  /** Sends the calls that are due. */
+  readonly flush = (): void => {
+    const { due } = this;
+    if (due.length === 0) return;
+    this.due = [];
+    this.send(due);
+  };
+
+  private get batchingNow(): Batching | undefined {
+    return this.parts.link.adapter.capabilities.perSlot ? undefined : this.batching;
+  }
+
+  /** @param inFull sends the script's text, because the server doesn't know its digest. */
+  private send(all: readonly ScriptCall[], inFull = false): void {
+    const batching = this.batchingNow;
+    if (!batching && all.length > 1) return all.forEach((call) => this.send([call]));
+    const calls = all.filter(this.keepIfWanted);
+    const first = calls[0];
+    if (!first) return;
+    const { redis, adapter } = this.parts.link;
+    const { capabilities } = adapter;
+    const { script, keys, args } = batching && calls.length > 1 ? batchOf(calls, batching) : first;
+    const { lua, sha, read } = adapter.script(script);
+    const words = [inFull ? lua : sha, keys.length, ...adaptKeys(script, keys, capabilities), ...args];
+    if (first.asking) redis.asking().catch(() => undefined);
+    // A batch is worth a packet of its own: Redis works on it while this process fills the next.
+    if (calls.length === 1) this.writes.writing(redis.stream, this.silence.unanswered > 0);
+    this.silence.asked();
+    // Not a Command of ours: the user's client may come from another copy of ioredis, which wouldn't accept it.
+    redis.call(inFull ? 'eval' : 'evalsha', ...(words as string[])).then(
+      (answer) => {
+        adapter.scriptRan();
+        if (calls.length === 1) this.settle(first, read, answer, capabilities);
+        else this.settleBatch(calls, () => read(answer, args) as unknown[], capabilities);
+        this.answered();
+      },
+      (error: unknown) => {
+        this.refused(calls, error, capabilities, inFull);
+        this.answered();
+      },
+    );
+  }
+
+  private readonly keepIfWanted = (call: ScriptCall): boolean => {
+    if (call.stillWanted?.() !== false) return true;
+    this.fail(call, notWanted(call.name), this.parts.link.adapter.capabilities);
+    return false;
+  };
+
+  private answered(): void {
+    this.silence.answered();
+    if (this.silence.unanswered === 0) this.flush();
+  }
+
+  private settleBatch(calls: readonly ScriptCall[], read: () => readonly unknown[], used: Capabilities): void {
+    try {
+      const answers = read();
+      calls.forEach((call, at) => this.settle(call, call.script.read, answers[at], used));
+    } catch (error) {
+      for (const call of calls) this.fail(call, error, used);
+    }
+  }
+
+  private settle(call: ScriptCall, read: Command['script']['read'], answer: unknown, used: Capabilities): void {
+    if (answer instanceof Error) return this.fail(call, answer, used);
+    try {
+      call.resolve(read(answer, call.args));
+      call.observed?.();
+    } catch (error) {
+      this.fail(call, error, used);
+    }
+  }
+
+  private refused(calls: readonly ScriptCall[], error: unknown, used: Capabilities, inFull: boolean): void {
+    if (!inFull && isNoScript(error)) {
+      this.resent++;
+      this.send(calls, true);
+    } else if (calls.length > 1 && (isCrossSlot(error) || isRefusal(error))) {
+      // Nothing has run, and a single key may be the reason: it's in another slot, or the ACL forbids it.
+      this.resent++;
+      if (isCrossSlot(error)) this.batching = undefined;
+      for (const call of calls) this.send([call]);
+    } else for (const call of calls) this.fail(call, error, used);
+  }
+
+  private fail(call: ScriptCall, error: unknown, used: Capabilities): void {
+    // A Redlock node is never probed, so only an error shows that it's sharded.
+    if (spansSlots(error)) this.batching = undefined;
+    call.observed?.(error);
+    call.resolve(this.parts.recover(call, error, used));
+  }
+}
+
+function batchOf(calls: readonly ScriptCall[], { script, fence }: Batching): Command {
+  const keys: string[] = [];
+  const args: unknown[] = [];
+  let previous: ScriptCall | undefined;
+  let countAt = 0;
+  for (const call of calls) {
+    const lock = call.keys[0] ?? '';
+    keys.push(lock, call.keys[1] ?? partOf(lock, 'queue'));
+    if (previous && isSameGroup(previous, call)) (args[countAt] as number)++;
+    else {
+      countAt = args.length + 1;
+      args.push(call.script.name, 1, call.args.length, ...call.args.slice(1));
+    }
+    args.push(call.args[0]);
+    previous = call;
+  }
+  if (fence !== undefined) keys.push(fence);
+  return { script: script as unknown as Command['script'], keys, args };
+}
+
+function isSameGroup({ script, args }: Command, other: Command): boolean {
+  if (script !== other.script || args.length !== other.args.length) return false;
+  return args.every((arg, at) => at === 0 || arg === other.args[at]);
+}
+
+function isNoScript(error: unknown): boolean {
+  return error instanceof Error && error.message.startsWith('NOSCRIPT');
+}

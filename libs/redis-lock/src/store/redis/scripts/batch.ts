@@ -1,0 +1,70 @@
+import { BEFORE_TOKEN } from '../../layout.js';
+import { RESERVED_TOKENS } from '../../lock-store.js';
+import { acquireScript } from './acquire.js';
+import { defineBatch } from './define-batch.js';
+import { OWN } from './pieces/holds.js';
+import { RENEW } from './pieces/renewal.js';
+import { COUNT } from './pieces/tokens.js';
+import { releaseScript } from './release.js';
+import { renewScript } from './renew.js';
+import { lua } from './script.js';
+
+/**
+ * Replaces `count`: the nth number that any lock takes in a batch comes from the batch's nth range, so each lock's
+ * numbers still grow. With a range for each acquisition, the counter would outrun the clock above 58,000 locks a second,
+ * and tokens would fall if Redis then lost its data.
+ */
+const SHARED_RANGES = lua`${COUNT}
+local newRange, ranges, taken = count, {}, {}
+local function count()
+  local nth = (taken[KEYS[lock]] or 0) + 1
+  if not ranges[nth] then ranges[nth] = newRange(${RESERVED_TOKENS}) end
+  taken[KEYS[lock]] = nth
+  return ranges[nth]
+end
+`;
+
+/** Acquires free locks, and releases locks that nobody waits for or has joined, with half the commands. */
+const SHORTCUTS = lua`${OWN}
+local function acquireFree(first, last, offset)
+  if now > tonumber(ARGV[3]) or redis.call('EXISTS', unpack(keys, 2 * first - 1, 2 * last)) > 0 then return end
+  local ends = text(math.floor(now / 1000) + ARGV[2])
+  for i = first, last do
+    KEYS[lock] = keys[2 * i - 1]
+    if taken[KEYS[lock]] then return end
+    local token = count()
+    redis.call('HSET', KEYS[lock], args[offset + i] .. '${BEFORE_TOKEN}' .. token, ends)
+    lasts(ARGV[2])
+    answers[i] = token
+  end
+end
+local function releaseUnwanted(first, last, offset)
+  if ARGV[3] ~= '0' or ARGV[4] then return end
+  -- If each lock exists, this many keys mean that there is no queue.
+  if redis.call('EXISTS', unpack(keys, 2 * first - 1, 2 * last)) ~= last - first + 1 then return end
+  local locks, seen = {}, {}
+  for i = first, last do
+    local lock = keys[2 * i - 1]
+    local fields = redis.call('HKEYS', lock)
+    if seen[lock] or fields[2] or fields[1] ~= args[offset + i] .. '${BEFORE_TOKEN}' .. ARGV[2] then return end
+    locks[i - first + 1], seen[lock] = lock, true
+  end
+  redis.call('DEL', unpack(locks))
+  for i = first, last do answers[i] = 'released' end
+end
+shortcuts['acquire'], shortcuts['release'] = acquireFree, releaseUnwanted
+`;
+
+/**
+ * Runs calls of acquire, release and renew in order, with one reading of the clock. Different locks may get the same
+ * token. Not for a sharded server, where the locks are in different slots.
+ *
+ * KEYS  the lock and the queue of each call, then the fence
+ * ARGV  for each group of calls that differ only in their lock and first argument: the script's name, the number of
+ *       calls, the number of arguments of one call, the arguments from the second on, and each call's first argument
+ * Answer: for each call what its script answers, or 'error' and the message
+ */
+export const batchScript = defineBatch(
+  [acquireScript, releaseScript, renewScript],
+  lua`${SHARED_RANGES}${SHORTCUTS}${RENEW}`,
+);

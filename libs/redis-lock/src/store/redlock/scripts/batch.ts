@@ -1,0 +1,18 @@
+import { defineBatch } from '../../redis/scripts/define-batch.js';
+import { CLOCK } from '../../redis/scripts/pieces/clock.js';
+import { LASTS } from '../../redis/scripts/pieces/holds.js';
+import { IS_QUEUE } from '../../redis/scripts/pieces/queue.js';
+import { lua } from '../../redis/scripts/script.js';
+import { acquireScript } from './acquire.js';
+import { releaseScript } from './release.js';
+import { renewScript } from './renew.js';
+
+/**
+ * Runs calls of this node's acquire, release and renew in order, with one reading of the clock.
+ *
+ * KEYS  the lock and the queue of each call, then the fence, unless fencing is off
+ * ARGV  for each group of calls that differ only in their lock and first argument: the script's name, the number of
+ *       calls, the number of arguments of one call, the arguments from the second on, and each call's first argument
+ * Answer: for each call what its script answers, or 'error' and the message
+ */
+export const batchScript = defineBatch([acquireScript, releaseScript, renewScript], lua`${CLOCK}${LASTS}${IS_QUEUE}`);

@@ -1,0 +1,257 @@
+import { expect, jest, test } from '@jest/globals';
+import { RESERVED_TOKENS, type AcquireCommand, type AcquireReply, type LockStore } from 'nestjs-redis-lock';
+import { BATCH_SIZE } from '../../../libs/redis-lock/src/store/redis/connection/script-sender.js';
+import { PROFILES, Service } from '../../../scripts/lib/service-profiles.mjs';
+import { documentedRights, makeUser } from '../../support/acl.js';
+import { CommandLog } from '../../support/command-log.js';
+import { withFrozenClock } from '../../support/frozen-clock.js';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
+import { RedlockServers } from '../redlock/servers.js';
+import { MINUTE, StoreFixture } from './store-fixture.js';
+
+const keysOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `k${index}`);
+
+function acquire(store: LockStore, key: string, more: Partial<AcquireCommand> = {}): Promise<AcquireReply> {
+  return store.acquire({ key, member: 'm#1', leaseMs: MINUTE, withinMs: 10_000, ...more });
+}
+
+/** Makes calls while a reply is due, so that they are batched. A call that fails gives its error. */
+async function batched<T>(store: LockStore, calls: () => Promise<T>[]): Promise<T[]> {
+  await store.inspect('other');
+  store.inspect('other').catch(() => undefined);
+  return Promise.all(calls().map(async (call) => call.catch((error: T) => error)));
+}
+
+const ACQUIRED = { status: 'acquired' };
+const failed = (text: RegExp): Record<string, unknown> => ({
+  code: 'LOCK_UNAVAILABLE',
+  message: expect.stringMatching(text),
+});
+
+describeWithRedisServer('Batches', () => {
+  const fixture = StoreFixture.use();
+
+  test('the first call is sent at once, and the others follow without waiting for its reply', async () => {
+    const proxy = await fixture.proxy();
+    const store = fixture.open(proxy.url);
+    await store.inspect('other');
+    const log = await fixture.commandLog();
+    proxy.hold('answers');
+    const stillWanted = jest.fn(() => true);
+    const calls = keysOf(BATCH_SIZE + 6).map((key) => acquire(store, key, { stillWanted }));
+    expect(stillWanted).toHaveBeenCalledTimes(1 + BATCH_SIZE);
+    await waitFor(async () => (await log.count('acquire')) === calls.length);
+    expect(await log.batches()).toEqual([BATCH_SIZE, 5]);
+    proxy.release('answers');
+    expect(await Promise.all(calls)).toMatchObject(calls.map(() => ACQUIRED));
+  });
+
+  test('calls from different callbacks of one turn share a batch', async () => {
+    const { store } = fixture;
+    await store.inspect('other');
+    const log = await fixture.commandLog();
+    await Promise.all(keysOf(6).map((key) => new Promise((done) => setImmediate(() => done(acquire(store, key))))));
+    expect(await log.batches()).toEqual([5]);
+  });
+
+  test('fake timers hold no batch back', async () => {
+    const { store } = fixture;
+    await store.inspect('other');
+    jest.useFakeTimers();
+    const replies = await batched(store, () => keysOf(2).map((key) => acquire(store, key))).finally(() =>
+      jest.useRealTimers(),
+    );
+    expect(replies).toMatchObject([ACQUIRED, ACQUIRED]);
+  });
+
+  test('calls keep their order, also with commands that are never batched, and a busy key needs no second command', async () => {
+    const { store } = fixture;
+    const token = await fixture.acquire();
+    const log = await fixture.commandLog();
+    const replies = await batched<unknown>(store, () => [
+      acquire(store, 'k', { member: 'n#1', queue: { arrival: undefined, unseen: true } }),
+      fixture.release(token),
+      fixture.release(token),
+      store.inspect('k'),
+    ]);
+    expect(replies).toMatchObject([
+      { status: 'held', holder: 'm#1', queued: 1 },
+      'released',
+      'lost',
+      { holder: 'n#1' },
+    ]);
+    expect([await log.batches(), await log.count('acquire')]).toEqual([[3], 1]);
+  });
+
+  test('of two members that ask for one free key in a batch, the first gets it', async () => {
+    const { store } = fixture;
+    const both = (): Promise<AcquireReply>[] => ['m#1', 'n#1'].map((member) => acquire(store, 'k', { member }));
+    await store.inspect('other');
+    // With the same deadline, they are one group.
+    const replies = await withFrozenClock(async () => batched(store, both));
+    expect(replies).toMatchObject([ACQUIRED, { status: 'held', holder: 'm#1' }]);
+  });
+
+  test('a batched release frees only what a single release would', async () => {
+    const { store } = fixture;
+    const keys = ['twice', 'joined', 'stolen', 'resting'];
+    const tokens = [];
+    for (const key of keys) tokens.push(await fixture.acquire('m#1', { key }));
+    const [twice = 0, joined = 0, stolen = 0, resting = 0] = tokens;
+    await store.join({ key: 'joined', member: 'n#1', token: joined, leaseMs: MINUTE });
+    await fixture.giveToSomebodyElse('stolen');
+    const replies = await batched(store, () => [
+      fixture.release(twice, { key: 'twice' }),
+      fixture.release(twice, { key: 'twice' }),
+      fixture.release(joined, { key: 'joined' }),
+      fixture.release(stolen, { key: 'stolen' }),
+      fixture.release(resting, { key: 'resting', minHoldMs: MINUTE }),
+    ]);
+    expect(replies).toEqual(['released', 'lost', 'released', 'lost', 'kept']);
+    expect(await Promise.all(keys.map(async (key) => fixture.isFree(key)))).toEqual([true, false, false, false]);
+  });
+
+  test('renewals are batched too', async () => {
+    const holds = await Promise.all(
+      keysOf(5).map(async (key) => ({ key, token: await fixture.acquire('m#1', { key }) })),
+    );
+    await fixture.redis.set(fixture.redisKey('k3'), 'foreign');
+    const log = await fixture.commandLog();
+    const replies = await Promise.all(
+      fixture.store.renew(holds.map((hold) => ({ ...hold, member: 'm#1', leaseMs: 9 * MINUTE }))),
+    );
+    expect(replies.map(({ status }) => status)).toEqual(['renewed', 'renewed', 'renewed', 'gone', 'renewed']);
+    expect(await log.batches()).toEqual([4]);
+    expect(await fixture.lease('k4')).toBeGreaterThan(8 * MINUTE);
+  });
+
+  test('closing sends the releases that are due', async () => {
+    const token = await fixture.acquire();
+    await batched<unknown>(fixture.store, () => [fixture.release(token), fixture.store.close()]);
+    expect(await fixture.isFree('k')).toBe(true);
+  });
+
+  test('a batch of different keys takes one range of tokens, so the counter does not outrun the clock', async () => {
+    const { store } = fixture;
+    // Ahead of the clock, the counter moves by exactly what is taken.
+    const ahead = (Date.now() + 60 * MINUTE) * 1_000;
+    await fixture.redis.set(fixture.fence, ahead);
+    await batched(store, () => keysOf(3 * BATCH_SIZE).map((key) => acquire(store, key)));
+    expect(Number(await fixture.redis.get(fixture.fence)) - ahead).toBe(3 * (RESERVED_TOKENS + 1));
+  });
+
+  test("a key's tokens grow within a batch, and after Redis has lost its data", async () => {
+    const { store } = fixture;
+    const [first, , , second] = (await batched<unknown>(store, () => [
+      fixture.acquire('m#1'),
+      fixture.acquire('m#2', { key: 'between' }),
+      store.release({ key: 'k', member: 'm#1', minHoldMs: 0 }),
+      fixture.acquire('m#3'),
+    ])) as [number, number, unknown, number];
+    expect(second).toBeGreaterThan(first + RESERVED_TOKENS);
+    const many = await batched(store, () => keysOf(2_000).map((key) => fixture.acquire('m#4', { key })));
+    await fixture.redis.flushall();
+    expect(await fixture.acquire('m#5', { key: 'k1999' })).toBeGreaterThan(Math.max(...many) + RESERVED_TOKENS);
+  });
+
+  test.each([false, true])(
+    'a foreign key and an abandoned call fail alone (scripts flushed: %s)',
+    async (isFlushed) => {
+      const { store } = fixture;
+      await store.inspect('other');
+      await fixture.redis.set(fixture.redisKey('string'), 'theirs');
+      await fixture.redis.hset(fixture.redisKey('hash'), 'theirs', 1);
+      if (isFlushed) await fixture.redis.script('FLUSH');
+      let isWanted = true;
+      const replies = await batched(store, () => {
+        const abandoned = acquire(store, 'abandoned', { stillWanted: () => isWanted });
+        isWanted = false;
+        return [abandoned, ...['a', 'string', 'hash', 'b'].map((key) => acquire(store, key))];
+      });
+      expect(replies).toMatchObject([{ mayHaveRun: false }, ACQUIRED, failed(/a string/), failed(/a hash/), ACQUIRED]);
+      expect(await fixture.isFree('abandoned')).toBe(true);
+    },
+  );
+
+  test('each call has its own deadline', async () => {
+    const proxy = await fixture.proxy();
+    const store = fixture.open(proxy.url);
+    await store.inspect('other');
+    proxy.delay('commands', () => 1_000);
+    const replies = await batched(store, () => [acquire(store, 'hasty', { withinMs: 1 }), acquire(store, 'patient')]);
+    expect(replies).toMatchObject([{ late: true }, ACQUIRED]);
+    expect(await fixture.isFree('hasty')).toBe(true);
+  });
+
+  test('a key that the ACL forbids fails alone', async () => {
+    const rights = documentedRights(fixture.prefix).map((right) => right.replace(/^(~.*)\*$/, '$1?[^x]*'));
+    await makeUser([fixture.server], 'narrow', rights);
+    const store = fixture.open(fixture.server.url.replace('//', '//narrow:secret@'));
+    const replies = await batched(store, () => ['a', 'x', 'b'].map((key) => acquire(store, key)));
+    expect(replies).toMatchObject([ACQUIRED, failed(/NOPERM/), ACQUIRED]);
+  });
+
+  test.each([
+    ['maxmemory', /OOM /],
+    ['min-replicas-to-write', /NOREPLICAS /],
+  ])('a refusal because of %s means the same as for a single call', async (setting, text) => {
+    const store = fixture.open((await fixture.ownRedis(`--${setting}`, '1')).url);
+    const refusal = { ...failed(text), retryable: true, mayHaveRun: false };
+    await expect(acquire(store, 'k')).rejects.toMatchObject(refusal);
+    expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([refusal, refusal]);
+  });
+
+  test('a database that becomes sharded gets single calls', async () => {
+    const service = await Service.before(fixture.server.port, {});
+    fixture.closeLater(() => service.network.close());
+    const store = fixture.open(service.connection);
+    await store.inspect('other');
+    service.profile = PROFILES['a sharded endpoint'];
+    expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([ACQUIRED, ACQUIRED]);
+  });
+
+  test('a lost reply leaves nothing behind, whether a caller stays or gives up', async () => {
+    const { proxy, client } = await fixture.clientBehindProxy();
+    const log = await fixture.commandLog();
+    const abort = new AbortController();
+    proxy.hold('answers');
+    const calls = keysOf(6).map(async (key, index) =>
+      client.run(key, () => 'ran', index % 2 ? { signal: abort.signal } : {}).catch(() => 'gave up'),
+    );
+    await waitFor(async () => (await log.batches()).length > 0);
+    proxy.cut();
+    proxy.release('answers');
+    abort.abort();
+    expect(await Promise.all(calls)).toEqual(['ran', 'gave up', 'ran', 'gave up', 'ran', 'gave up']);
+    await fixture.expectNothingLeft();
+  });
+});
+
+describeWithRedisServer('Batches on Redlock nodes', () => {
+  const servers = RedlockServers.use(3);
+
+  test.each([true, false])('many locks take few commands (fencing: %s)', async (fencing) => {
+    const store = await servers.store({ fencing, nodeTimeoutMs: 10_000 });
+    const [redis] = servers.redis;
+    if (!redis) throw new Error('There is no node');
+    const log = await CommandLog.start(redis);
+    servers.closeLater(() => log.stop());
+    const keys = keysOf(20);
+    const replies = await batched(store, () => keys.map((key) => acquire(store, key)));
+    const holds = replies.map(({ token }, at) => ({
+      key: `k${at}`,
+      member: 'm#1',
+      token,
+      leaseMs: MINUTE,
+      minHoldMs: 0,
+    }));
+    expect(await batched(store, () => store.renew(holds))).toMatchObject(keys.map(() => ({ status: 'renewed' })));
+    const released = await batched(store, () => holds.map((hold) => store.release(hold)));
+    expect(released).toEqual(keys.map(() => ({ status: 'released' })));
+    await servers.expectNothingLeft();
+    // Three times two inspections and a batch.
+    expect((await log.names()).filter((name) => name === 'evalsha')).toHaveLength(9);
+    expect(await redis.exists(servers.fence)).toBe(Number(fencing));
+  });
+});
