@@ -29,7 +29,9 @@ export const DEEDS = {
   join: (caller, { key, ttl, options }) =>
     caller.hold(caller.client.acquire(key, options), ALONE, async (lock) => invite(caller, lock, ttl)),
   several: (caller, { options }) =>
-    caller.hold(caller.client.acquire(caller.random() < 0.5 ? ['a', 'b'] : ['b', 'a'], options)),
+    caller.random() < 0.3
+      ? fanOut(caller, options)
+      : caller.hold(caller.client.acquire(caller.random() < 0.5 ? ['a', 'b'] : ['b', 'a'], options)),
   abort: (caller, { key, options }) => {
     if (caller.random() < 0.7) return caller.hold(caller.client.acquire(key, options));
     const controller = new AbortController();
@@ -61,6 +63,12 @@ export const DEEDS = {
   elect,
   idempotent: pay,
 };
+
+/** Asks for separate locks at once, so that their commands are batched. @param {Caller} caller @param {Asked['options']} options */
+async function fanOut(caller, options) {
+  const keys = ['c', 'd', 'e', 'f', 'g'].filter(() => caller.random() < 0.7);
+  await Promise.all(keys.map(async (key) => caller.do(async () => caller.hold(caller.client.acquire(key, options)))));
+}
 
 /** Lets another process into the lock, which may stay longer. @param {Caller} caller @param {LockHandle} lock @param {number} ttl */
 async function invite(caller, lock, ttl) {

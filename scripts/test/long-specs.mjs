@@ -43,7 +43,6 @@ const LONG = [
 /** Those of them that also run on each of `SERVER_VERSIONS`, as globs. They must start private servers. */
 export const ON_EACH_VERSION = [
   '**/test/store/contract/versions.spec.ts',
-  '**/test/store/redis/batches.spec.ts',
   '**/test/store/redis/faults/!(*.serial).spec.ts',
   '**/test/store/redis/connection/degraded.spec.ts',
   '**/test/store/redis/foreign-keys/lock.spec.ts',

@@ -136,7 +136,12 @@ export class ScriptSender {
   }
 
   private settle(call: ScriptCall, read: Command['script']['read'], answer: unknown, used: Capabilities): void {
-    if (answer instanceof Error) return this.fail(call, answer, used);
+    if (answer instanceof Error) {
+      // ioredis doesn't see an error inside a batch, such as the READONLY of a demoted master.
+      const { redis } = this.parts.link;
+      if (redis.options.reconnectOnError?.(answer)) redis.disconnect(true);
+      return this.fail(call, answer, used);
+    }
     try {
       call.resolve(read(answer, call.args));
       call.observed?.();

@@ -1,14 +1,14 @@
 import { expect, jest, test } from '@jest/globals';
 import { RESERVED_TOKENS, type AcquireCommand, type AcquireReply, type LockStore } from 'nestjs-redis-lock';
-import { BATCH_SIZE } from '../../../libs/redis-lock/src/store/redis/connection/script-sender.js';
-import { PROFILES, Service } from '../../../scripts/lib/service-profiles.mjs';
-import { documentedRights, makeUser } from '../../support/acl.js';
-import { CommandLog } from '../../support/command-log.js';
-import { withFrozenClock } from '../../support/frozen-clock.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
-import { RedlockServers } from '../redlock/servers.js';
-import { MINUTE, StoreFixture } from './store-fixture.js';
+import { BATCH_SIZE } from '../../../../libs/redis-lock/src/store/redis/connection/script-sender.js';
+import { PROFILES, Service } from '../../../../scripts/lib/service-profiles.mjs';
+import { documentedRights, makeUser } from '../../../support/acl.js';
+import { CommandLog } from '../../../support/command-log.js';
+import { withFrozenClock } from '../../../support/frozen-clock.js';
+import { describeWithRedisServer } from '../../../support/redis.js';
+import { waitFor } from '../../../support/wait-for.js';
+import { RedlockServers } from '../../redlock/servers.js';
+import { MINUTE, StoreFixture } from '../store-fixture.js';
 
 const keysOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `k${index}`);
 
@@ -192,14 +192,24 @@ describeWithRedisServer('Batches', () => {
     expect(replies).toMatchObject([ACQUIRED, failed(/NOPERM/), ACQUIRED]);
   });
 
-  test.each([
-    ['maxmemory', /OOM /],
-    ['min-replicas-to-write', /NOREPLICAS /],
-  ])('a refusal because of %s means the same as for a single call', async (setting, text) => {
-    const store = fixture.open((await fixture.ownRedis(`--${setting}`, '1')).url);
-    const refusal = { ...failed(text), retryable: true, mayHaveRun: false };
+  test('a full server refuses each call as it would a single one', async () => {
+    const store = fixture.open((await fixture.ownRedis('--maxmemory', '1')).url);
+    const refusal = { ...failed(/OOM /), retryable: true, mayHaveRun: false };
     await expect(acquire(store, 'k')).rejects.toMatchObject(refusal);
     expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([refusal, refusal]);
+  });
+
+  test('a batch that meets a demoted master makes the store reconnect', async () => {
+    const [demoted, silent] = [await fixture.ownRedis(), await fixture.proxy()];
+    silent.hold('commands');
+    const store = fixture.open((await fixture.proxy(demoted.port, fixture.server.port)).url);
+    await store.inspect('other');
+    await fixture.userClient({}, demoted.url).replicaof('127.0.0.1', silent.port);
+    const refusal = { ...failed(/READONLY /), retryable: true, mayHaveRun: false };
+    expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([refusal, refusal]);
+    // Only the new master has this lock.
+    await fixture.acquire();
+    await waitFor(async () => (await store.inspect('k').catch(() => undefined))?.status === 'held');
   });
 
   test('a database that becomes sharded gets single calls', async () => {
