@@ -18,14 +18,14 @@ try {
   cleanup.add(stopChildren); // before Redis: they would complain
   // What follows needs the packages.
   const { runBenchmark } = await import('./lib/benchmark.mjs');
-  const { jsonReport, markdownReport, textReport } = await import('./lib/report.mjs');
+  const { jsonReport, textReport } = await import('./lib/report.mjs');
   const { writePages } = await import('./lib/pages.mjs');
   const run = await runBenchmark(options, redis.url);
   await cleanup.run();
   process.stdout.write(`\n${textReport(run)}`);
-  if (options.page !== undefined) await writePages(options.page, markdownReport(run));
   if (options.json) process.stdout.write(`${jsonReport(run)}\n`);
   if ([...run.results.values()].flat().some(({ error }) => error !== undefined)) process.exitCode = 1;
+  else if (options.writes) await writePages(run);
 } catch (error) {
   // What fails after a signal fails because everything is being stopped.
   if (!cleanup.started) {

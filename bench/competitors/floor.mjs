@@ -12,8 +12,6 @@ const release = `if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call
 export const floor = {
   name: 'floor',
   group: 'floor',
-  package: 'ioredis',
-  settings: 'Bare ioredis with its defaults: `SET NX PX`, and one `EVALSHA` that compares and deletes. No waiting.',
   waits: false,
   async open(url) {
     const redis = new Redis(url);

@@ -12,17 +12,15 @@
  *
  * @typedef {object} Competitor
  * @property {string} name as it is shown
- * @property {'own' | 'floor' | 'peer' | 'publish' | 'single' | 'nodes' | 'semaphore' | 'read/write' | 'replicas'} group those after
+ * @property {'own' | 'floor' | 'peer' | 'publish' | 'single' | 'distant' | 'nodes' | 'semaphore' | 'read/write' | 'replicas'} group those after
  *   `publish` do one work only
- * @property {string} [package] on npm
- * @property {string} settings for the documentation
  * @property {boolean} [renews] whether a handle renews its lease by itself
  * @property {boolean} [waits] false: it has no way to wait for a key that is held
  * @property {(url: string, options: OpenOptions) => Promise<LockUser>} open
  */
 import { floor } from './floor.mjs';
 import { majority, ownNodes, ownNodesWithoutFencing } from './nodes.mjs';
-import { own, ownFair } from './own.mjs';
+import { baseline, own, ownFair } from './own.mjs';
 import { publish } from './publish.mjs';
 import { ownReadWrite, ownWithoutReaders } from './read-write.mjs';
 import { redisKitLock } from './redis-kit-lock.mjs';
@@ -31,13 +29,14 @@ import { besideNobody, besideWaiting } from './replicas.mjs';
 import { redlockUniversal } from './redlock-universal.mjs';
 import { ownSemaphore, redisSemaphoreSemaphore } from './semaphores.mjs';
 import { sesamecareRedlock } from './sesamecare-redlock.mjs';
-import { ownRun, scriptsAlone } from './single.mjs';
+import { ownBackground, ownRun, scriptsAlone } from './single.mjs';
 import { simpleRedisMutex } from './simple-redis-mutex.mjs';
 import { verrou } from './verrou.mjs';
 
 /** @type {Competitor[]} */
 export const competitors = [
   own,
+  baseline,
   ownFair,
   floor,
   redlockUniversal,
@@ -48,6 +47,7 @@ export const competitors = [
   redisKitLock,
   publish,
   ownRun,
+  ownBackground,
   scriptsAlone,
   ownNodes,
   ownNodesWithoutFencing,

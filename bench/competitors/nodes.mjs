@@ -33,10 +33,6 @@ function majorityOf(asked) {
 export const majority = {
   name: 'a bare majority',
   group: 'nodes',
-  package: 'ioredis',
-  settings:
-    'Five connections of bare ioredis: `SET NX PX` to all at once, and one `EVALSHA` to all that compares and deletes; ' +
-    'each goes on when three have answered. No waiting, no token, no drift.',
   waits: false,
   async open() {
     const servers = await startNodes(count);
@@ -84,7 +80,6 @@ async function openOwn({ lib }, more) {
 export const ownNodes = {
   name: 'nestjs-redis-lock, 5 nodes',
   group: 'nodes',
-  settings: '`nodes` with five servers, and the defaults: fencing tokens that grow.',
   open: (_, options) => openOwn(options, {}),
 };
 
@@ -92,6 +87,5 @@ export const ownNodes = {
 export const ownNodesWithoutFencing = {
   name: 'nestjs-redis-lock, 5 nodes, no fencing',
   group: 'nodes',
-  settings: 'The same with `fencing: false`.',
   open: (_, options) => openOwn(options, { fencing: false }),
 };

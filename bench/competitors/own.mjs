@@ -42,7 +42,6 @@ async function open(url, { lib, onLost }, acquireOptions) {
 export const own = {
   name: 'nestjs-redis-lock',
   group: 'own',
-  settings: 'The defaults, and `wait: Infinity`; the lease is renewed.',
   renews: true,
   open: (url, options) => open(url, options),
 };
@@ -51,6 +50,8 @@ export const own = {
 export const ownFair = {
   name: 'nestjs-redis-lock, fair',
   group: 'own',
-  settings: 'As above with `fair: true`: callers get the lock in the order in which they asked.',
   open: (url, options) => open(url, options, { fair: true }),
 };
+
+/** @type {import('./index.mjs').Competitor} the build that `--baseline` names */
+export const baseline = { ...own, name: 'baseline' };

@@ -12,7 +12,6 @@ const channel = 'bench';
 export const publish = {
   name: 'PUBLISH to an idle subscriber',
   group: 'publish',
-  settings: 'Two connections of ioredis with its defaults. No lock.',
   async open(url) {
     const redis = new Redis(url);
     const subscriber = new Redis(url);

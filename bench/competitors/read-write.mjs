@@ -29,7 +29,6 @@ async function open(url, { lib }, optionsOf, permitsOf) {
 export const ownReadWrite = {
   name: 'nestjs-redis-lock, read/write',
   group: 'read/write',
-  settings: '`locks.readWrite(key)`, and `wait: Infinity`; 95 of 100 read.',
   open: (url, options) =>
     open(
       url,
@@ -43,7 +42,6 @@ export const ownReadWrite = {
 export const ownWithoutReaders = {
   name: 'nestjs-redis-lock, the same under a plain lock',
   group: 'read/write',
-  settings: 'A plain lock for readers and writers.',
   open: (url, options) =>
     open(
       url,

@@ -6,8 +6,6 @@ import { ttlMs } from './ttl.mjs';
 export const redisKitLock = {
   name: '@redis-kit/lock',
   group: 'peer',
-  package: '@redis-kit/lock',
-  settings: '`Redlock` on one node-redis, `retryDelayMs` as below, `retryJitterMs: 0`, retries without end.',
   async open(url, { retryMs }) {
     const redis = createClient({ url });
     redis.on('error', () => {});

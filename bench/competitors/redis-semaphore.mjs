@@ -6,10 +6,6 @@ import { ttlMs } from './ttl.mjs';
 export const redisSemaphore = {
   name: 'redis-semaphore',
   group: 'peer',
-  package: 'redis-semaphore',
-  settings:
-    '`Mutex` on ioredis, `retryInterval` as below (its default is 10 ms), `acquireTimeout: Infinity`, and `refreshInterval: 0` ' +
-    '(no timer a lock) except where locks are held and renewed.',
   renews: true,
   async open(url, { retryMs, renew = false, onLost = () => {} }) {
     const redis = new Redis(url);

@@ -6,10 +6,6 @@ import { ttlMs } from './ttl.mjs';
 export const redlockUniversal = {
   name: 'redlock-universal',
   group: 'peer',
-  package: 'redlock-universal',
-  settings:
-    '`createLock` on ioredis, `performance: "lean"` (no health checks, no circuit breaker), `retryDelay` as below, ' +
-    'retries without end.',
   async open(url, { retryMs }) {
     const redis = new Redis(url);
     const options = {

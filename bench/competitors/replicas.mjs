@@ -46,7 +46,6 @@ async function open({ lib }, others) {
 export const besideNobody = {
   name: 'nobody waits for a replica',
   group: 'replicas',
-  settings: 'A master whose only replica is stopped, and plain locks.',
   open: (_, options) => open(options, 0),
 };
 
@@ -54,6 +53,5 @@ export const besideNobody = {
 export const besideWaiting = {
   name: '8 locks wait for a replica that is stopped',
   group: 'replicas',
-  settings: 'The same, while eight callers ask again and again for locks with `replicas: { ack: 1, timeout: "1s" }`.',
   open: (_, options) => open(options, waiting),
 };

@@ -10,7 +10,6 @@ export const permits = 5;
 export const ownSemaphore = {
   name: 'nestjs-redis-lock, semaphore',
   group: 'semaphore',
-  settings: '`locks.semaphore(key, { permits: 5 })`, and `wait: Infinity`; the lease is renewed.',
   async open(url, { lib }) {
     const { createLockClient } = await importLibrary(lib);
     const client = createLockClient({ connection: url, ttl: ttlMs, wait: Infinity });
@@ -28,9 +27,6 @@ export const ownSemaphore = {
 export const redisSemaphoreSemaphore = {
   name: 'redis-semaphore, Semaphore',
   group: 'semaphore',
-  package: 'redis-semaphore',
-  settings:
-    '`Semaphore` on ioredis with `retryInterval` as below, `acquireTimeout: Infinity`, and `refreshInterval: 0`.',
   async open(url, { retryMs }) {
     const redis = new Redis(url);
     const options = {

@@ -6,8 +6,6 @@ import { ttlMs } from './ttl.mjs';
 export const sesamecareRedlock = {
   name: '@sesamecare-oss/redlock',
   group: 'peer',
-  package: '@sesamecare-oss/redlock',
-  settings: 'One ioredis, `retryCount: -1` (no end), `retryDelay` as below, `retryJitter: 0`.',
   async open(url, { retryMs }) {
     const redis = new Redis(url);
     const redlock = new Redlock([redis], { retryCount: -1, retryDelay: retryMs, retryJitter: 0 });

@@ -12,8 +12,6 @@ import { ttlMs } from './ttl.mjs';
 export const scriptsAlone = {
   name: 'nestjs-redis-lock, its scripts alone',
   group: 'single',
-  package: 'ioredis',
-  settings: 'The scripts `acquire` and `release` over bare ioredis, with the arguments that the library gives them.',
   waits: false,
   async open(url, { lib }) {
     const redis = new Redis(url);
@@ -40,10 +38,9 @@ export const scriptsAlone = {
 export const ownRun = {
   name: 'nestjs-redis-lock, run',
   group: 'single',
-  settings: '`locks.run(key, work)` with the defaults, and `wait: Infinity`.',
-  async open(url, { lib }) {
+  async open(url, { lib }, options = {}) {
     const { createLockClient } = await importLibrary(lib);
-    const client = createLockClient({ connection: url, ttl: ttlMs, wait: Infinity });
+    const client = createLockClient({ connection: url, ttl: ttlMs, wait: Infinity, ...options });
     return {
       acquire: (key) =>
         new Promise((resolve, reject) => {
@@ -54,4 +51,11 @@ export const ownRun = {
       close: () => client.close(),
     };
   },
+};
+
+/** @type {import('./index.mjs').Competitor} */
+export const ownBackground = {
+  name: 'nestjs-redis-lock, background release',
+  group: 'distant',
+  open: (url, options) => ownRun.open(url, options, { release: 'background' }),
 };

@@ -7,8 +7,6 @@ import { ttlMs } from './ttl.mjs';
 export const verrou = {
   name: '@verrou/core',
   group: 'peer',
-  package: '@verrou/core',
-  settings: 'The Redis store on ioredis, `retry.delay` as below, attempts without end (its default).',
   async open(url, { retryMs }) {
     const redis = new Redis(url);
     const locks = new Verrou({

@@ -5,26 +5,33 @@ import { defaultRetryMs, works } from '../works/index.mjs';
 import { figuresOf } from './figures.mjs';
 import { machineOf } from './machine.mjs';
 import { runRound, runWork } from './rounds.mjs';
+import { SHORT_RUN } from './short-run.mjs';
 
 /**
  * @param {import('./options.mjs').Options} options
  * @param {string} url
  * @returns {Promise<import('./report.mjs').Run>}
  */
-export async function runBenchmark({ lib, retryMs, quick, only, among }, url) {
+export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, only, among }, url) {
   const unknown = only?.filter((name) => !works.some((work) => work.name === name)) ?? [];
   if (unknown.length > 0) {
     throw new Error(`There is no ${unknown.join(', ')}; known are ${works.map(({ name }) => name).join(', ')}`);
   }
-  const competitors = all.filter(({ name }) => among?.some((part) => name.includes(part)) ?? true);
+  const wanted = all.filter(({ name }) =>
+    name === 'baseline' ? baseline !== undefined : (among?.some((part) => name.includes(part)) ?? true),
+  );
   const started = performance.now();
-  const rounds = quick ? 2 : 7;
   const chosen = works
-    .filter(({ name }) => only?.includes(name) ?? true)
-    .map((work) => ({ work, takers: competitors.filter(work.takes), rounds: Math.min(rounds, work.rounds ?? rounds) }));
+    .filter(({ name }) => (isShort ? name in SHORT_RUN : (only?.includes(name) ?? true)))
+    .map((work) => {
+      const { names, rounds = work.rounds ?? 7 } = (isShort && SHORT_RUN[work.name]) || {};
+      const takers = wanted.filter((one) => work.takes(one) && (names?.includes(one.name) ?? true));
+      return { work, takers, rounds: quick ? Math.min(2, rounds) : rounds };
+    });
+  const competitors = [...new Set(chosen.flatMap(({ takers }) => takers))];
   const steps = chosen.reduce((sum, { takers, rounds }) => sum + rounds * takers.length, competitors.length);
   const progress = new Progress(steps);
-  const base = { url, lib, retryMs: retryMs ?? defaultRetryMs, quick };
+  const base = { url, lib, baseline, isShort, retryMs: retryMs ?? defaultRetryMs, quick };
 
   /** @type {Map<string, string[]>} */
   const nested = new Map();
@@ -57,5 +64,5 @@ export async function runBenchmark({ lib, retryMs, quick, only, among }, url) {
   }
   progress.end();
   const minutes = Math.round((performance.now() - started) / 6_000) / 10;
-  return { machine: await machineOf(url), minutes, quick, rounds, results, figures: figuresOf(results), doubts };
+  return { machine: await machineOf(url), minutes, quick, results, figures: figuresOf(results), doubts };
 }

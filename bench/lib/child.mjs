@@ -12,7 +12,8 @@ process.on('disconnect', () => process.exit(1));
 
 /** @type {import('./start-child.mjs').Job} */
 const job = JSON.parse(process.argv[2] ?? '');
-const { url, lib, retryMs, quick } = job;
+const { url, retryMs, quick, isShort } = job;
+const lib = job.competitor === 'baseline' ? job.baseline : job.lib;
 const competitor = competitors.find(({ name }) => name === job.competitor);
 const work = [...works, scout].find(({ name }) => name === job.work);
 if (!competitor || !work) throw new Error(`There is no ${job.work} with ${job.competitor}`);
@@ -29,10 +30,9 @@ const context = {
   lib,
   quick,
   counters: new RedisCounters(url, job.nested),
-  seconds: quick ? 0.5 : 2,
-  bursts: quick ? 2 : 8,
+  seconds: quick ? 0.5 : isShort ? 1 : 2,
   cutOffMs: quick ? 15_000 : 60_000,
-  open: (options) => competitor.open(url, { lib, retryMs, ...options }),
+  open: (options, through = url) => competitor.open(through, { lib, retryMs, ...options }),
   async withWorkers(count, body) {
     const workers = new Workers(count, job);
     try {

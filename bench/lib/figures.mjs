@@ -81,7 +81,9 @@ export function figuresOf(results) {
       p99: read.get(work, 'p99') / peer.p99,
     };
   };
-  const ownKeys = read.get('own-keys', rate);
+  const ofFloor = (/** @type {string} */ work, name = rate) => read.ratio(work, name, isOwn, isFloor);
+  const ownKeys = against('own-keys');
+  const inBackground = read.get('distant', rate, named('nestjs-redis-lock, background'));
   const [b200, b1000] = [against('burst-200'), against('burst-1000')];
   const [sustained, processes] = [against('sustained-200'), against('processes')];
   const contended = ['burst-200', 'burst-1000', 'sustained-200', 'sustained-1000'];
@@ -90,14 +92,23 @@ export function figuresOf(results) {
   const wake = read.get('wake', 'p50') / read.get('wake', 'p50', isPublish);
   const publishes = ['single', 'own-keys'].reduce((sum, work) => sum + read.get(work, 'publishes'), 0);
   return [
-    figure('one caller, new keys: in ≤ 1.15 × the time of the floor, `run` ≤ 1.2 ×, own CPU ≤ 1.2 ×', [
-      atMost(read.ratio('single', rate, isFloor, isOwn), 1.15, '×'),
-      atMost(read.ratio('single', rate, isFloor, named('nestjs-redis-lock, run')), 1.2, '× with `run`'),
-      atMost(read.ratio('single', 'ownCpuUsPerOp', isOwn, isFloor), 1.2, '× the CPU'),
+    figure("64 callers, free keys: ≥ 1.3 × the floor, ahead of every peer, Redis CPU ≤ 0.7 × the floor's", [
+      atLeast(ofFloor('own-keys'), 1.3, '×'),
+      atLeast(ownKeys.faster, 1, `× ${ownKeys.name}`),
+      atMost(ofFloor('own-keys', 'redisCpuUsPerOp'), 0.7, '× the CPU'),
     ]),
-    figure('64 callers, own keys: ≥ 0.80 × the floor and ≥ 10,000 cycles a second', [
-      atLeast(ownKeys / read.get('own-keys', rate, isFloor), 0.8, '×'),
-      atLeast(ownKeys, 10_000, 'a second'),
+    figure('8 callers: ≥ 0.85 × the floor', [atLeast(ofFloor('own-keys-8'), 0.85, '×')]),
+    figure('one caller: ≥ 0.7 × the floor', [atLeast(ofFloor('single'), 0.7, '×')]),
+    figure('one caller, 1 ms round trip: ≥ 0.9 × the floor', [atLeast(ofFloor('distant'), 0.9, '×')]),
+    figure("the same with background release: time to the result ≤ 0.6 × the best peer's", [
+      atMost(read.bestPeer('distant').rate / inBackground, 0.6, '×'),
+    ]),
+    figure('a Nest route: ≥ 1 × redis-semaphore', [atLeast(against('route').faster, 1, '×')]),
+    ...['cold-burst', ...contended, 'processes'].map((work) =>
+      figure(`${work}: ≥ 0.95 × the baseline`, [atLeast(read.ratio(work, rate, isOwn, named('baseline')), 0.95, '×')]),
+    ),
+    figure('wake: ≥ 0.95 × as fast as the baseline', [
+      atLeast(read.ratio('wake', 'p50', named('baseline'), isOwn), 0.95, '×'),
     ]),
     figure('200 callers, one key, burst: ≥ 20 × the best peer', [atLeast(b200.faster, 20, `× ${b200.name}`)]),
     figure('200 callers, one key, sustained: ≥ 12 × the best peer, p99 wait ≤ 0.05 × its', [

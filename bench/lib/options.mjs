@@ -16,7 +16,8 @@ export function readOptions() {
       only: { type: 'string' },
       competitors: { type: 'string' },
       lib: { type: 'string' },
-      out: { type: 'string' },
+      baseline: { type: 'string' },
+      all: { type: 'boolean', default: false },
       'no-write': { type: 'boolean', default: false },
       retry: { type: 'string' },
     },
@@ -24,9 +25,10 @@ export function readOptions() {
   const retryMs = values.retry === undefined ? undefined : Number(values.retry);
   if (retryMs !== undefined && !(retryMs >= 1))
     throw new Error(`--retry is "${values.retry}", but must be milliseconds`);
-  // The page is about a whole run: a part of one replaces it only when somebody says where.
-  const whole = [values.only, values.competitors, retryMs].every((value) => value === undefined) && !values.quick;
-  const page = values.out ?? (whole ? join(root, 'docs/benchmark.md') : undefined);
+  const isShort = !values.all && values.only === undefined;
+  // The pages describe the default run.
+  const isDefault =
+    isShort && !values.quick && [values.competitors, values.lib, retryMs].every((value) => value === undefined);
   return {
     json: values.json,
     quick: values.quick,
@@ -34,7 +36,9 @@ export function readOptions() {
     among: list(values.competitors),
     lib: values.lib === undefined ? join(root, 'libs/redis-lock') : resolve(values.lib),
     ownLib: values.lib === undefined,
-    page: values['no-write'] || page === undefined ? undefined : resolve(page),
+    baseline: values.baseline === undefined ? undefined : resolve(values.baseline),
+    isShort,
+    writes: isDefault && !values['no-write'],
     retryMs,
   };
 }

@@ -5,6 +5,8 @@ import { fileURLToPath } from 'node:url';
  * @typedef {object} Job what a process of the benchmark is to do
  * @property {string} url of Redis
  * @property {string} lib
+ * @property {string} [baseline] the build to compare with
+ * @property {boolean} isShort
  * @property {number} retryMs
  * @property {boolean} quick
  * @property {string} work

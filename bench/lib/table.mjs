@@ -50,23 +50,3 @@ function remarkOf({ unavailable, error, figures }) {
   if (failures > 0) remarks.push(`failed: ${failures}`);
   return remarks.join(', ');
 }
-
-/**
- * As Prettier would write it.
- *
- * @param {string[][]} rows
- */
-export function markdownTable(rows) {
-  const [head = [], ...body] = rows.map((row) => row.map((text) => text.replaceAll('|', '\\|')));
-  const isWord = (/** @type {number} */ column) =>
-    column === 0 || ['remarks', 'seen', 'held'].includes(head[column] ?? '');
-  const widths = head.map((_, column) => Math.max(3, ...[head, ...body].map((row) => (row[column] ?? '').length)));
-  const line = (/** @type {string[]} */ row) => {
-    const cells = row.map((text, column) =>
-      isWord(column) ? text.padEnd(widths[column] ?? 0) : text.padStart(widths[column] ?? 0),
-    );
-    return `| ${cells.join(' | ')} |`;
-  };
-  const rule = widths.map((width, column) => (isWord(column) ? '-'.repeat(width) : `${'-'.repeat(width - 1)}:`));
-  return [line(head), `| ${rule.join(' | ')} |`, ...body.map(line)].join('\n');
-}

@@ -6,7 +6,7 @@ import { startChild } from './start-child.mjs';
 /**
  * @typedef {object} WorkerSide what a worker process says and hears
  * @property {(name: string, value?: unknown) => void} send
- * @property {(name: string) => Promise<void>} told
+ * @property {(name: string) => Promise<unknown>} told
  */
 
 /** Processes that do the same at the same time. */
@@ -33,9 +33,9 @@ export class Workers {
     this.#failed.catch(() => {}); // they may also end when nobody asks any more
   }
 
-  /** @param {string} name */
-  send(name) {
-    for (const child of this.#children) child.send({ name });
+  /** @param {string} name @param {unknown} [value] */
+  send(name, value) {
+    for (const child of this.#children) child.send({ name, value });
   }
 
   /**
@@ -71,7 +71,7 @@ export function workerSide() {
     async told(name) {
       for (;;) {
         const [message] = await once(process, 'message');
-        if (message.name === name) return;
+        if (message.name === name) return message.value;
       }
     },
   };

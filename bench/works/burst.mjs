@@ -13,7 +13,7 @@ import { waiting } from './takes.mjs';
  * @param {number} cutOffMs
  */
 async function burst(user, key, count, cutOffMs) {
-  const exclusion = new Exclusion();
+  const exclusion = new Exclusion(1);
   const started = performance.now();
   /** @type {number[]} */
   const waits = [];
@@ -28,9 +28,9 @@ async function burst(user, key, count, cutOffMs) {
       return;
     }
     if (!over) waits.push(performance.now() - started);
-    exclusion.enter(key);
+    exclusion.enter(key, 1);
     await Promise.resolve(); // without it a second holder could never be seen
-    exclusion.leave(key);
+    exclusion.leave(key, 1);
     await release();
   };
   const all = Promise.all(Array.from({ length: count }, caller));
@@ -50,16 +50,15 @@ async function burst(user, key, count, cutOffMs) {
  * @param {number} count
  * @param {object} options
  * @param {number} options.retryMs shorter is better here: nobody comes back
- * @param {number} options.enoughMs a round that has taken this long begins no further burst
  * @returns {import('./index.mjs').Work}
  */
-function burstOf(count, { retryMs, enoughMs }) {
+function burstOf(count, { retryMs }) {
   return {
     name: `burst-${count}`,
     title: `${count.toLocaleString('en')} callers of one process on one key, once each`,
     takes: waiting,
     retryMs,
-    async run({ open, counters, bursts, cutOffMs }) {
+    async run({ open, counters, seconds, cutOffMs }) {
       const user = await open();
       const warm = performance.now() + 300;
       for (let turn = 0; performance.now() < warm; turn++) await burst(user, `warm-up:${turn}`, 50, cutOffMs);
@@ -67,8 +66,7 @@ function burstOf(count, { retryMs, enoughMs }) {
       const done = [];
       const result = await measure(counters, async () => {
         const started = performance.now();
-        for (let turn = 0; turn < bursts && !done.at(-1)?.cut; turn++) {
-          if (turn > 0 && performance.now() - started > enoughMs) break;
+        for (let turn = 0; performance.now() - started < 1_000 * seconds && !done.at(-1)?.cut; turn++) {
           done.push(await burst(user, `key:${turn}`, count, cutOffMs));
         }
         return { ops: done.reduce((sum, { waits }) => sum + waits.length, 0) };
@@ -88,5 +86,18 @@ function burstOf(count, { retryMs, enoughMs }) {
   };
 }
 
-export const burst200 = burstOf(200, { retryMs: 5, enoughMs: 12_000 });
-export const burst1000 = burstOf(1_000, { retryMs: 10, enoughMs: 4_000 });
+export const burst200 = burstOf(200, { retryMs: 5 });
+export const burst1000 = burstOf(1_000, { retryMs: 10 });
+
+/** @type {import('./index.mjs').Work} */
+export const coldBurst = {
+  name: 'cold-burst',
+  title: 'The first burst of a new process: 200 callers on one key',
+  takes: waiting,
+  retryMs: 5,
+  rounds: 15,
+  async run({ open, counters, cutOffMs }) {
+    const user = await open();
+    return measure(counters, async () => ({ ops: (await burst(user, 'key', 200, cutOffMs)).waits.length }));
+  },
+};

@@ -15,18 +15,17 @@ export const held = {
     { title: 'lost', figure: 'lost' },
     { title: 'own CPU, % of one core', figure: 'ownCpuPercent', digits: 2 },
     { title: 'Redis CPU, % of one core', figure: 'redisCpuPercent', digits: 2 },
-    { title: 'more timers', figure: 'timers' },
+    { title: 'timers', figure: 'timers' },
   ],
   async run({ open, counters, quick }) {
     const timers = new TimerCount();
     let lost = 0;
     const user = await open({ renew: true, onLost: () => lost++ });
-    const before = timers.active;
     for (let first = 0; first < count; first += 500) {
       await Promise.all(Array.from({ length: 500 }, (_, index) => user.acquire(`key:${first + index}`)));
     }
-    await delay(1_000);
-    const more = timers.active - before;
+    await delay(3_000); // the commands' own timers end meanwhile
+    const { active } = timers;
     const heldSeconds = quick ? 12 : 60;
     let ownMs = 0;
     const result = await measure(counters, async () => {
@@ -40,7 +39,7 @@ export const held = {
       lost,
       ownCpuPercent: ownMs / (10 * heldSeconds),
       redisCpuPercent: Number(result.redisCpuUsPerOp) / (10_000 * heldSeconds),
-      timers: more,
+      timers: active,
     };
   },
 };

@@ -6,13 +6,12 @@
  * @property {string} url
  * @property {string} lib the library's package folder
  * @property {import('../lib/redis-counters.mjs').RedisCounters} counters
- * @property {(options?: Partial<import('../competitors/index.mjs').OpenOptions>) => Promise<import('../competitors/index.mjs').LockUser>} open
+ * @property {(options?: Partial<import('../competitors/index.mjs').OpenOptions>, url?: string) => Promise<import('../competitors/index.mjs').LockUser>} open
  *   a new client of the competitor
  * @property {(count: number, body: (workers: import('../lib/workers.mjs').Workers) => Promise<RoundResult>) => Promise<RoundResult>} withWorkers
  *   processes with a client each, see the work's `worker`
  * @property {boolean} quick
  * @property {number} seconds how long a round is at least
- * @property {number} bursts how often a burst is repeated in a round
  * @property {number} cutOffMs when a burst is given up
  *
  * @typedef {object} Column
@@ -30,16 +29,18 @@
  * @property {(context: RoundContext, competitor: Competitor) => Promise<RoundResult>} run
  * @property {(context: RoundContext, worker: import('../lib/workers.mjs').WorkerSide) => Promise<void>} [worker]
  */
-import { burst1000, burst200 } from './burst.mjs';
+import { burst1000, burst200, coldBurst } from './burst.mjs';
 import { fairWorks } from './fair.mjs';
 import { held } from './held.mjs';
 import { decorated } from './decorated.mjs';
 import { memory } from './memory.mjs';
-import { ownKeys, single } from './own-keys.mjs';
+import { ownKeys, ownKeys8, single } from './own-keys.mjs';
 import { nodes, replicas } from './nodes.mjs';
 import { processes, readWrite, semaphore } from './processes.mjs';
 import { sustained1000, sustained200 } from './sustained.mjs';
 import { wake } from './wake.mjs';
+import { distant } from './distant.mjs';
+import { route } from './route.mjs';
 
 /** The shortest default among the peers. */
 export const defaultRetryMs = 10;
@@ -47,7 +48,11 @@ export const defaultRetryMs = 10;
 /** @type {Work[]} a new work needs its file and a line here */
 export const works = [
   single,
+  ownKeys8,
   ownKeys,
+  distant,
+  route,
+  coldBurst,
   burst200,
   burst1000,
   sustained200,

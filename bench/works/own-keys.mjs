@@ -16,3 +16,11 @@ export const ownKeys = {
   takes: locks,
   run: (context) => sustain(context, 64, (caller) => `key:${caller}`),
 };
+
+/** @type {import('./index.mjs').Work} */
+export const ownKeys8 = {
+  name: 'own-keys-8',
+  title: '8 callers of one process, each on a key of its own',
+  takes: locks,
+  run: (context) => sustain(context, 8, (caller) => `key:${caller}`),
+};

@@ -13,7 +13,7 @@ import { waiting } from './takes.mjs';
 export async function sustain({ open, counters, seconds, quick }, count, keyOf) {
   const callers = new Callers(await open());
   callers.start(count, keyOf);
-  await callers.during(quick ? 200 : 500); // the compiler of the engine has to see the code first
+  await callers.during(quick ? 200 : 1_000); // the compiler of the engine has to see the code first
   // And the first requests of all callers have to be over: they belong to nothing that is counted.
   for (let left = 30; left > 0 && callers.obtained < count; left--) await callers.during(100);
   const result = await measure(counters, () => callers.record(1_000 * seconds));

@@ -1,0 +1,37 @@
+const OWN = 'nestjs-redis-lock';
+const RATE = 'opsPerSecond';
+
+/**
+ * The rows of figures in the manual and the README, which are found by their labels. `instead` names the competitors that
+ * fill a row's columns, where they aren't those in the table's head.
+ *
+ * @type {[english: string, chinese: string, work: string, figure: string, instead?: Record<string, string>][]}
+ */
+export const PAGE_ROWS = [
+  ['Locks/s: one caller, free keys', '每秒加锁：单个调用者，空闲键', 'single', RATE],
+  ['Locks/s: 8 callers, a key each', '每秒加锁：8 个调用者，各用一个键', 'own-keys-8', RATE],
+  ['Locks/s: 64 callers, a key each', '每秒加锁：64 个调用者，各用一个键', 'own-keys', RATE],
+  ['Redis CPU per lock, µs: 64 callers', '每把锁的 Redis CPU，µs：64 个调用者', 'own-keys', 'redisCpuUsPerOp'],
+  ['Commands per lock: 64 callers', '每把锁的命令数：64 个调用者', 'own-keys', 'requestsPerOp'],
+  ['Time to the result, ms: 1 ms round trip', '得到结果的时间，ms：往返 1 ms', 'distant', 'msPerOp'],
+  [
+    "The same with `release: 'background'`",
+    "同上，使用 `release: 'background'`",
+    'distant',
+    'msPerOp',
+    { [OWN]: `${OWN}, background release` },
+  ],
+  ['Requests/s: a Nest route, 64 connections', '每秒请求：Nest 路由，64 个连接', 'route', RATE],
+  [
+    'Locks/s: one caller, Redlock on 5 nodes',
+    '每秒加锁：单个调用者，5 节点 Redlock',
+    'nodes',
+    RATE,
+    { [OWN]: `${OWN}, 5 nodes`, floor: 'a bare majority' },
+  ],
+  ['Locks/s: one key, a burst of 200 callers', '每秒加锁：同一个键，200 个调用者突发', 'burst-200', RATE],
+  ['Locks/s: one key, 200 callers, sustained', '每秒加锁：同一个键，200 个调用者持续', 'sustained-200', RATE],
+  ['Locks/s: one key, 4 processes, held 1 ms', '每秒加锁：同一个键，4 个进程，持有 1 ms', 'processes', RATE],
+  ['p99 wait, ms: one key, 4 processes', 'p99 等待，ms：同一个键，4 个进程', 'processes', 'p99'],
+  ['Hand-over to another client, median, ms', '交接给另一个客户端，中位数，ms', 'wake', 'p50'],
+];
