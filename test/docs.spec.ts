@@ -32,6 +32,9 @@ const EVENT_FIELDS: { [Name in keyof LockEvents]: Exclude<keyof LockEvents[Name]
   forced: ['by', 'released', 'removed'],
   refused: ['code', 'waitedMs'],
   skipped: ['code', 'tick'],
+  missed: ['firstTick', 'tick', 'count'],
+  abandoned: ['tick', 'attempt'],
+  exhausted: ['tick', 'attempt', 'cause'],
   renewalFailed: ['fencingToken', 'remainingMs', 'cause'],
   heldLong: ['fencingToken', 'heldMs'],
 };

@@ -1,6 +1,6 @@
-/** The optional part of a store that keeps the results of idempotent calls. */
+/** The optional part of a store that keeps the results of idempotent calls and the records of scheduled tasks. */
 export interface ResultStore {
-  /** The stored results of idempotent calls. */
+  /** Needed for idempotent calls, and for tasks with `catchUp` or `attempts`. */
   readonly answers?: LockAnswers;
 }
 
