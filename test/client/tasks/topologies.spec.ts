@@ -10,7 +10,7 @@ import { waitFor } from '../../support/wait-for.js';
 describeWithRedisServer('A task is retried by another node', () => {
   const fixture = ClientFixture.of(() => ({ commandTimeout: PATIENT }));
 
-  async function expectRetry(connection: LockClientOptions['connection']): Promise<void> {
+  async function attemptsOnSecondNode(connection: LockClientOptions['connection']): Promise<number[]> {
     const job = { cronTime: new CronTime(new Date()) };
     const [one, other] = [fixture.client({ connection }), fixture.client({ connection })];
     const failing = one.guard('export', async () => Promise.reject(new Error('broke')), { attempts: 2 });
@@ -20,7 +20,7 @@ describeWithRedisServer('A task is retried by another node', () => {
     const guarded = other.guard('export', () => attempts.push(currentTask().attempt), { attempts: 2, job: () => job });
     await waitFor(async () => (await other.parts.store.answers?.read('scheduler:export'))?.includes('lastSuccess'));
     expect(await guarded.call(job)).toBeUndefined();
-    expect(attempts).toEqual([2]);
+    return attempts;
   }
 
   test("on one Redis, where the record expires and continues the dashboard's history", async () => {
@@ -29,7 +29,7 @@ describeWithRedisServer('A task is retried by another node', () => {
     fixture.closeLater(() => redis.disconnect());
     const earlier = { at: 1, failed: true, host: 'old', pid: 1, ms: 5 };
     await redis.set(`${fixture.redisKey('scheduler:export:runs')}:trace`, JSON.stringify([earlier]), 'EX', 600);
-    await expectRetry(url);
+    expect(await attemptsOnSecondNode(url)).toEqual([2]);
     const name = `${fixture.redisKey('scheduler:export')}:answer`;
     expect(JSON.parse((await redis.get(name))!).runs).toMatchObject([{ attempt: 2 }, { attempt: 1 }, earlier]);
     expect((await redis.ttl(name)) / 86_400).toBeCloseTo(35, 1);
@@ -38,18 +38,18 @@ describeWithRedisServer('A task is retried by another node', () => {
   test('with Sentinel', async () => {
     const group = await startSentinelGroup();
     fixture.closeLater(async () => group.stop());
-    await expectRetry(group.connection);
+    expect(await attemptsOnSecondNode(group.connection)).toEqual([2]);
   });
 
   test('in a Cluster', async () => {
     const { nodes, seeds } = await startCluster({ replicasPerMaster: 0 });
     for (const node of nodes) fixture.closeLater(async () => node.stop());
-    await expectRetry({ cluster: seeds });
+    expect(await attemptsOnSecondNode({ cluster: seeds })).toEqual([2]);
   });
 
   test.each(Object.entries<Profile>(PROFILES))('under the rules of %s', async (_, profile) => {
     const service = await Service.before((await fixture.ownRedis()).port, profile);
     fixture.closeLater(() => service.network.close());
-    await expectRetry(service.connection);
+    expect(await attemptsOnSecondNode(service.connection)).toEqual([2]);
   });
 });
