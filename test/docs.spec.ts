@@ -81,20 +81,15 @@ describe('the comparison in README.md', () => {
   };
   const { head, rows } = table(section('README.md', 'How it compares'));
 
-  it.each([
-    ['Locks/s: one caller, free keys', 'One caller, a new key each time', 'ops/s'],
-    ['Locks/s: 64 callers, a key each', '64 callers of one process, each on a key of its own', 'ops/s'],
-    ['Locks/s: 200 callers in one process, one key', '200 callers of one process on one key, once each', 'ops/s'],
-    ['Hand-over to another client, median', 'Release until the waiter in another client runs', 'p50 wait, ms'],
-    ['Longest waits (p99): 4 processes, one key', '4 processes × 25 callers on one key, held for 1 ms', 'p99 wait, ms'],
-  ])('has the figures of the benchmark: %s', (label, work, column) => {
-    const cells = rows.find(([first]) => first === label)?.map((cell) => cell.replaceAll('**', '')) ?? [];
-    const shown = Object.keys(measured).map((library) => [library, cells[head.indexOf(library)]]);
-    const figures = Object.entries(measured).map(([library, competitor]) => [
-      library,
-      rounded(benchmarkFigure(work, competitor, column), column),
-    ]);
-    expect(shown).toEqual(figures);
+  it('has the figures of the benchmark', () => {
+    const compared = rows.filter(([label = '']) => /^Locks\/s|, ms/.test(label));
+    const shown = compared.map((cells) =>
+      Object.keys(measured).map((library) => cells[head.indexOf(library)]?.replaceAll('**', '')),
+    );
+    expect(shown).toEqual(
+      compared.map(([label]) => Object.values(measured).map((name) => benchmarkFigure(label, name))),
+    );
+    expect(shown).not.toEqual([]);
   });
 });
 
@@ -189,16 +184,11 @@ describeWithRedisServer('the user that docs/deployment.md creates in Redis', () 
 });
 
 /** A cell of a table in docs/benchmark.md. */
-function benchmarkFigure(work: string, competitor: string, column: string): number {
-  const { head, rows } = table(section('docs/benchmark.md', work));
-  const row = rows.find(([name]) => name === competitor);
-  return Number(row?.[head.indexOf(column)]?.replaceAll(',', ''));
-}
-
-/** Two digits are enough to compare. */
-function rounded(figure: number, column: string): string {
-  const text = Number(figure.toPrecision(2)).toLocaleString('en');
-  return column.endsWith('ms') ? `${text} ms` : text;
+function benchmarkFigure(label: string | undefined, competitor: string): string | undefined {
+  return ['Free keys', 'One contended key']
+    .map((title) => table(section('docs/benchmark.md', title)))
+    .map(({ head, rows }) => rows.find(([first]) => first === label)?.[head.indexOf(competitor)])
+    .find(Boolean);
 }
 
 /** What is in backticks. */
