@@ -202,14 +202,15 @@ describeWithRedisServer('Batches', () => {
   test('a batch that meets a demoted master makes the store reconnect', async () => {
     const [demoted, silent] = [await fixture.ownRedis(), await fixture.proxy()];
     silent.hold('commands');
-    const store = fixture.open((await fixture.proxy(demoted.port, fixture.server.port)).url);
+    const store = fixture.open(demoted.url);
     await store.inspect('other');
-    await fixture.userClient({}, demoted.url).replicaof('127.0.0.1', silent.port);
+    const admin = fixture.userClient({}, demoted.url);
+    const connections = async (): Promise<number> => Number(/connections_received:(\d+)/.exec(await admin.info())?.[1]);
+    const before = await connections();
+    await admin.replicaof('127.0.0.1', silent.port);
     const refusal = { ...failed(/READONLY /), retryable: true, mayHaveRun: false };
     expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([refusal, refusal]);
-    // Only the new master has this lock.
-    await fixture.acquire();
-    await waitFor(async () => (await store.inspect('k').catch(() => undefined))?.status === 'held');
+    await waitFor(async () => (await connections()) > before);
   });
 
   test('a database that becomes sharded gets single calls', async () => {
