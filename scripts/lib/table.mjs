@@ -1,19 +1,17 @@
+import Table from 'cli-table3';
+
 /**
- * For a terminal: words to the left, numbers to the right.
+ * The look of tables in the terminal: words to the left, numbers to the right.
  *
  * @param {(string | number)[][]} rows the head first
  * @param {number[]} words the columns that have words
  */
-export function textTable(rows, words) {
-  const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => String(row[column] ?? '').length))) ?? [];
-  const [head = '', ...body] = rows.map((row) =>
-    widths
-      .map((width, column) => {
-        const text = String(row[column] ?? '');
-        return words.includes(column) ? text.padEnd(width) : text.padStart(width);
-      })
-      .join('  ')
-      .trimEnd(),
-  );
-  return [head, '-'.repeat(Math.max(head.length, ...body.map((line) => line.length))), ...body].join('\n');
+export function textTable([head = [], ...body], words) {
+  const table = new Table({
+    head: head.map(String),
+    colAligns: head.map((_, column) => (words.includes(column) ? 'left' : 'right')),
+    style: { head: [], border: [], compact: true },
+  });
+  table.push(...body);
+  return table.toString();
 }

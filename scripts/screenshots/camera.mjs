@@ -1,10 +1,10 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import upng from '@pdf-lib/upng';
 import { chromium } from 'playwright-core';
 import { root } from '../lib/run.mjs';
 import { findChromium } from '../lib/servers.mjs';
-import { smallPng } from './small-png.mjs';
 
 /** The pictures that the documentation shows go here too. */
 const docs = join(root, 'docs/images');
@@ -50,4 +50,12 @@ export class Camera {
       for (const each of inDocs ? [this.#folder, docs] : [this.#folder]) await writeFile(join(each, file), png);
     }
   }
+}
+
+/** A palette of 256 colours cuts the size to about a third. @param {Buffer} png */
+function smallPng(png) {
+  /** @type {typeof upng} Its types leave out that it's a default export in CommonJS. */
+  const UPNG = Reflect.get(upng, 'default');
+  const image = UPNG.decode(new Uint8Array(png).buffer);
+  return Buffer.from(UPNG.encode(UPNG.toRGBA8(image), image.width, image.height, 256));
 }
