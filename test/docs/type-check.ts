@@ -34,7 +34,8 @@ export function typeCheck(blocks: readonly CodeBlock[]): Problem[] {
     blocks.map((block, index) => [join(root, 'test/docs', block.file ?? `block-${index}.ts`), block]),
   );
   const folders = new Set([...files.keys()].map((path) => dirname(path)));
-  const options = compilerOptions();
+  // redlock's `exports` leave out its types.
+  const options = { ...compilerOptions(), paths: { redlock: [join(root, 'node_modules/redlock/dist/index.d.ts')] } };
   const disk = ts.createCompilerHost(options);
   const host: ts.CompilerHost = {
     ...disk,

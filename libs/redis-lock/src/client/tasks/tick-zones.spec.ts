@@ -48,7 +48,8 @@ describe('around a clock change', () => {
       minutes: some(0, 59),
       hours: fc.option(some(0, 2)),
       startedMinutes: fc.integer({ min: -120, max: 90 }),
-      lateMs: fc.constantFrom(0, 5, 1_500, 59_000),
+      // Once Troll's clocks have gone back by two hours, cron can no longer compute a time from just before that.
+      lateMs: fc.constantFrom(0, 5, ...(zone === 'Antarctica/Troll' ? [] : [1_500, 59_000])),
     });
     fc.assert(
       fc.property(nights, ({ change, second, minutes, hours, startedMinutes, lateMs }) => {
