@@ -1,9 +1,7 @@
 #!/usr/bin/env node
 // One hot key on three nodes: the same route with this library and with the peers. See README.md.
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cleanup, cleanUpOnSignals } from '../scripts/lib/cleanup.mjs';
-import { root } from './lib/options.mjs';
 import { setUp } from './lib/setup.mjs';
 
 const cleanup = new Cleanup();
@@ -31,7 +29,7 @@ try {
     retryMs: values.retry === undefined ? undefined : numberOf('retry'),
     durable: values.durable,
   };
-  await setUp({ lib: join(root, 'libs/redis-lock'), ownLib: true });
+  await setUp({ ownLib: true });
   // What follows needs the packages.
   const { measure } = await import('./hot-key/run.mjs');
   const { rowsOf, textReport } = await import('./hot-key/report.mjs');

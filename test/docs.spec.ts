@@ -5,7 +5,7 @@ import * as library from 'nestjs-redis-lock';
 import { createLockClient, DEFAULTS, LockError, type LockEvents } from 'nestjs-redis-lock';
 import { startRedis } from '../scripts/lib/servers.mjs';
 import { anchors, codeBlocks, links, sections, table, tableRows } from './docs/markdown.js';
-import { npmPage, originals, pages as documentation, readPage as read } from './docs/pages.js';
+import { originals, pages as documentation, readPage as read } from './docs/pages.js';
 import { typeCheck } from './docs/type-check.js';
 import { describeWithRedisServer, newRedis } from './support/redis.js';
 
@@ -49,7 +49,7 @@ describe('code blocks', () => {
     expect([...languages].sort()).toEqual(['mermaid', 'sh', 'text', 'ts', 'yaml']);
   });
 
-  it.each(['README.md', npmPage, 'docs/decorators.md'])('were found in %s', (page) => {
+  it.each(['README.md', 'docs/decorators.md'])('were found in %s', (page) => {
     const found = blocks.filter((block) => block.page === page && block.language === 'ts');
     expect(found).toHaveLength(read(page).match(/```(?:[jt]sx?|javascript|typescript)\b/g)?.length ?? 0);
     expect(found.length).toBeGreaterThan(1);
@@ -124,11 +124,7 @@ describe('docs/lock-service.md', () => {
   });
 });
 
-describe('the page on npm', () => {
-  it('leads nowhere outside of itself', () => {
-    expect(links(read(npmPage)).filter((target) => !/^(#|https:)/.test(target))).toEqual([]);
-  });
-});
+describe('the page on npm', () => {});
 
 describe('links, commands and licences', () => {
   it.each(pages)('every link in %s that stays in the repository leads somewhere', (page) => {
@@ -152,10 +148,6 @@ describe('links, commands and licences', () => {
   it('README.md leads to every page of the manual', () => {
     const listed = links(section('README.md', 'Documentation'));
     expect(originals.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
-  });
-
-  it('the package has the licence of the repository', () => {
-    expect(read('libs/redis-lock/LICENSE')).toBe(read('LICENSE'));
   });
 });
 

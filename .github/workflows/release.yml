@@ -21,7 +21,7 @@ jobs:
           node-version: 24
       - name: The tag is the version of the package, and the changelog has it
         run: |
-          version=$(node -p "require('./libs/redis-lock/package.json').version")
+          version=$(node -p "require('./package.json').version")
           test "$GITHUB_REF_NAME" = "v$version"
           grep -q "^## \[$version\] - [0-9]" CHANGELOG.md
       - run: sudo --preserve-env=CI env "PATH=$PATH" .ci/run
@@ -44,12 +44,13 @@ jobs:
       # Trusted publishing needs npm 11.5.1.
       - run: npm install --global npm@11.19.1
       - run: npm ci --ignore-scripts
-      - run: npm run build -w nestjs-redis-lock
+      # npm might show it in the place of README.md.
+      - run: rm README.zh.md
       # Provenance is refused when the package does not say that it comes from here.
       - run: |
-          npm pkg set -w nestjs-redis-lock repository.type=git repository.directory=libs/redis-lock \
+          npm pkg set repository.type=git \
             "repository.url=git+https://github.com/$GITHUB_REPOSITORY.git"
       - name: Publish, a pre-release under the tag next
         run: |
           case "$GITHUB_REF_NAME" in *-*) tag=next ;; *) tag=latest ;; esac
-          npm publish -w nestjs-redis-lock --provenance --access public --tag "$tag"
+          npm publish --provenance --access public --tag "$tag"

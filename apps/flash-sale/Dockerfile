@@ -3,7 +3,6 @@ FROM node:24-slim AS packages
 WORKDIR /app
 # Only what names the packages, so that a change of the code doesn't install them again.
 COPY package.json package-lock.json ./
-COPY libs/redis-lock/package.json libs/redis-lock/
 COPY apps/flash-sale/package.json apps/flash-sale/
 
 FROM packages AS build
@@ -15,8 +14,8 @@ RUN npm run build
 
 FROM packages
 ENV NODE_ENV=production
-RUN npm ci --omit=dev --workspace=flash-sale --ignore-scripts && npm cache clean --force
-COPY --from=build /app/libs/redis-lock/dist libs/redis-lock/dist
+RUN npm ci --omit=dev --ignore-scripts && npm cache clean --force
+COPY --from=build /app/dist dist
 COPY --from=build /app/apps/flash-sale/dist apps/flash-sale/dist
 COPY apps/flash-sale/public apps/flash-sale/public
 USER node

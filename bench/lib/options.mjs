@@ -34,7 +34,7 @@ export function readOptions() {
     quick: values.quick,
     only: list(values.only),
     among: list(values.competitors),
-    lib: values.lib === undefined ? join(root, 'libs/redis-lock') : resolve(values.lib),
+    lib: values.lib === undefined ? root : resolve(values.lib),
     ownLib: values.lib === undefined,
     baseline: values.baseline === undefined ? undefined : resolve(values.baseline),
     isShort,

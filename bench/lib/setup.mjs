@@ -1,15 +1,16 @@
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { npm, run } from '../../scripts/lib/run.mjs';
 import { findRedisServer } from '../../scripts/lib/servers.mjs';
 import { bench, root } from './options.mjs';
+import { setUpLibrary } from '../../scripts/setup/build.mjs';
 
 /**
  * Makes sure of everything that the benchmark needs. No imports from npm: they may not be there yet.
  *
- * @param {Pick<import('./options.mjs').Options, 'lib' | 'ownLib'>} options
+ * @param {Pick<import('./options.mjs').Options, 'ownLib'>} options
  */
-export async function setUp({ lib, ownLib }) {
+export async function setUp({ ownLib }) {
   if ((ownLib && !existsSync(join(root, 'node_modules'))) || !findRedisServer()) {
     say('Setting up …');
     await run(process.execPath, ['scripts/setup/index.mjs']);
@@ -18,10 +19,7 @@ export async function setUp({ lib, ownLib }) {
     say('Installing the peers …');
     await npm(['ci', '--prefix', 'bench', '--no-audit', '--no-fund'], 2);
   }
-  if (ownLib && isStale(lib)) {
-    say('Building the library …');
-    await npm(['run', 'build', '-w', 'nestjs-redis-lock']);
-  }
+  if (ownLib) await setUpLibrary();
 }
 
 /** Whether the packages are those of the lockfile. */
@@ -33,23 +31,4 @@ function hasPeers() {
 /** @param {string} text */
 function say(text) {
   process.stderr.write(`${text}\n`);
-}
-
-/** @param {string} lib */
-function isStale(lib) {
-  const built = join(lib, 'dist/esm/index.js');
-  return !existsSync(built) || statSync(built).mtimeMs < newestIn(join(lib, 'src'));
-}
-
-/**
- * @param {string} folder
- * @returns {number}
- */
-function newestIn(folder) {
-  const times = readdirSync(folder, { withFileTypes: true }).map((entry) => {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) return newestIn(path);
-    return entry.name.endsWith('.spec.ts') ? 0 : statSync(path).mtimeMs;
-  });
-  return Math.max(0, ...times);
 }

@@ -7,7 +7,8 @@ import { parseArgs } from 'node:util';
 import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 
 const projectFolder = import.meta.dirname;
-const packageJsonFullPath = join(projectFolder, 'package.json');
+const root = join(projectFolder, '../..');
+const packageJsonFullPath = join(root, 'package.json');
 const committed = join(projectFolder, 'api-report');
 
 /** @typedef {{ name: string, types: string }} Entry */
@@ -19,7 +20,7 @@ function entries() {
     .filter(([, target]) => typeof target !== 'string')
     .map(([path, target]) => ({
       name: path === '.' ? 'index' : posix.normalize(path).replaceAll('/', '-'),
-      types: join(projectFolder, target.import.types),
+      types: join(root, target.import.types),
     }));
 }
 

@@ -1,25 +1,74 @@
-// Compiles the package twice, as ES modules and as CommonJS, each with its types and source maps. Nobody imports the
-// command line, so it has only one format.
+// Builds the package into `dist` at the root of the repository. tsc checks the types and writes one file per module to
+// `dist` in this folder, which isn't published: the simulation and the mutants need the internals.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, posix } from 'node:path';
+import { build } from 'rolldown';
+import ts from 'typescript';
 import { writeScripts } from './lua.mjs';
 import { buildPage } from './page/build.mjs';
 
-rmSync('dist', { recursive: true, force: true });
+const require = createRequire(import.meta.url);
+const manifest = require('../../package.json');
+const PACKAGES = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
+const OUT = '../../dist';
+const FORMATS = /** @type {const} */ (['esm', 'cjs']);
+
+/** The modules that the package exports, such as `core/index`. */
+const ENTRIES = Object.entries(manifest.exports)
+  .filter(([, target]) => typeof target !== 'string')
+  .map(([path]) => posix.join(path, 'index'));
+
+/**
+ * Bundles entries that share their chunks, so that each class exists once. Nothing is minified or renamed.
+ *
+ * @param {Record<string, string>} input the source of each entry, by its name in `dir`
+ * @param {typeof FORMATS[number]} format
+ * @param {string} [dir]
+ */
+async function bundle(input, format, dir = join(OUT, format)) {
+  await build({
+    input,
+    platform: 'node',
+    tsconfig: 'tsconfig.json',
+    transform: { target: 'es2023' },
+    external: (id) => PACKAGES.some((name) => id === name || id.startsWith(`${name}/`)),
+    output: { dir, format, sourcemap: true, keepNames: true, strict: true, esModule: true, comments: { jsdoc: false } },
+  });
+}
+
+/** Copies the declarations that the entries need. They're the same for both formats. */
+function copyTypes() {
+  const files = new Set(ENTRIES.map((entry) => join(`${entry}.d.ts`)));
+  for (const file of files) {
+    const source = join('dist/esm', file);
+    for (const format of FORMATS) cpSync(source, join(OUT, format, file));
+    for (const { fileName } of ts.preProcessFile(readFileSync(source, 'utf8')).importedFiles) {
+      if (fileName.startsWith('.')) files.add(join(dirname(file), fileName.replace(/js$/, 'd.ts')));
+    }
+  }
+}
+
+process.chdir(import.meta.dirname);
+for (const folder of ['dist', OUT]) rmSync(folder, { recursive: true, force: true });
 await buildPage();
-const compiled = ['tsconfig.json', 'tsconfig.cjs.json'].map(async (config) => {
-  const [status] = await once(spawn(`tsc -p ${config}`, { shell: true, stdio: 'inherit' }), 'close');
-  if (status !== 0) process.exitCode = 1;
-});
-await Promise.all(compiled);
-if (process.exitCode) process.exit();
+const [status] = await once(
+  spawn(process.execPath, [require.resolve('typescript/bin/tsc')], { stdio: 'inherit' }),
+  'close',
+);
+if (status !== 0) process.exit(1);
+
+for (const format of FORMATS) {
+  await bundle(Object.fromEntries(ENTRIES.map((entry) => [entry, `./src/${entry}.ts`])), format);
+  // The thread and the command line share no memory with the entries, and would split their chunks further.
+  await bundle({ 'lock-watchdog': './src/thread/lock-watchdog.ts' }, format);
+}
+await bundle({ index: './src/cli/index.ts' }, 'esm', join(OUT, 'esm/cli'));
+// npm does that where it installs the package, but not in this repository.
+chmodSync(join(OUT, 'esm/cli/index.js'), 0o755);
 // What is in this folder is CommonJS, whatever the package says.
-writeFileSync('dist/cjs/package.json', '{ "type": "commonjs" }\n');
-// CommonJS has no import.meta.
-const here = readFileSync('dist/cjs/thread/here.js', 'utf8');
-const ofCommonJs = here.replace('import.meta.url', "require('node:url').pathToFileURL(__filename).href");
-writeFileSync('dist/cjs/thread/here.js', ofCommonJs);
-// npm does that where it installs the package, but not in this workspace.
-chmodSync('dist/esm/cli/index.js', 0o755);
-await writeScripts();
+writeFileSync(join(OUT, 'cjs/package.json'), '{ "type": "commonjs" }\n');
+copyTypes();
+await writeScripts(join(OUT, 'lua'));

@@ -9,8 +9,8 @@ const FOLDERS = { '': 'dist/esm/store/redis', 'redlock/': 'dist/esm/store/redloc
 
 /** @typedef {{ name: string, keys: readonly string[], lua: string, sha: string }} Script */
 
-/** Writes `dist/lua`: a file for each script, and `index.json` with their keys, arguments and digests. */
-export async function writeScripts() {
+/** Writes a file for each script, and `index.json` with their keys, arguments and digests. @param {string} out */
+export async function writeScripts(out) {
   /** @type {[name: string, about: object][]} */
   const scripts = [];
   for (const [folder, compiled] of Object.entries(FOLDERS)) {
@@ -22,16 +22,16 @@ export async function writeScripts() {
       for (const [exported, value] of Object.entries(module)) {
         if (!isScript(value)) continue;
         const target = `${folder}${value.name}.lua`;
-        mkdirSync(dirname(join('dist/lua', target)), { recursive: true });
+        mkdirSync(dirname(join(out, target)), { recursive: true });
         // As it is sent: one more byte, and Redis knows it under another digest.
-        writeFileSync(join('dist/lua', target), value.lua);
+        writeFileSync(join(out, target), value.lua);
         scripts.push([folder + value.name, { file: target, ...aboutScript(value, declared.get(exported)) }]);
       }
     }
   }
   const { PROTOCOL_VERSION } = await import(pathToFileURL('dist/esm/store/layout.js').href);
   const index = { protocol: PROTOCOL_VERSION, scripts: Object.fromEntries(scripts) };
-  writeFileSync('dist/lua/index.json', `${JSON.stringify(index, null, 2)}\n`);
+  writeFileSync(join(out, 'index.json'), `${JSON.stringify(index, null, 2)}\n`);
 }
 
 /** @param {unknown} value @returns {value is Script} */

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
 import { lineOf } from '../lib/counts.mjs';
-import { root, run } from '../lib/run.mjs';
-import { setUpBuild } from '../setup/build.mjs';
+import { run } from '../lib/run.mjs';
+import { setUpLibrary } from '../setup/build.mjs';
 import { tryApp } from './app-row.mjs';
 import { tryAsNewcomer } from './newcomer-row.mjs';
 import { tryNode } from './node-row.mjs';
@@ -74,9 +74,9 @@ function makeProject(name) {
 /** @returns {Promise<string>} the tarball, as it would be published */
 async function pack() {
   const { folder } = makeProject('pack');
-  await setUpBuild();
+  await setUpLibrary();
   const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
-  return join(folder, (await run('npm', args, { cwd: join(root, 'libs/redis-lock') })).trim());
+  return join(folder, (await run('npm', args)).trim());
 }
 
 /** @param {typeof all[number]} row @param {string} tarball */

@@ -3,17 +3,15 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { dirname, join } from 'node:path';
 import { npm, root } from '../lib/run.mjs';
 
-const stamp = join(root, 'node_modules/.cache/redis-lock/build');
-const outputs = ['libs/redis-lock/dist/esm', 'libs/redis-lock/dist/cjs', 'apps/flash-sale/dist'];
 const noInput = /(^|\/)(node_modules|dist|api|api-report)(\/|$)|\.spec\.ts$|\/page-files\.ts$/;
 
-/** Changes whenever a file that the build reads is changed, added, removed, or replaced by an older one. */
-function fingerprint() {
-  const below = ['libs', 'apps'].flatMap((folder) =>
+/** Changes whenever a file that the build reads is changed, added, removed, or replaced by an older one. @param {string[]} folders */
+function fingerprint(folders) {
+  const below = folders.flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true }).map((path) => join(folder, String(path))),
   );
   const hash = createHash('sha256');
-  for (const file of ['package-lock.json', 'tsconfig.base.json', 'nest-cli.json', ...below.sort()]) {
+  for (const file of ['package.json', 'package-lock.json', 'tsconfig.base.json', 'nest-cli.json', ...below.sort()]) {
     if (noInput.test(file)) continue;
     const stats = statSync(join(root, file));
     if (stats.isFile()) hash.update(`${file}\n${stats.mtimeMs} ${stats.size}\n`);
@@ -21,13 +19,27 @@ function fingerprint() {
   return hash.digest('hex');
 }
 
+/** Builds the package, unless it's up to date. */
+export async function setUpLibrary() {
+  await build('lib', ['libs'], ['dist', 'libs/redis-lock/dist']);
+}
+
+/** Builds the package and the example app, unless they're up to date. */
 export async function setUpBuild() {
-  const sources = fingerprint();
+  await setUpLibrary();
+  await build('app', ['libs', 'apps'], ['apps/flash-sale/dist']);
+}
+
+/** @param {'lib' | 'app'} part @param {string[]} inputs @param {string[]} outputs */
+async function build(part, inputs, outputs) {
+  const stamp = join(root, `node_modules/.cache/redis-lock/build-${part}`);
+  const sources = fingerprint(inputs);
   const isBuilt = outputs.every((folder) => existsSync(join(root, folder)));
   if (isBuilt && existsSync(stamp) && readFileSync(stamp, 'utf8') === sources) return;
-  console.log('Building …');
+  // The standard output of `npm pack` is the name of the tarball.
+  console.error(`Building the ${part === 'lib' ? 'library' : 'example app'} …`);
   rmSync(stamp, { force: true });
-  await npm(['run', 'build']);
+  await npm(['run', `build:${part}`]);
   mkdirSync(dirname(stamp), { recursive: true });
   writeFileSync(stamp, sources);
 }

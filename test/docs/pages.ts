@@ -3,9 +3,6 @@ import { join } from 'node:path';
 
 const root = join(import.meta.dirname, '../..');
 
-/** The page that is published with the package. */
-export const npmPage = 'libs/redis-lock/README.md';
-
 /** The pages that are written once: what no reader needs in another language, such as tables of figures. */
 export const untranslated: readonly string[] = ['docs/architecture.md'];
 
@@ -18,7 +15,6 @@ export function translationOf(page: string): string {
 export const pages: readonly string[] = [
   'README.md',
   'README.zh.md',
-  npmPage,
   ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .map((name) => `docs/${name.replaceAll('\\', '/')}`)

@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -21,10 +20,9 @@ describe('The command line, as it is installed', () => {
 
   beforeAll(async () => {
     project = await mkdtemp(join(tmpdir(), 'redis-lock-bin-'));
-    const library = join(root, 'libs/redis-lock');
-    manifest = JSON.parse(await readFile(join(library, 'package.json'), 'utf8')) as Manifest;
+    manifest = JSON.parse(await readFile(join(root, 'package.json'), 'utf8')) as Manifest;
     const { stdout } = await run('npm', ['pack', '--json', '--ignore-scripts', '--pack-destination', project], {
-      cwd: library,
+      cwd: root,
     });
     const [{ filename }] = JSON.parse(stdout) as [{ filename: string }];
     const installed = join(project, 'node_modules/nestjs-redis-lock');
@@ -32,9 +30,7 @@ describe('The command line, as it is installed', () => {
     await run('tar', ['-xzf', join(project, filename), '--strip-components=1', '-C', installed]);
     // Nothing of Nest is there, nor any other peer.
     for (const name of [...Object.keys(manifest.dependencies), 'ioredis']) {
-      const own = join(library, 'node_modules', name);
-      const target = existsSync(own) ? own : join(root, 'node_modules', name);
-      await symlink(target, join(project, 'node_modules', name));
+      await symlink(join(root, 'node_modules', name), join(project, 'node_modules', name));
     }
     const link = join(project, 'node_modules/.bin/nestjs-redis-lock');
     await mkdir(dirname(link));

@@ -8,7 +8,7 @@ import ts from 'typescript';
 
 type Target = string | Record<'import' | 'require', { types: string }>;
 
-const library = fileURLToPath(new URL('../../libs/redis-lock', import.meta.url));
+const library = fileURLToPath(new URL('../..', import.meta.url));
 const targets: Record<string, Target> = JSON.parse(readFileSync(join(library, 'package.json'), 'utf8')).exports;
 const entries = Object.entries(targets).flatMap(([path, target]) =>
   typeof target === 'string'

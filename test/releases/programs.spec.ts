@@ -53,6 +53,8 @@ describe("Today's package, for a program written against", () => {
       for (const file of today.manifest.files.filter((pattern) => !pattern.startsWith('!'))) {
         cpSync(join(today.workspace(LIBRARY), file), join(installed, file), { recursive: true });
       }
+      // Or else the name of the library would refer to the package around this folder.
+      writeFileSync(join(upgraded, 'package.json'), '{ "type": "module" }');
       // TypeScript would take two packages with the same name and version for one.
       writeFileSync(join(installed, 'package.json'), JSON.stringify({ ...today.manifest, version: '0.0.0-today' }));
       cpSync(join(release.workspace('flash-sale'), 'src'), join(upgraded, 'app'), { recursive: true });

@@ -55,7 +55,7 @@ export async function buildPage() {
 
 /** @returns {string} */
 function packageVersion() {
-  return JSON.parse(readFileSync(pathOf('../package.json'), 'utf8')).version;
+  return JSON.parse(readFileSync(pathOf('../../../package.json'), 'utf8')).version;
 }
 
 function present() {

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Finding } from '../../../libs/redis-lock/src/cli/doctor/examine.js';
 
 /** The program, as it is built. */
-export const PROGRAM = fileURLToPath(new URL('../../../libs/redis-lock/dist/esm/cli/index.js', import.meta.url));
+export const PROGRAM = fileURLToPath(new URL('../../../dist/esm/cli/index.js', import.meta.url));
 
 /** The environment of the program: nothing that would say where Redis is, or how to write. */
 export function bareEnv(extra: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {

@@ -1,6 +1,5 @@
 /**
- * Where the compiled files of this folder are. TypeScript has no expression for that which both formats of the package
- * understand, so the build writes this file anew for CommonJS; see build.mjs.
+ * The URL of the compiled file, which the build puts next to `lock-watchdog.js`. It's a constant of its own because
+ * webpack and Vite rewrite `new URL(…, import.meta.url)`.
  */
-// @ts-ignore: not allowed in CommonJS.
 export const here: string = import.meta.url;

@@ -1,8 +1,8 @@
+import * as nest from '@nestjs/common';
 import {
   HttpException,
   Inject,
   Injectable,
-  IntrinsicException,
   Optional,
   type CallHandler,
   type ExecutionContext,
@@ -12,6 +12,9 @@ import { HttpAdapterHost } from '@nestjs/core';
 import { catchError, map, throwError, type Observable } from 'rxjs';
 import { isLockError, LockTimeoutError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
 import { answerTo, completeAnswer, HTTP_ANSWERS, type HttpAnswer, type HttpAnswers } from './http-answers.js';
+
+/** The base class of errors that Nest doesn't log. Nest 10 has none. */
+const IntrinsicException = (nest.IntrinsicException ?? Error) as ErrorConstructor;
 
 /** The HTTP response to a LockError, which is its `cause`. It never reveals the key. */
 export class LockHttpException extends HttpException {
