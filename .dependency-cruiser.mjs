@@ -52,7 +52,7 @@ export default {
     {
       name: 'only-nest-knows-nest',
       severity: error,
-      from: { path: src, pathNot: `${src}((nest|terminus|dashboard/module)/|compat/status-code)` },
+      from: { path: src, pathNot: `${src}((nest|terminus|dashboard/module)/|compat/(status-code|nest-10))` },
       to: { path: '^node_modules/(@nestjs|rxjs|reflect-metadata)/' },
     },
     ...inwardsOnly(['module', 'server', 'board', 'reporting'], `${src}dashboard/`),

@@ -1,6 +1,7 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
-import { HealthIndicatorService, type HealthIndicatorResult } from '@nestjs/terminus';
+import * as terminus from '@nestjs/terminus';
+import type { HealthIndicatorResult } from '@nestjs/terminus';
 import type { HealthOptions } from '../client/options/health-options.js';
 import { forRootOf, getLockServiceToken } from '../nest/service/lock-service-token.js';
 import type { LockService } from '../nest/service/lock.service.js';
@@ -8,6 +9,7 @@ import type { LockHealth, LockProblem } from '../shared/health.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
 import { refuseUnknown } from '../shared/refuse.js';
 import { SharedAnswers } from './shared-answers.js';
+import { sessionOfTerminus10 } from './terminus-10.js';
 
 /** Options of {@link LockHealthIndicator.isHealthy}. */
 export interface LockHealthCheckOptions extends HealthOptions {
@@ -45,7 +47,9 @@ export class LockHealthIndicator {
   /** @internal */
   constructor(
     @Inject(ModuleRef) private readonly modules: ModuleRef,
-    @Inject(HealthIndicatorService) private readonly indicators: HealthIndicatorService,
+    // With terminus 10 it's unused, and only makes sure that TerminusModule is imported.
+    @Inject(terminus.HealthIndicatorService ?? terminus.HealthCheckService)
+    private readonly indicators: Pick<terminus.HealthIndicatorService, 'check'>,
   ) {}
 
   /**
@@ -63,7 +67,9 @@ export class LockHealthIndicator {
     const locks = this.serviceOf(instance);
     const question = `${String(limit.timeout)} ${instance ?? ''}`;
     const { status, ...health } = await this.answers.get(question, async () => locks.health(limit));
-    const session: Session<Key> = this.indicators.check(key);
+    const session: Session<Key> = terminus.HealthIndicatorService
+      ? this.indicators.check(key)
+      : sessionOfTerminus10(key);
     const say = session[status] ?? session.up;
     return say.call(session, detailsOf(health));
   }

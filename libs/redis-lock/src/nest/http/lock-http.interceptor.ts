@@ -1,4 +1,3 @@
-import * as nest from '@nestjs/common';
 import {
   HttpException,
   Inject,
@@ -12,9 +11,7 @@ import { HttpAdapterHost } from '@nestjs/core';
 import { catchError, map, throwError, type Observable } from 'rxjs';
 import { isLockError, LockTimeoutError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
 import { answerTo, completeAnswer, HTTP_ANSWERS, type HttpAnswer, type HttpAnswers } from './http-answers.js';
-
-/** The base class of errors that Nest doesn't log. Nest 10 has none. */
-const IntrinsicException = (nest.IntrinsicException ?? Error) as ErrorConstructor;
+import { IntrinsicException } from '../../compat/nest-10.js';
 
 /** The HTTP response to a LockError, which is its `cause`. It never reveals the key. */
 export class LockHttpException extends HttpException {

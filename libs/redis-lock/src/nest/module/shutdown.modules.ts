@@ -8,6 +8,7 @@ import {
 import { ModulesContainer } from '@nestjs/core';
 import { now } from '../../shared/clock.js';
 import { LockInstances } from './lock-instances.js';
+import { IS_NEST_10 } from '../../compat/nest-10.js';
 
 // Nest calls every onModuleDestroy, then every beforeApplicationShutdown, closes the servers, and calls every
 // onApplicationShutdown, where BullMQ closes its workers. The two modules here come first and last in each round.
@@ -59,7 +60,9 @@ export class RedisLockLastModule implements BeforeApplicationShutdown, OnApplica
 /**
  * Nest shuts modules down by their distance from the root, nearest first. All global modules have the same distance,
  * which would leave it to the order of imports whether the locks or the workers close first.
+ * Nest 10 goes the other way, farthest first.
  */
 function setDistance(modules: ModulesContainer, type: object, distance: number): void {
-  for (const module of modules.values()) if (module.metatype === type) module.distance = distance;
+  for (const module of modules.values())
+    if (module.metatype === type) module.distance = IS_NEST_10 ? -distance : distance;
 }
