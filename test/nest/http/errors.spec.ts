@@ -26,6 +26,7 @@ import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
 import { locksOf, NestFixture, PLATFORMS, type ServerParts } from '../support/nest-fixture.js';
+import { ApplicationConfig } from '@nestjs/core';
 
 const notFound = new NotFoundException('no such voucher');
 
@@ -199,6 +200,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
       const filter = new CatchEverything();
       const configure = (app: INestApplication): void => void app.useGlobalFilters(filter);
       const server = await start({ configure, lock: { http: false } });
+      expect(server.app.get(ApplicationConfig).getGlobalInterceptors()).toEqual([]);
       await fixture.lockElsewhere('voucher:7');
       expect((await server.get('/busy/7')).status).toBe(500);
       expect((await server.get('/handler/7/x')).status).toBe(500);

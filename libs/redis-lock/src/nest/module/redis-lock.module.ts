@@ -1,4 +1,5 @@
 import { Module, type DynamicModule } from '@nestjs/common';
+import { APP_INTERCEPTOR } from '@nestjs/core';
 import { installStatusCode } from '../../compat/status-code.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseNoObject } from '../../shared/refuse.js';
@@ -31,7 +32,11 @@ export class RedisLockModule extends ConfigurableModuleClass {
    */
   static override forRoot(options: Options): DynamicModule {
     refuseNoObject(options, 'RedisLockModule.forRoot');
-    return super.forRoot(options);
+    const module = super.forRoot(options);
+    if (options.http !== false) return module;
+    // Even a global interceptor that does nothing slows down every route.
+    const providers = module.providers?.filter((each) => !('provide' in each) || each.provide !== APP_INTERCEPTOR);
+    return { ...module, providers };
   }
 
   /**
