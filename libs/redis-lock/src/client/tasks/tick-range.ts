@@ -3,6 +3,9 @@ import { periodsAfter, type CronTimeLike } from './tick.js';
 /** Counting stops here: a task that runs every second may have been down for weeks. */
 const MOST_COUNTED = 100;
 
+/** The time zone of this process, which is slow to look up. */
+let localZone: string | undefined;
+
 /** Consecutive ticks, in ms since 1970. */
 export interface TickRange {
   readonly firstTick: number;
@@ -49,5 +52,6 @@ export function ticksBetween(cron: CronTimeLike, after: number, until: number): 
 /** A text that differs between schedules whose ticks differ. */
 export function scheduleText({ realDate, source, timeZone, utcOffset }: CronTimeLike): string {
   if (realDate) return String(Number(source));
-  return `${String(source)} ${timeZone ?? utcOffset ?? new Intl.DateTimeFormat().resolvedOptions().timeZone}`;
+  localZone ??= new Intl.DateTimeFormat().resolvedOptions().timeZone;
+  return `${String(source)} ${timeZone ?? utcOffset ?? localZone}`;
 }
