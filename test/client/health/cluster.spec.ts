@@ -22,7 +22,7 @@ describeWithRedisServer('The health of a client of a Cluster', () => {
     await first?.kill();
     const degraded = await untilHealth(client, 'degraded');
     expect(degraded.problems).toEqual([
-      { reason: 'node_away', message: expect.stringMatching(/^1 of 3 Redis servers is missing/) },
+      { reason: 'node_away', message: expect.stringMatching(/^1 of 3 Redis servers is unavailable/) },
     ]);
     await Promise.all(others.map(async (node) => node.kill()));
     expect(reasonsOf(await untilHealth(client, 'down'))).toEqual(['unreachable']);

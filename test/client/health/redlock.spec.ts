@@ -16,7 +16,7 @@ describeWithRedisServer('The health of a client of three nodes', () => {
     const degraded = await untilHealth(client, 'degraded');
     expect(degraded).toMatchObject({
       roundTripMs: expect.any(Number),
-      problems: [{ reason: 'node_away', message: expect.stringMatching(/^1 of 3 Redis servers is missing/) }],
+      problems: [{ reason: 'node_away', message: expect.stringMatching(/^1 of 3 Redis servers is unavailable/) }],
     });
     expect(await client.run('order', () => 'done')).toBe('done');
 

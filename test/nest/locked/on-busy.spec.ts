@@ -125,7 +125,9 @@ describeWithRedis('onBusy', () => {
       }
       return Wrong;
     });
-    expect((error as Error).message).toMatch(/Wrong\.count.*"onBusy" is 'ignore'.*'throw' or 'skip' or a function/);
+    expect((error as Error).message).toMatch(
+      /Wrong\.count.*"onBusy" must be 'throw' or 'skip' or a function \(got 'ignore'\)/,
+    );
     expect(error).not.toBeInstanceOf(LockTimeoutError);
   });
 });

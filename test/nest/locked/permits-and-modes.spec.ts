@@ -140,6 +140,6 @@ describeWithRedis('@Locked with permits and modes', () => {
       (Locked('key', options as never) as MethodDecorator)(Wrong.prototype, 'method', descriptor);
     };
     expect(define).toThrow(LockArgumentError);
-    expect(define).toThrow(`@Locked on Wrong.method": option "${option}"`);
+    expect(define).toThrow(`@Locked on Wrong.method: option "${option}"`);
   });
 });

@@ -129,7 +129,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     proxy.rewrite(`redis_version:${version}`, () => `redis_version:${shown}`);
     const client = fixture.client({ connection: proxy.url });
     const says = new RegExp(
-      `: Redis ${old.replaceAll('.', '\\.')} is too old: 6\\.2 or later is needed\\. Trying again`,
+      `: Redis ${old.replaceAll('.', '\\.')} is too old: 6\\.2 or later is needed\\. Retrying will not help`,
     );
     const expected = unavailable({ says, retryable: false, mayHaveRun: false });
     const log = await fixture.commandLog();

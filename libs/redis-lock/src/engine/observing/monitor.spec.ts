@@ -78,7 +78,9 @@ describe('What telemetry hears', () => {
     await client.acquire('a', { renew: false, ttl: '1s' });
     await fixture.pass(1_100);
     expect(telemetry.heard.slice(1)).toEqual(['a lost expired']);
-    expect(fixture.warnings).toEqual([expect.stringMatching(/was lost: its lease ended.* It was held for \d+ ms\.$/)]);
+    expect(fixture.warnings).toEqual([
+      expect.stringMatching(/was lost: its lease expired.* It was held for \d+ ms\.$/),
+    ]);
   });
 });
 
