@@ -75,13 +75,13 @@ describeWithRedis('The option http', () => {
   });
 
   test.each<[unknown, RegExp]>([
-    [null, /"http" has null/],
-    ['never', /"http" has 'never'/],
+    [null, /"http": expected .*\(got null\)/],
+    ['never', /"http": expected .*\(got 'never'\)/],
     [{ LOCK_BUZY: {} }, /"http": expected one of LOCK_BUSY, .*\(got 'LOCK_BUZY'\)/],
-    [{ LOCK_BUSY: 409 }, /"http\.LOCK_BUSY" has 409.*\{ status, message \}/],
-    [{ LOCK_BUSY: { state: 409 } }, /"http\.LOCK_BUSY" has 'state'/],
+    [{ LOCK_BUSY: 409 }, /"http\.LOCK_BUSY": expected \{ status, message \} \(got 409\)/],
+    [{ LOCK_BUSY: { state: 409 } }, /"http\.LOCK_BUSY": expected .*\(got 'state'\)/],
     [{ LOCK_BUSY: { status: 200 } }, /"http\.LOCK_BUSY\.status": expected .*from 400 to 599 \(got 200\)/],
-    [{ LOCK_BUSY: { status: '409' } }, /status" has '409'/],
+    [{ LOCK_BUSY: { status: '409' } }, /status": expected .*\(got '409'\)/],
     [{ LOCK_BUSY: { message: 7 } }, /message": expected a string \(got 7\)/],
   ])('%j does not start', async (http, message) => {
     const error = await rejection(fixture.module({ lock: { http: http as boolean } }));
