@@ -74,3 +74,27 @@ groups:
           and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total[50h]))) > 1.5
         labels: { severity: critical, period: days }
         annotations: *task
+
+      # A node reports what a deployment missed before its first scrape, so a new series above 0 counts too.
+      - alert: TaskTickLost
+        expr: >-
+          sum by (client, template, reason) (
+          (nestjs_redis_lock_task_problems_total{reason!="abandoned"} unless nestjs_redis_lock_task_problems_total offset 15m)
+          or increase(nestjs_redis_lock_task_problems_total{reason!="abandoned"}[15m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'A tick of {{ $labels.template }} will not be completed: {{ $labels.reason }}.'
+          remedy: >-
+            "missed": no node could start it in time, so check "catchUp" and how long runs take. "exhausted": read the log of the task. Then
+            run it by hand with runTask().
+
+      # For tasks that are due at least daily: select rarer ones by template, in a rule with their own limit.
+      # The range remembers nodes that are gone, and the last line leaves out tasks that no node has any more.
+      - alert: TaskSuccessOverdue
+        expr: >-
+          time() - max by (client, template) (max_over_time({__name__=~"nestjs_redis_lock_task_last_success(_seconds)?"}[7d])) > 26 * 3600
+          and on (client, template) nestjs_redis_lock_task_runs_total
+        labels: { severity: critical }
+        annotations:
+          summary: 'The task {{ $labels.template }} last succeeded {{ $value | humanizeDuration }} ago.'
+          remedy: 'See its runs in the Tasks view of the lock dashboard, and check that its cron job is started.'

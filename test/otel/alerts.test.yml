@@ -88,3 +88,46 @@ tests:
     promql_expr_test:
       - expr: ALERTS
         eval_time: 3h
+
+  - name: a lost tick fires, also if it was reported before the first scrape; an old one and an abandoned run don't
+    interval: 1m
+    input_series:
+      - series: nestjs_redis_lock_task_problems_total{client="default",template="failing",reason="exhausted"}
+        values: 0x55 1x5
+      - series: nestjs_redis_lock_task_problems_total{client="default",template="deployed",reason="missed"}
+        values: _x55 1x5
+      - series: nestjs_redis_lock_task_problems_total{client="default",template="new",reason="missed"}
+        values: _x55 0x5
+      - series: nestjs_redis_lock_task_problems_total{client="default",template="old",reason="missed"}
+        values: 0x5 1x55
+      - series: nestjs_redis_lock_task_problems_total{client="default",template="retried",reason="abandoned"}
+        values: 0x55 1x5
+    promql_expr_test:
+      - expr: count by (alertname, template) (ALERTS)
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{alertname="TaskTickLost", template="failing"}', value: 1 }
+          - { labels: '{alertname="TaskTickLost", template="deployed"}', value: 1 }
+
+  - name: a success is overdue if no node knows of a recent one, unless the task was removed
+    interval: 1h
+    input_series:
+      - series: nestjs_redis_lock_task_last_success_seconds{client="default",template="stale",instance="gone"}
+        values: 60x3
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="stale",outcome="run"}
+        values: 0x27
+      - series: nestjs_redis_lock_task_last_success{client="default",template="fresh",instance="one"}
+        values: 60x27
+      - series: nestjs_redis_lock_task_last_success{client="default",template="fresh",instance="two"}
+        values: _x24 86400x3
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="fresh",outcome="run"}
+        values: 0x27
+      - series: nestjs_redis_lock_task_last_success{client="default",template="removed"}
+        values: 60x3
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 26h
+      - expr: count by (alertname, template) (ALERTS)
+        eval_time: 27h
+        exp_samples:
+          - { labels: '{alertname="TaskSuccessOverdue", template="stale"}', value: 1 }

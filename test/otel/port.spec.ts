@@ -36,6 +36,31 @@ describe('openTelemetry', () => {
 describe('Metrics', () => {
   const sdk = OtelSdk.use();
 
+  test('count the problems of a task from 0', async () => {
+    const client = sdk.telemetry().observe(healthy);
+    const template = 'scheduler:report';
+    const counts = async () =>
+      Promise.all(
+        ['missed', 'abandoned', 'exhausted'].map(async (reason) => sdk.value('task.problems', { template, reason })),
+      );
+    client.expected?.({ template, mode: 'lock', isTask: true });
+    expect(await counts()).toEqual([0, 0, 0]);
+    client.taskProblem?.({ template, kind: 'missed', count: 3 });
+    client.taskProblem?.({ template, kind: 'exhausted', count: 1 });
+    expect(await counts()).toEqual([3, 0, 1]);
+  });
+
+  test("take a task's last success from its record, or from its runs if it has none", async () => {
+    const client = sdk.telemetry().observe(healthy);
+    const before = Date.now() / 1_000;
+    client.taskRecorded?.({ template: 'recorded', lastSuccess: 5_000, runs: [] });
+    for (const template of ['recorded', 'plain']) client.taskDue?.({ template, outcome: 'run' });
+    client.taskDue?.({ template: 'failing', outcome: 'failed' });
+    expect(await sdk.value('task.last_success', { template: 'recorded' })).toBe(5);
+    expect(await sdk.value('task.last_success', { template: 'plain' })).toBeGreaterThanOrEqual(before);
+    expect(await sdk.value('task.last_success', { template: 'failing' })).toBeUndefined();
+  });
+
   test('count the clients of one name together, and those that have closed too', async () => {
     const [one, other] = [sdk.telemetry().observe(healthy), sdk.telemetry().observe({ ...healthy })];
     for (const client of [one, other, other]) oneLock(client, order, { ...immediate, path: 'handed_over' });

@@ -1,13 +1,10 @@
 import type { Attributes, BatchObservableResult } from '@opentelemetry/api';
-import type { LockErrorCode } from '../shared/lock.errors.js';
 import { LOSS } from '../shared/loss.js';
-import type { Acquired, HoldEnd, LockMode, Refused, TaskRun } from '../shared/telemetry.js';
+import type { Acquired, HoldEnd, LockMode, Refused } from '../shared/telemetry.js';
 import { errorType } from './error-type.js';
 import type { Instruments } from './instruments.js';
 import { Count, Durations, SeriesMap } from './series.js';
-
-/** Why tasks are skipped. */
-const SKIPS: readonly LockErrorCode[] = ['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_UNAVAILABLE', 'LOCK_SHUTDOWN'];
+import { TaskSeries } from './task-series.js';
 
 const none = (): Attributes => ({});
 const byPath = (path: string): Attributes => ({ path });
@@ -24,19 +21,25 @@ export class LockSeries {
   private readonly handOvers: Count;
   private readonly losses: SeriesMap<Count>;
   private readonly renewals: SeriesMap<Count>;
-  private readonly taskRuns: SeriesMap<Count>;
   private readonly acquisitions: SeriesMap<Durations>;
   private readonly holds: SeriesMap<Durations>;
+  private readonly attributes: Attributes;
+  private taskSeries: TaskSeries | undefined;
 
-  constructor(instruments: Instruments, client: string, template: string, mode: LockMode) {
+  constructor(
+    private readonly instruments: Instruments,
+    client: string,
+    template: string,
+    mode: LockMode,
+  ) {
     const attributes = { template, mode, client };
+    this.attributes = attributes;
     this.held = new Count(instruments.holdCount, attributes);
     this.waiting = new Count(instruments.waiterCount, attributes);
     this.contentions = new Count(instruments.contentions, attributes);
     this.handOvers = new Count(instruments.handOvers, attributes);
     this.losses = new SeriesMap(attributes, (own) => new Count(instruments.lost, own));
     this.renewals = new SeriesMap(attributes, (own) => new Count(instruments.renewals, own));
-    this.taskRuns = new SeriesMap(attributes, (own) => new Count(instruments.taskRuns, own));
     this.acquisitions = new SeriesMap(attributes, (own) => new Durations(instruments.acquireDuration, own));
     this.holds = new SeriesMap(attributes, (own) => new Durations(instruments.holdDuration, own));
     // Alerts on an increase need the 0 before it.
@@ -77,24 +80,16 @@ export class LockSeries {
     renewals.value++;
   }
 
-  /** Lets the runs of a scheduled task start at 0. */
-  startTask(): void {
-    for (const outcome of ['run', 'failed'] as const) this.runs({ outcome });
-    for (const code of SKIPS) this.runs({ outcome: 'skipped', code });
-  }
-
-  taskDue(run: Omit<TaskRun, 'template'>): void {
-    this.runs(run).value++;
-  }
-
-  private runs({ outcome, code }: Omit<TaskRun, 'template'>): Count {
-    return this.taskRuns.of(code ?? outcome, () => ({ outcome, ...(code !== undefined && { code }) }));
+  /** The series of the scheduled task that has this lock. They exist from the first call on. */
+  task(): TaskSeries {
+    return (this.taskSeries ??= new TaskSeries(this.instruments, this.attributes));
   }
 
   /** Reports everything that was counted. */
   observe(result: BatchObservableResult): void {
     for (const each of [this.held, this.waiting, this.contentions, this.handOvers]) each.observe(result);
-    for (const each of [this.losses, this.renewals, this.taskRuns]) {
+    this.taskSeries?.observe(result);
+    for (const each of [this.losses, this.renewals]) {
       for (const count of each.values()) count.observe(result);
     }
   }

@@ -87,6 +87,20 @@ export const METRICS = {
     attributes: [...LOCK, 'outcome', 'code'],
     description: 'Scheduled tasks that were due on this node',
   },
+  taskProblems: {
+    name: 'task.problems',
+    kind: 'counter',
+    unit: '{tick}',
+    attributes: [...LOCK, 'reason'],
+    description: 'Ticks that were missed, abandoned by their node, or out of attempts',
+  },
+  taskLastSuccess: {
+    name: 'task.last_success',
+    kind: 'gauge',
+    unit: 's',
+    attributes: LOCK,
+    description: 'Unix time of the last successful run that this node knows of',
+  },
   renewalLag: {
     name: 'renewal.lag',
     kind: 'gauge',

@@ -10,6 +10,8 @@ import type {
   ObservedLock,
   Refused,
   StoreCommand,
+  TaskProblemCount,
+  TaskHistory,
   TaskRun,
 } from '../shared/telemetry.js';
 import type { ClientMetrics } from './client-metrics.js';
@@ -43,7 +45,7 @@ export class OpenTelemetryClient implements ClientTelemetry {
 
   expected(lock: ExpectedLock): void {
     const series = this.metrics?.series(lock);
-    if (lock.isTask) series?.startTask();
+    if (lock.isTask) series?.task();
   }
 
   acquiring(lock: ObservedLock): AcquireTelemetry | undefined {
@@ -56,7 +58,15 @@ export class OpenTelemetryClient implements ClientTelemetry {
   }
 
   taskDue(run: TaskRun): void {
-    this.metrics?.series({ template: run.template, mode: 'lock' }).taskDue(run);
+    this.metrics?.series({ template: run.template, mode: 'lock' }).task().due(run);
+  }
+
+  taskProblem(problem: TaskProblemCount): void {
+    this.metrics?.series({ template: problem.template, mode: 'lock' }).task().problem(problem);
+  }
+
+  taskRecorded({ template, lastSuccess }: TaskHistory): void {
+    this.metrics?.series({ template, mode: 'lock' }).task().recorded(lastSuccess);
   }
 
   answered(command: StoreCommand): void {

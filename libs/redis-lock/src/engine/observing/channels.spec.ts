@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { channel, tracingChannel } from 'node:diagnostics_channel';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
+import { diagnosticsChannels } from './channels.js';
 
 type Message = Record<string, unknown>;
 
@@ -76,5 +77,15 @@ describe('Diagnostics channels', () => {
       ['renewal', 'order:<>'],
       ['task', 'scheduler:report'],
     ]);
+  });
+
+  test('tell of ticks that were missed', () => {
+    const heard: unknown[] = [];
+    const hear = (message: unknown): unknown => heard.push(message);
+    channel('nestjs-redis-lock:tick').subscribe(hear);
+    leave.push(() => channel('nestjs-redis-lock:tick').unsubscribe(hear));
+    const problem = { template: 'scheduler:report', kind: 'missed', count: 2 } as const;
+    diagnosticsChannels('default').taskProblem?.(problem);
+    expect(heard).toEqual([{ client: 'default', ...problem }]);
   });
 });

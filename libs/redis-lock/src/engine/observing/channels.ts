@@ -12,6 +12,7 @@ const hold = tracingChannel<unknown, object>('nestjs-redis-lock:hold');
 const waiting = channel('nestjs-redis-lock:waiting');
 const renewal = channel('nestjs-redis-lock:renewal');
 const task = channel('nestjs-redis-lock:task');
+const tick = channel('nestjs-redis-lock:tick');
 const command = channel('nestjs-redis-lock:command');
 
 /** Whether anybody listens to what locks do. */
@@ -34,6 +35,7 @@ export function diagnosticsChannels(client: string): ClientTelemetry {
     acquiring: (lock) => (areLocksHeard() ? publishAcquire({ client, ...lock }) : undefined),
     renewed: (lock, error) => renewal.hasSubscribers && renewal.publish({ client, ...lock, error }),
     taskDue: (run) => task.hasSubscribers && task.publish({ client, ...run }),
+    taskProblem: (problem) => tick.hasSubscribers && tick.publish({ client, ...problem }),
     answered: (answer) => command.hasSubscribers && command.publish({ client, ...answer }),
   };
 }

@@ -1,0 +1,54 @@
+import type { Attributes, BatchObservableResult } from '@opentelemetry/api';
+import type { LockErrorCode } from '../shared/lock.errors.js';
+import type { TaskProblemCount, TaskRun } from '../shared/telemetry.js';
+import { time } from '../shared/time.js';
+import type { Instruments } from './instruments.js';
+import { Count, SeriesMap } from './series.js';
+
+/** Why tasks are skipped. */
+const SKIPS: readonly LockErrorCode[] = ['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_UNAVAILABLE', 'LOCK_SHUTDOWN'];
+
+/** What the metrics say about one scheduled task. Its counters start at 0, which alerts on an increase need. */
+export class TaskSeries {
+  private readonly runs: SeriesMap<Count>;
+  private readonly problems: Record<TaskProblemCount['kind'], Count>;
+  /** In ms since 1970. */
+  private lastSuccess: number | undefined;
+  private hasRecord = false;
+
+  constructor(
+    private readonly instruments: Instruments,
+    private readonly attributes: Attributes,
+  ) {
+    this.runs = new SeriesMap(attributes, (own) => new Count(instruments.taskRuns, own));
+    for (const outcome of ['run', 'failed'] as const) this.runsOf({ outcome });
+    for (const code of SKIPS) this.runsOf({ outcome: 'skipped', code });
+    const count = (reason: string): Count => new Count(instruments.taskProblems, { ...attributes, reason });
+    this.problems = { missed: count('missed'), abandoned: count('abandoned'), exhausted: count('exhausted') };
+  }
+
+  due(run: TaskRun): void {
+    this.runsOf(run).value++;
+    // Where there is a record, it decides: work that returns after losing its lock is no success.
+    if (run.outcome === 'run' && !this.hasRecord) this.lastSuccess = time.wallNow();
+  }
+
+  problem({ kind, count }: TaskProblemCount): void {
+    this.problems[kind].value += count;
+  }
+
+  recorded(lastSuccess: number | undefined): void {
+    this.hasRecord = true;
+    this.lastSuccess = lastSuccess ?? this.lastSuccess;
+  }
+
+  observe(result: BatchObservableResult): void {
+    for (const count of [...this.runs.values(), ...Object.values(this.problems)]) count.observe(result);
+    if (this.lastSuccess === undefined) return;
+    result.observe(this.instruments.taskLastSuccess, this.lastSuccess / 1_000, this.attributes);
+  }
+
+  private runsOf({ outcome, code }: Omit<TaskRun, 'template'>): Count {
+    return this.runs.of(code ?? outcome, () => ({ outcome, ...(code !== undefined && { code }) }));
+  }
+}
