@@ -1,7 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
+import { CronTime } from 'cron';
 import { CronLocked } from 'nestjs-redis-lock';
 import type { Locator, Page } from 'playwright-core';
+import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/task-record.js';
+import { scheduleText } from '../../libs/redis-lock/src/client/tasks/tick-range.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { documentedRights, makeUser } from '../support/acl.js';
 import { rejection } from '../support/outcomes.js';
@@ -11,6 +14,7 @@ import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
 
 const HERE = `(pid ${process.pid})`;
+const DAY = 86_400_000;
 const DESKTOP = { width: 1280, height: 800 };
 const PHONE = { width: 360, height: 740 };
 
@@ -104,6 +108,32 @@ describeWithRedis('The page for locks', () => {
       const cells = row.getByRole('cell');
       expect(await textOf(cells.filter({ hasText: 'another node had it' }))).toContain(HERE);
       expect(await textOf(cells.filter({ hasText: 'Done in' }))).toMatch(/\d\d:\d\d:\d\d Done in \d+ms$/);
+      expect(await textOf(cells.nth(2))).toMatch(/\d\d:\d\d:\d\d\s?\d+s$/);
+    });
+
+    test('has the missed ticks of a task, and the run that used up its attempts when its node died', async () => {
+      const { url, locks } = await fixture.server({ imports: [dashboard()] });
+      const hour = new Date(Date.now() - DAY / 2);
+      const latest = hour.setUTCMinutes(0, 0, 0);
+      const job = { cronTime: new CronTime(`0 ${hour.getUTCHours()} * * *`, 'UTC') };
+      const dead = { tick: latest - 2 * DAY, attempt: 2 };
+      const record: TaskRecord = {
+        schedule: scheduleText(job.cronTime),
+        since: 0,
+        tick: dead.tick,
+        open: dead,
+        lastSuccess: latest - 3 * DAY,
+        runs: [{ ...dead, at: dead.tick, failed: false, host: 'web-2', pid: 411 }],
+      };
+      await fixture.redis.set(`${fixture.prefix}:{scheduler:export}:answer`, JSON.stringify(record));
+      const guarded = locks.guard('export', () => undefined, { attempts: 2, job: () => job });
+      // The client holds a task only as long as somebody else does.
+      fixture.closeLater(() => void guarded);
+      const page = await openLocks(browser, `${url}/locks`);
+      await open(page, 'Tasks');
+      const text = await textOf(rowOf(page, 'scheduler:export').filter({ hasText: 'Missed 2 ticks up to' }));
+      expect(text).toContain('⚠ Abandoned · attempt 2 · no attempts left');
+      expect(text).toMatch(/3d 1[23]h/);
     });
   });
 });

@@ -180,5 +180,11 @@ export const en = {
   ran: (ms: number) => `Done in ${span(ms)}`,
   failed: (ms: number) => `Failed after ${span(ms)}`,
   running: (age: string) => `Running for ${age}`,
+  lastSuccess: 'Last success',
+  abandoned: 'Abandoned',
+  attempt: (number: number) => `attempt ${number}`,
+  exhausted: 'no attempts left',
+  missed: (ticks: number, last: string) =>
+    ticks === 1 ? `Missed the tick of ${last}` : `Missed ${ticks}${ticks < 100 ? '' : '+'} ticks up to ${last}`,
   elsewhere: 'another node had it',
 };

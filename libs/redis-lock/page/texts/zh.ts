@@ -168,5 +168,10 @@ export const zh: Texts = {
   ran: (ms) => `完成，用时 ${span(ms)}`,
   failed: (ms) => `${span(ms)} 后失败`,
   running: (age) => `正在运行，已 ${age}`,
+  lastSuccess: '上次成功',
+  abandoned: '已中断',
+  attempt: (number) => `第 ${number} 次尝试`,
+  exhausted: '尝试次数已用完',
+  missed: (ticks, last) => `错过 ${ticks}${ticks < 100 ? '' : '+'} 次触发，最近一次在 ${last}`,
   elsewhere: '由其他节点运行',
 };

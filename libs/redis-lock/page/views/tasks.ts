@@ -18,6 +18,7 @@ export function tasksView({ known, now }: Ui): TemplateResult {
           <th scope="col" role="columnheader">${text.task}</th>
           <th scope="col" role="columnheader">${text.lastRun}</th>
           <th scope="col" role="columnheader">${text.result}</th>
+          <th scope="col" role="columnheader" class="wide">${text.lastSuccess}</th>
           <th scope="col" role="columnheader" class="wide">${text.skippedBy}</th>
           <th scope="col" role="columnheader" class="wide">${text.earlier}</th>
         </tr>
@@ -32,8 +33,12 @@ export function tasksView({ known, now }: Ui): TemplateResult {
     </table>`;
 }
 
-function taskRow({ key, runs: [last, ...earlier], skipped }: TaskRow, now: number): TemplateResult {
-  return html`<tr role="row" class=${last?.failed ? 'trouble' : ''}>
+function taskRow(
+  { key, runs: [last, ...earlier], skipped, lastSuccess, missed }: TaskRow,
+  now: number,
+): TemplateResult {
+  const isBehind = missed !== undefined && missed.tick > (lastSuccess ?? 0);
+  return html`<tr role="row" class=${last?.failed || isBehind ? 'trouble' : ''}>
     <th scope="row" role="rowheader">${keyLink(key)}</th>
     <td role="cell">
       ${last ? time(last.at) : '–'}<span class="second">${last ? age(now - last.at) : undefined}</span>
@@ -41,6 +46,13 @@ function taskRow({ key, runs: [last, ...earlier], skipped }: TaskRow, now: numbe
     <td role="cell">
       ${last ? result(last, now) : undefined}
       <span class="second"><bdi>${last ? processName(last) : undefined}</bdi></span>
+    </td>
+    <td role="cell" class="below">
+      <span class="name">${text.lastSuccess}</span>
+      <ul class="keys">
+        <li>${lastSuccess ? html`${time(lastSuccess)}<span class="second">${age(now - lastSuccess)}</span>` : '–'}</li>
+        ${missed && html`<li class=${isBehind ? '' : 'runs'}>⚠ ${text.missed(missed.count, time(missed.tick))}</li>`}
+      </ul>
     </td>
     <td role="cell" class="below">
       <span class="name">${text.skippedBy}</span>
@@ -63,7 +75,15 @@ function taskRow({ key, runs: [last, ...earlier], skipped }: TaskRow, now: numbe
   </tr>`;
 }
 
-function result({ at, ms, failed }: TaskRun, now: number): string {
+function result(run: TaskRun, now: number): string {
+  const { attempt = 1, exhausted } = run;
+  return [outcome(run, now), attempt > 1 && text.attempt(attempt), exhausted && text.exhausted]
+    .filter(Boolean)
+    .join(' · ');
+}
+
+function outcome({ at, ms, failed, abandoned }: TaskRun, now: number): string {
+  if (abandoned) return `⚠ ${text.abandoned}`;
   if (ms === undefined) return text.running(age(now - at));
   return failed ? `⚠ ${text.failed(ms)}` : text.ran(ms);
 }

@@ -49,11 +49,13 @@ export function processesOf(locks: Iterable<LockRow>, reports: readonly Report[]
 /** The scheduled tasks of all processes, by name. */
 export function tasksOf(reports: readonly Report[]): TaskRow[] {
   const byKey = new Map<string, TaskRow>();
-  for (const { key, runs, skipped } of reports.flatMap(({ tasks }) => tasks)) {
+  for (const { key, runs, skipped, lastSuccess, missed } of reports.flatMap(({ tasks }) => tasks)) {
     const known = byKey.get(key);
     byKey.set(key, {
       key,
       runs: latestOf([...(known?.runs ?? []), ...runs], RUNS),
+      lastSuccess: Math.max(known?.lastSuccess ?? 0, lastSuccess ?? 0) || undefined,
+      missed: (missed?.tick ?? 0) > (known?.missed?.tick ?? 0) ? missed : known?.missed,
       skipped: [...(known?.skipped ?? []), ...skipped].sort((one, other) => other.at - one.at).slice(0, SKIPPED),
     });
   }
