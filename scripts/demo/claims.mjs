@@ -13,6 +13,7 @@ const expectedAnswers = ['201', '202', '400', '429'];
  * @property {Record<Route, import('./sale.mjs').Speed>} speed
  * @property {import('./cron.mjs').CronResult} cron
  * @property {{ ms: number, ttl: number }} takeover
+ * @property {import('./killed-run.mjs').KilledRun} killedRun
  */
 
 /**
@@ -22,7 +23,7 @@ const expectedAnswers = ['201', '202', '400', '429'];
  * @param {number} wrongTicks
  * @returns {string[]}
  */
-export function brokenClaims({ unprotected, protected: guarded, speed, cron, takeover }, wrongTicks) {
+export function brokenClaims({ unprotected, protected: guarded, speed, cron, takeover, killedRun }, wrongTicks) {
   /** @type {[claim: string, holds: boolean][]} */
   const claims = [
     [
@@ -38,6 +39,8 @@ export function brokenClaims({ unprotected, protected: guarded, speed, cron, tak
     ['Cron: runs = ticks, one run in each', cron.runs === cron.ticks && wrongTicks === 0],
     ['Takeover: after the lease of the killed holder, not before', takeover.ms >= takeover.ttl / 2],
     ['Takeover: at most 1 s later', takeover.ms <= takeover.ttl + 1_000],
+    ['Killed run: the second attempt finishes it', killedRun.attempt === 2],
+    ['Killed run: at most 10 s after its lease', killedRun.ms <= killedRun.ttl + 10_000],
   ];
   for (const route of routes) {
     claims.push([`B: ${route} sells exactly ${sale.stock}, one a user`, sellsAll(guarded[route])]);

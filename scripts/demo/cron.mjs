@@ -37,7 +37,7 @@ export function countTicks(stats, first, last) {
   const result = { ticks: 0, runs: 0, byNode: stats.map(() => 0) };
   let wrongTicks = 0;
   for (let second = first; second <= last; second++) {
-    const byNode = stats.map(({ firings }) => firings.filter(({ at }) => secondOf(at) === second));
+    const byNode = stats.map(({ firings }) => firings.filter(({ at, tick = at }) => secondOf(tick) === second));
     if (byNode.filter((firings) => firings.length > 0).length < 2) continue;
     const runs = byNode.map((firings) => firings.filter(({ ran }) => ran).length);
     const total = runs.reduce((sum, count) => sum + count, 0);

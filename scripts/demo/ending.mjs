@@ -15,7 +15,7 @@ export const ways = {
  *
  * @param {import('./claims.mjs').Results} results
  */
-export function ending({ unprotected, protected: guarded, speed, cron, takeover }) {
+export function ending({ unprotected, protected: guarded, speed, cron, takeover, killedRun }) {
   const { 'in-process': mutex, locked } = unprotected;
   const sold = [...new Set(routes.map((route) => guarded[route].orders))].join(' or ');
   const faster = speed.queued.perSecond / speed.locked.perSecond;
@@ -37,6 +37,8 @@ ${speedTable(speed)}
 5. A scheduled job was due ${cron.ticks} times on three nodes, and ran ${cron.runs} times in all.
 6. A process was killed while it held a lock. The next one had to wait for ${seconds(takeover.ms)}: until the lease of
    ${seconds(takeover.ttl)} was over.
+7. ${killedRun.killed} was killed in the middle of the scheduled job. ${seconds(killedRun.ms)} later, ${killedRun.finishedBy} began attempt ${killedRun.attempt} of the
+   same tick and finished it.
 `;
 }
 

@@ -11,6 +11,7 @@ import { brokenClaims } from './claims.mjs';
 import { Control } from './control.mjs';
 import { watchCron, watchedSeconds } from './cron.mjs';
 import { ending, ways } from './ending.mjs';
+import { killRun } from './killed-run.mjs';
 import { measureSpeed, runSale } from './sale.mjs';
 import { startServers, UnreachableError } from './servers.mjs';
 import { measureTakeover } from './takeover.mjs';
@@ -20,7 +21,7 @@ const json = process.argv.includes('--json');
 const staysOpen = process.argv.includes('--open');
 const cleanup = new Cleanup();
 const control = new Control();
-const progress = new Progress(3 + 3 * routes.length + watchedSeconds);
+const progress = new Progress(4 + 3 * routes.length + watchedSeconds);
 
 /**
  * @template T
@@ -70,7 +71,8 @@ async function run() {
     watchCron(nodes, () => progress.step()),
     measureTakeover({ redisUrl: redis.url, prefix: `${name}:takeover`, cleanup }),
   ]);
-  const results = { unprotected, protected: guarded, speed, cron, takeover };
+  const killedRun = await step('Killing the node that runs the job', () => killRun(where));
+  const results = { unprotected, protected: guarded, speed, cron, takeover, killedRun };
   control.wishes = wishes(where, redis, cleanup);
   return { results, broken: brokenClaims(results, wrongTicks), url: nodes.urls[0] ?? '' };
 }

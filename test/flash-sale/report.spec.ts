@@ -1,11 +1,15 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { LockService } from 'nestjs-redis-lock';
 import { StatsService } from '../../apps/flash-sale/src/common/stats.service.js';
+import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
+import { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { useNodes } from './support/use-nodes.js';
 
-describeWithMariadb('GET /report', () => {
+const OWN_PAGE = { 'sec-fetch-site': 'same-origin' };
+
+describeWithMariadb('The report', () => {
   const { nodes, node } = useNodes(2);
 
   test('has the count of one node on all of them, and a newer one every second', async () => {
@@ -26,5 +30,35 @@ describeWithMariadb('GET /report', () => {
       .app.get(LockService)
       .run('scheduler:pending-orders', () => waitFor(() => firings.at(-1)?.ran === false));
     expect(await waitFor(() => nodes.some((each) => each.app.get(StatsService).firings.at(-1)?.ran))).toBe(true);
+  });
+
+  test('a tick whose query fails is tried again', async () => {
+    const firings = () => nodes.flatMap((each) => each.app.get(StatsService).firings);
+    const count = jest.fn(async () => 1).mockRejectedValueOnce(new Error('The database is away'));
+    const spies = nodes.map(({ orders }) => jest.spyOn(orders, 'countBy').mockImplementation(count));
+    const retry = await waitFor(() => firings().find(({ attempt, done }) => attempt === 2 && done));
+    for (const spy of spies) spy.mockRestore();
+    expect(firings()).toContainEqual(expect.objectContaining({ tick: retry.tick, attempt: 1, done: false }));
+  });
+
+  test('POST /report runs the job on that node, but never beside another run', async () => {
+    const post = async () => node(0).post('/report', undefined, OWN_PAGE);
+    expect(await node(1).app.get(LockService).run('scheduler:pending-orders', post)).toMatchObject({ status: 409 });
+    const written = await waitFor(async () => {
+      const answer = await post();
+      return answer.status !== 409 && answer;
+    });
+    expect(written).toMatchObject({ status: 201, body: { pendingOrders: expect.any(Number), node: 'node-0' } });
+  });
+
+  test('POST /report is for the admin, on a page of the app', async () => {
+    expect((await node(0).post('/report', undefined, { 'sec-fetch-site': 'cross-site' })).status).toBe(403);
+    const { DATABASE_URL } = node(0).app.get(AppConfig);
+    const guarded = await TestApp.start(DATABASE_URL, undefined, { ADMIN_PASSWORD: 'secret' });
+    try {
+      expect((await guarded.post('/report', undefined, OWN_PAGE)).status).toBe(401);
+    } finally {
+      await guarded.close();
+    }
   });
 });

@@ -46,6 +46,7 @@ describe('brokenClaims', () => {
     speed: { 'in-process': speed, simple: speed, locked: speed, queued: { ...speed, perSecond: 5_000 } },
     cron: { ticks: 22, runs: 22, byNode: [8, 7, 7] },
     takeover: { ms: 3_010, ttl: 3_000 },
+    killedRun: { killed: 'node-1', finishedBy: 'node-2', attempt: 2, ms: 10_400, ttl: 10_000 },
   };
 
   test('none, when all is as it should be', () => {
@@ -93,6 +94,8 @@ describe('brokenClaims', () => {
     ['too few ticks', { cron: { ticks: 19, runs: 19, byNode: [8, 8, 3] } }, /at least 20 ticks/],
     ['a takeover before the lease was over', { takeover: { ms: 1_400, ttl: 3_000 } }, /not before/],
     ['a takeover that took too long', { takeover: { ms: 4_001, ttl: 3_000 } }, /at most 1 s later/],
+    ['a killed run that was not counted', { killedRun: { ...good.killedRun, attempt: 1 } }, /second attempt/],
+    ['a killed run that waited too long', { killedRun: { ...good.killedRun, ms: 20_001 } }, /10 s after its lease/],
   ])('%s: is named', (_, change, claim) => {
     expect(brokenClaims({ ...good, ...change }, 0)).toEqual([expect.stringMatching(claim)]);
   });

@@ -3,7 +3,8 @@ import { ServerProcess, startServer } from '../server-process.mjs';
 
 const app = fileURLToPath(new URL('../../../apps/flash-sale/dist/main.js', import.meta.url));
 
-/** @typedef {{ indexHits: number, firings: { at: number, ran: boolean }[] }} NodeStats see StatsService of the app */
+/** @typedef {{ at: number, ran: boolean, tick?: number, attempt?: number, done?: boolean }} Firing */
+/** @typedef {{ indexHits: number, firings: Firing[] }} NodeStats see StatsService of the app */
 
 /**
  * @typedef {object} Books what the app says about a voucher; see its BooksService

@@ -5,6 +5,11 @@ export interface Firing {
   /** ms since the epoch. */
   readonly at: number;
   readonly ran: boolean;
+  /** The scheduled time that a run is for, in ms since the epoch; absent if it was started by hand. */
+  readonly tick?: number;
+  readonly attempt?: number;
+  /** Whether the run has written its report. */
+  done?: boolean;
 }
 
 const REMEMBERED_FIRINGS = 1_000;
@@ -16,8 +21,10 @@ export class StatsService {
   indexHits = 0;
   readonly firings: Firing[] = [];
 
-  fired(ran: boolean): void {
-    this.firings.push({ at: Date.now(), ran });
+  fired(turn: Omit<Firing, 'at'>): Firing {
+    const firing = { at: Date.now(), ...turn };
+    this.firings.push(firing);
     if (this.firings.length > REMEMBERED_FIRINGS) this.firings.shift();
+    return firing;
   }
 }

@@ -1,4 +1,6 @@
-import { Controller, Get, ServiceUnavailableException } from '@nestjs/common';
+import { ConflictException, Controller, Get, Post, ServiceUnavailableException, UseGuards } from '@nestjs/common';
+import { AdminGuard } from '../admin/admin.guard.js';
+import { SameOriginGuard } from '../admin/same-origin.guard.js';
 import { PendingOrdersReport } from './pending-orders.report.js';
 import type { ReportDto } from './report.dto.js';
 
@@ -11,5 +13,14 @@ export class ReportController {
     const last = await this.report.last();
     if (!last) throw new ServiceUnavailableException('There is no report yet');
     return last;
+  }
+
+  /** Runs the scheduled job now. */
+  @Post()
+  @UseGuards(AdminGuard, SameOriginGuard)
+  async write(): Promise<ReportDto> {
+    const report = await this.report.writeNow();
+    if (!report) throw new ConflictException('The report is being written. Try again in a moment');
+    return report;
   }
 }
