@@ -57,6 +57,16 @@ const FAULTS = {
     world.on(station.machine, () => void station.client.close());
     return `${station.name} shuts down`;
   },
+  deployment(world, { share }) {
+    const awayMs = share * longAbsence(world);
+    for (const station of world.stations.splice(0)) {
+      world.leaving.push(station);
+      world.on(station.machine, () => void station.client.close());
+      later(world, awayMs + world.random() * AWAY_MS, () => world.populate());
+    }
+    return `all clients shut down, and new ones start in ${ms(awayMs)}`;
+  },
+  outage: (world, { pick, share }) => restart(world, serverOf(world, pick), share * longAbsence(world)),
   cut(world, { pick, share }) {
     const station = stationOf(world, pick);
     const lines = linesOf(world, station).filter((_, index) => share < 0.5 || index === Math.floor(share * 7) % 2);
@@ -88,14 +98,7 @@ const FAULTS = {
     server.machine.stoppedUntil = world.scheduler.now + share * LONGEST.serverStop;
     return `${server.machine.name} stops for ${ms(share * LONGEST.serverStop)}`;
   },
-  'server restarts'(world, { pick, share }) {
-    const server = serverOf(world, pick);
-    if (!server.isUp) return `${server.machine.name} is down already`;
-    goDown(world, server);
-    server.scripts.clear();
-    later(world, share * LONGEST.serverDown, () => (server.isUp = true));
-    return `${server.machine.name} goes down for ${ms(share * LONGEST.serverDown)}, and keeps its data`;
-  },
+  'server restarts': (world, { pick, share }) => restart(world, serverOf(world, pick), share * LONGEST.serverDown),
   'server forgets scripts'(world, { pick }) {
     const server = serverOf(world, pick);
     server.scripts.clear();
@@ -154,6 +157,20 @@ export function heal(world) {
 /** @param {World} world @param {number} delayMs @param {() => void} callback */
 function later({ scheduler, nature }, delayMs, callback) {
   scheduler.schedule(nature, PHASE.arrival, scheduler.now + delayMs, callback);
+}
+
+/** How long a deployment or an outage takes at most, in ms: several ticks. @param {World} world */
+function longAbsence({ plan }) {
+  return 3 * (plan.task?.period ?? AWAY_MS);
+}
+
+/** @param {World} world @param {RedisServer} server @param {number} downMs */
+function restart(world, server, downMs) {
+  if (!server.isUp) return `${server.machine.name} is down already`;
+  goDown(world, server);
+  server.scripts.clear();
+  later(world, downMs, () => (server.isUp = true));
+  return `${server.machine.name} goes down for ${ms(downMs)}, and keeps its data`;
 }
 
 /** @param {World} world @param {RedisServer} server */

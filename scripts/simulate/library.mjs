@@ -11,6 +11,8 @@ const built = fileURLToPath(new URL('../../libs/redis-lock/dist/esm', import.met
  * @property {typeof import('nestjs-redis-lock').createLockClient} createLockClient
  * @property {typeof import('nestjs-redis-lock').isLockError} isLockError
  * @property {typeof import('nestjs-redis-lock').MemoryLockStore} MemoryLockStore
+ * @property {typeof import('nestjs-redis-lock').currentLock} currentLock
+ * @property {typeof import('nestjs-redis-lock').currentTask} currentTask
  * @property {import('./world/install.mjs').Time} time
  * @property {Map<string, string>} scripts the names of its scripts, by their Lua
  */
@@ -21,6 +23,8 @@ export async function loadLibrary(folder = built) {
   const [{ createLockClient }, { isLockError }, { MemoryLockStore }, { time }] = await Promise.all(
     ['create-lock-client.js', 'shared/lock.errors.js', 'store/memory/memory.store.js', 'shared/time.js'].map(load),
   );
+  const { currentLock } = await load('client/current-lock.js');
+  const { currentTask } = await load('client/tasks/current-task.js');
   const scripts = new Map();
   for (const store of ['redis', 'redlock']) {
     const names = await readdir(join(folder, 'store', store, 'scripts'), { recursive: true });
@@ -30,5 +34,5 @@ export async function loadLibrary(folder = built) {
       }
     }
   }
-  return { createLockClient, isLockError, MemoryLockStore, time, scripts };
+  return { createLockClient, isLockError, MemoryLockStore, currentLock, currentTask, time, scripts };
 }

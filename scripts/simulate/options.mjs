@@ -1,9 +1,10 @@
 import { oneOf, readCampaign, UsageError } from '../lib/campaign/options.mjs';
 import { TOPOLOGIES } from './plan.mjs';
 
-export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [--minutes 1] [--seeds 1000] [--seed 1234] [--plan '{…}'] [--json]
+export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [--minutes 1] [--seeds 1000] [--seed 1234] [--ticks 100000] [--plan '{…}'] [--json]
   --seed     the first seed; the others follow it
   --seeds    how many, if not as many as there is time for
+  --ticks    plays at least this many ticks of a scheduled task instead of callers, however long that takes
   --plan     tells the story of a plan that was printed before
   --library  the folder of another build of the library`;
 
@@ -14,12 +15,22 @@ export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [
  * @throws UsageError
  */
 export function readOptions(args) {
-  const { plan, topology, seeds, ...options } = readCampaign(args, { topology: {}, plan: {}, seeds: {}, library: {} });
+  const { plan, topology, seeds, ticks, ...options } = readCampaign(args, {
+    topology: {},
+    plan: {},
+    seeds: {},
+    ticks: {},
+    library: {},
+  });
+  if (ticks !== undefined && (topology ?? 'single') !== 'single') {
+    throw new UsageError('--ticks simulates a single server: leave out --topology');
+  }
   return {
     ...options,
     ...(topology === undefined ? {} : { topology: oneOf('topology', topology, TOPOLOGIES) }),
     ...(plan === undefined ? {} : { plan: checkedPlan(plan) }),
-    ...(seeds === undefined ? {} : { seeds: checkedCount(seeds) }),
+    ...(seeds === undefined ? {} : { seeds: checkedCount('seeds', seeds) }),
+    ...(ticks === undefined ? {} : { ticks: checkedCount('ticks', ticks) }),
   };
 }
 
@@ -33,9 +44,9 @@ function checkedPlan(text) {
   throw new UsageError('--plan must be a plan that the simulation has printed');
 }
 
-/** @param {string} text */
-function checkedCount(text) {
+/** @param {string} name @param {string} text */
+function checkedCount(name, text) {
   const count = Number(text);
   if (Number.isSafeInteger(count) && count > 0) return count;
-  throw new UsageError(`--seeds is "${text}", but must be a whole number from 1`);
+  throw new UsageError(`--${name} is "${text}", but must be a whole number from 1`);
 }

@@ -65,7 +65,7 @@ const CYCLE = 8;
  *
  * @typedef {object} Fault
  * @property {number} at in ms
- * @property {typeof FAULTS[number]} kind
+ * @property {typeof FAULTS[number] | 'deployment' | 'outage'} kind
  * @property {number} pick whom it hits, from 0 to 1
  * @property {number} share of the longest time that it may take, from 0 to 1
  *
@@ -84,6 +84,7 @@ const CYCLE = 8;
  * @property {number} wrong how wrong the clocks are, from 0 to 1
  * @property {number} aheadMs how far the counter of the tokens is ahead of the servers' clocks, as after a failover
  * @property {Fault[]} faults
+ * @property {import('./tasks/plan.mjs').TaskPlan} [task]
  */
 
 /**
@@ -102,6 +103,7 @@ export function planOf(seed, topology = topologyOf(seed)) {
   const deeds = DEEDS.filter((deed) => isPossible(deed) && random() < 0.25);
   const ms = from(1_000, 8_000);
   const known = FAULTS.filter((kind) => (topology === 'memory' ? IN_MEMORY.includes(kind) : isPossible(kind)));
+  /** @type {Fault['kind'][]} */
   const drawn = known.filter(() => random() < 0.3);
   const kinds = drawn.filter((kind) => !EXCLUDED.some(([one, other]) => kind === one && drawn.includes(other)));
   const count = kinds.length > 0 && random() < 0.8 ? from(1, 8) : 0;

@@ -1,6 +1,7 @@
 import { World } from './world/world.mjs';
 import { heal, inject } from './faults.mjs';
 import { describe, Violation } from './ledger.mjs';
+import { TaskWorld } from './tasks/task-world.mjs';
 
 /** How long callers may take to finish once nothing is broken any more, in ms: more than the longest wait. */
 const FINISH_MS = 60_000;
@@ -12,6 +13,7 @@ const SETTLED_MS = 60_000;
  * @typedef {object} Outcome
  * @property {import('./ledger.mjs').Violation[]} violations
  * @property {number} acquired
+ * @property {string[]} ticks the result of each, if the plan has a scheduled task
  * @property {number} digest of the history
  * @property {string[]} story
  */
@@ -25,7 +27,9 @@ const SETTLED_MS = 60_000;
  * @returns {Promise<Outcome>}
  */
 export async function play(library, plan, records) {
-  const world = new World(library, plan, records);
+  const world = new (plan.task ? TaskWorld : World)(library, plan, records);
+  /** @type {string[]} */
+  let ticks = [];
   const { scheduler, violations, ledger } = world;
   const unhandled = (/** @type {unknown} */ error) => world.violated(new Violation('unhandled', describe(error)));
   process.on('unhandledRejection', unhandled);
@@ -34,6 +38,7 @@ export async function play(library, plan, records) {
     for (let number = 0; number < plan.clients; number++) world.populate();
     inject(world);
     await scheduler.run(plan.ms, isBroken);
+    if (world instanceof TaskWorld) ticks = await world.settle();
     if (!isBroken()) await finish(world);
     // Node reports what nobody has handled when it has nothing else to do.
     await new Promise((resolve) => setImmediate(resolve));
@@ -41,7 +46,7 @@ export async function play(library, plan, records) {
     process.off('unhandledRejection', unhandled);
     world.uninstall();
   }
-  return { violations, acquired: ledger.acquired, digest: world.digest, story: world.story?.lines ?? [] };
+  return { violations, ticks, acquired: ledger.acquired, digest: world.digest, story: world.story?.lines ?? [] };
 }
 
 /** Everybody gets what they still wait for, and nothing is left behind. @param {World} world */

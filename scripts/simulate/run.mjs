@@ -3,6 +3,7 @@ import { loadLibrary } from './library.mjs';
 import { planOf } from './plan.mjs';
 import { play } from './play.mjs';
 import { shrink } from './shrink.mjs';
+import { taskPlanOf } from './tasks/plan.mjs';
 
 /**
  * @typedef {import('./library.mjs').Library} Library
@@ -21,12 +22,14 @@ const LINES = 150;
  * @property {number} seed the first one
  * @property {number} ms
  * @property {number} [seeds] how many at most
+ * @property {number} [ticks] how many of a scheduled task; replaces the callers and the time limit
  * @property {import('./plan.mjs').Topology} [topology]
  * @property {(line: string) => void} said
  *
  * @typedef {object} Found
  * @property {number} seeds
  * @property {number} acquired
+ * @property {string[]} ticks the result of each
  * @property {number} cpuMs
  * @property {number} history tells apart what happened
  * @property {{ plan: Plan, kind: string, what: string }} [broken]
@@ -38,14 +41,17 @@ const LINES = 150;
  * @param {Search} options
  * @returns {Promise<Found>}
  */
-async function search({ library, seed, ms, seeds = Infinity, topology, said }) {
+async function search({ library, seed, ms, seeds = Infinity, ticks, topology, said }) {
   const began = performance.now();
   const cpu = process.cpuUsage();
   /** @type {Found} */
-  const found = { seeds: 0, acquired: 0, cpuMs: 0, history: 0 };
-  for (let elapsed = 0, saysAt = SAYS_MS; elapsed < ms && found.seeds < seeds && !found.broken;) {
-    const plan = planOf((seed + found.seeds++) % 2 ** 32, topology);
-    const { acquired, digest, violations } = await play(library, plan);
+  const found = { seeds: 0, acquired: 0, ticks: [], cpuMs: 0, history: 0 };
+  const goesOn = (/** @type {number} */ elapsed) => (ticks ? found.ticks.length < ticks : elapsed < ms);
+  for (let elapsed = 0, saysAt = SAYS_MS; goesOn(elapsed) && found.seeds < seeds && !found.broken;) {
+    const next = (seed + found.seeds++) % 2 ** 32;
+    const plan = ticks ? taskPlanOf(next) : planOf(next, topology);
+    const { acquired, digest, violations, ticks: results } = await play(library, plan);
+    found.ticks.push(...results);
     found.acquired += acquired;
     found.history = Math.imul(found.history ^ digest, 0x01000193) >>> 0;
     const [violation] = violations;
@@ -77,15 +83,23 @@ export async function run({ plan, library: folder, json, ...options }, said) {
       ),
     ];
   }
-  const { seeds, acquired, cpuMs, history, broken } = await search({ ...options, library, said });
+  const { seeds, acquired, ticks, cpuMs, history, broken } = await search({ ...options, library, said });
   if (broken && !json) await explain(library, broken, said);
   return [
     { name: 'seeds', value: seeds, good: true, details: [] },
     { name: 'acquisitions', value: acquired, good: acquired > 0, details: [] },
     { name: 'a minute, on one core', value: Math.round((acquired / cpuMs) * 60_000), good: true, details: [] },
+    ...(options.ticks ? tickFigures(ticks) : []),
     { name: 'history', value: history.toString(36), good: true, details: [] },
     zero('broken rules', broken ? [`seed ${broken.plan.seed}: ${broken.what}`] : []),
   ];
+}
+
+/** How many ticks there were, and how many had each result. @param {string[]} ticks */
+function tickFigures(ticks) {
+  const counts = new Map([['ticks', ticks.length]]);
+  for (const result of ticks.toSorted()) counts.set(result, (counts.get(result) ?? 0) + 1);
+  return [...counts].map(([name, value]) => ({ name, value, good: true, details: [] }));
 }
 
 /** @param {Library} library @param {{ plan: Plan, kind: string }} broken @param {(line: string) => void} said */
@@ -94,7 +108,8 @@ async function explain(library, { plan, kind }, said) {
   const smallest = await shrink(library, plan, kind);
   await tell(library, smallest, said);
   said(`This story again: npm run simulate -- --plan '${JSON.stringify(smallest)}'`);
-  said(`The whole of it: npm run simulate -- --seed ${plan.seed} --seeds 1 --topology ${plan.topology}`);
+  const mode = plan.task ? '--ticks 1' : `--topology ${plan.topology}`;
+  said(`The whole of it: npm run simulate -- --seed ${plan.seed} --seeds 1 ${mode}`);
 }
 
 /** Plays a plan, and tells how it ends. @param {Library} library @param {Plan} plan @param {(line: string) => void} said */

@@ -6,7 +6,7 @@ const LONG = [
   'campaigns/history',
   'campaigns/random-callers/(broken-stores|memory|redis)',
   'campaigns/siege',
-  'campaigns/simulation/(proof|redis|simulation)',
+  'campaigns/simulation/(proof|redis|simulation|ticks)',
   'cli/conformance-rules',
   'store/contract/breaks',
   // Failovers, outages, load, and processes that are stopped or killed
@@ -17,7 +17,7 @@ const LONG = [
   'engine/holding/releasing-processes',
   'engine/waiting/many-callers(-leases|-shutdown)?',
   'flash-sale/(node|queued-redis)',
-  'nest/schedule/processes',
+  'nest/schedule/(recovery-)?processes',
   'store/redis/(connection|faults|foreign-keys)',
   'store/redis/topologies/(cluster|cluster-moves|missing-commands|sentinel|sentinel-processes|sentinel-race)',
   'store/redlock/(faults|processes)',

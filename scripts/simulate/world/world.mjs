@@ -23,7 +23,7 @@ import { PHASE, Scheduler } from './scheduler.mjs';
  */
 
 /** What all wall clocks show at the beginning, more or less. */
-const EPOCH_MS = Date.UTC(2026, 0, 1);
+export const EPOCH_MS = Date.UTC(2026, 0, 1);
 
 /** How wrong the clocks may be: by how much, and how much faster they run than the true time. */
 const WRONG = { ms: 2_000, rate: 0.004 };
@@ -99,10 +99,15 @@ export class World {
     this.on(machine, () => {
       const station = { name, machine, client: this.#connect(name), busy: new Set() };
       this.stations.push(station);
-      for (let number = 1; number <= this.plan.callers; number++) {
-        void new Caller(this, station, `${name}, caller ${number}`).live();
-      }
+      this.begin(station);
     });
+  }
+
+  /** What a process does once it has its client. @param {Station} station */
+  begin(station) {
+    for (let number = 1; number <= this.plan.callers; number++) {
+      void new Caller(this, station, `${station.name}, caller ${number}`).live();
+    }
   }
 
   /** Runs code on a machine, with all that follows from it. @param {Machine} machine @param {() => void} code */

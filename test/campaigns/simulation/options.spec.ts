@@ -13,6 +13,8 @@ describe('The options of a simulation', () => {
   test.each([
     [['--topology', 'ring'], '--topology is "ring"'],
     [['--seeds', '0'], '--seeds is "0"'],
+    [['--ticks', 'many'], '--ticks is "many"'],
+    [['--ticks', '9', '--topology', 'redlock'], 'leave out --topology'],
     [['--plan', '{}'], '--plan must be a plan'],
     [['--plan', 'x'], '--plan must be a plan'],
   ])('%j is refused', (args, message) => {

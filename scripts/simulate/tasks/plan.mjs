@@ -1,0 +1,66 @@
+import { randomOf } from '../../lib/campaign/plan.mjs';
+import { planOf } from '../plan.mjs';
+
+/**
+ * @typedef {object} TaskPlan the scheduled task that all nodes have; times are in ms
+ * @property {number} period
+ * @property {number} workMs how long a run takes at most
+ * @property {number} throws the share of runs that throw
+ * @property {{ ttl: number, catchUp?: number, attempts: number }} options
+ */
+
+/** The ticks of one seed. */
+const TICKS = 50;
+
+/** Redis keeps its data through all of these: a task whose record is lost promises nothing. */
+const FAULTS = /** @type {const} */ ([
+  'crash',
+  'deployment',
+  'outage',
+  'replace',
+  'stop',
+  'cut',
+  'stall',
+  'set clock',
+  'server stops',
+  'server restarts',
+]);
+
+/**
+ * The plan of a seed whose nodes run a scheduled task instead of callers.
+ *
+ * @param {number} seed
+ * @returns {import('../plan.mjs').Plan}
+ */
+export function taskPlanOf(seed) {
+  const random = randomOf(seed ^ 0x71c5);
+  /** @template T @param {readonly T[]} values */
+  const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
+  const period = oneOf([2_000, 10_000, 40_000, 120_000]);
+  const workMs = oneOf([5, 1_000, 5_000, 20_000]);
+  const options = {
+    ttl: oneOf([2_500, 10_000, 30_000]),
+    catchUp: oneOf([undefined, 45_000, 3_600_000, 3_600_000]),
+    attempts: oneOf([2, 3, 5]),
+  };
+  if (options.catchUp && random() < 0.25) options.attempts = 1;
+  const kinds = FAULTS.filter(() => random() < 0.5);
+  const faults = Array.from({ length: Math.floor(random() * 8 * kinds.length) }, () => ({
+    // Most of a period is idle, so faults aim at the commands that begin a run, and at the run.
+    at: Math.floor(random() * TICKS) * period + random() * oneOf([4, workMs, period]),
+    kind: oneOf(kinds),
+    pick: random(),
+    share: random(),
+  }));
+  return {
+    ...planOf(seed, 'single'),
+    ms: TICKS * period,
+    callers: 0,
+    keys: 0,
+    deeds: [],
+    ttls: [],
+    slowMs: oneOf([20, 300]),
+    faults: faults.sort((one, other) => one.at - other.at),
+    task: { period, workMs, throws: oneOf([0, 0.1, 0.5]), options },
+  };
+}

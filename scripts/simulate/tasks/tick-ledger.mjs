@@ -1,0 +1,94 @@
+import { Violation } from '../ledger.mjs';
+
+/**
+ * @typedef {import('../../../libs/redis-lock/src/client/tasks/task-record.js').TaskRecord} TaskRecord
+ *
+ * @typedef {object} Fate what became of a tick
+ * @property {number} attempt the highest that began with a valid lease
+ * @property {Set<number>} returned the attempts whose work returned
+ * @property {string} [completed] the run that Redis has recorded as successful
+ * @property {'missed' | 'exhausted'} [reported]
+ */
+
+/** Judges what becomes of each tick, from the runs, the events, and every record that Redis stores. */
+export class TickLedger {
+  /** The first tick after the task got its record. A new task catches up nothing. */
+  first = Infinity;
+  /** @type {TaskRecord | undefined} */
+  record;
+  /** @type {Map<number, Fate>} */
+  #fates = new Map();
+
+  /** @param {import('./plan.mjs').TaskPlan} task @param {(violation: Violation) => void} found */
+  constructor(task, found) {
+    this.task = task;
+    this.found = found;
+  }
+
+  /** @param {number} tick */
+  of(tick) {
+    let fate = this.#fates.get(tick);
+    if (!fate) this.#fates.set(tick, (fate = { attempt: 0, returned: new Set() }));
+    return fate;
+  }
+
+  /** A run begins with a valid lease. @param {number} tick @param {number} attempt */
+  began(tick, attempt) {
+    const fate = this.of(tick);
+    if (tick % this.task.period !== 0) this.broken('invented', tick, 'is not in the schedule');
+    if (fate.completed) this.broken('twice', tick, 'runs again after it was recorded as completed');
+    if (attempt <= fate.attempt || attempt > this.task.options.attempts) {
+      this.broken('attempts', tick, `has attempt ${attempt} after attempt ${fate.attempt}`);
+    }
+    fate.attempt = attempt;
+  }
+
+  /** Redis stores a record. @param {TaskRecord} record */
+  stored(record) {
+    const { period } = this.task;
+    if (!this.record) this.first = (Math.floor(record.since / period) + 1) * period;
+    this.record = record;
+    for (const { tick, attempt = 0, at, ms, failed } of record.runs) {
+      if (tick === undefined || ms === undefined || failed) continue;
+      const fate = this.of(tick);
+      const run = `attempt ${attempt} at ${at}`;
+      fate.completed ??= run;
+      if (fate.completed !== run) this.broken('twice', tick, `was completed by ${fate.completed} and by ${run}`);
+      if (!fate.returned.has(attempt)) this.broken('unfinished', tick, `is recorded, but ${run} never returned`);
+    }
+  }
+
+  /** A node reports ticks as missed. @param {number} first @param {number} last @param {number} now by its clock */
+  missed(first, last, now) {
+    const { period, options } = this.task;
+    if (now - last < Math.min(period, options.catchUp ?? 0)) {
+      this.broken('catch-up', last, `is reported as missed after ${now - last} ms, when it could still run`);
+    }
+    for (let tick = first; tick <= last; tick += period) {
+      if (this.of(tick).attempt > 0) this.broken('false report', tick, 'is reported as missed after it ran');
+      this.of(tick).reported = 'missed';
+    }
+  }
+
+  /** A node gives a tick up. @param {number} tick @param {number} attempt */
+  exhausted(tick, attempt) {
+    if (attempt < this.task.options.attempts) this.broken('attempts', tick, `is given up after attempt ${attempt}`);
+    this.of(tick).reported = 'exhausted';
+  }
+
+  /** The ticks up to a time, each with its result. @param {number} last */
+  results(last) {
+    const results = [];
+    for (let tick = this.first; tick <= last; tick += this.task.period) {
+      const { completed, attempt, reported = 'silent' } = this.of(tick);
+      const success = attempt > 1 ? 'completed by a retry' : 'completed';
+      results.push({ tick, result: completed ? success : reported });
+    }
+    return results;
+  }
+
+  /** @param {string} kind @param {number} tick @param {string} what */
+  broken(kind, tick, what) {
+    this.found(new Violation(kind, `tick ${tick} ${what}`));
+  }
+}

@@ -1,0 +1,35 @@
+import { describe, expect, test } from '@jest/globals';
+import { CAMPAIGN_SEED } from '../../support/seed.js';
+import { PatchedCopy } from '../history/patched-copy.js';
+import { simulate, type Outcome } from './simulate.js';
+
+async function simulateTicks(seed: number, ...args: string[]): Promise<Outcome> {
+  return simulate('--ticks', '3000', '--seed', String(seed >>> 0), '--json', ...args);
+}
+
+describe('The simulation of a scheduled task', () => {
+  test('completes or reports each of 3,000 ticks, and breaks no rule', async () => {
+    const { code, err, figures } = await simulateTicks(CAMPAIGN_SEED);
+    expect({ code, err, broken: figures['broken rules']?.details }).toEqual({ code: 0, err: '', broken: [] });
+    expect(figures['ticks']?.value).toBeGreaterThanOrEqual(3_000);
+    for (const result of ['completed', 'completed by a retry', 'missed', 'exhausted']) {
+      expect(figures[result]?.value).toBeGreaterThan(0);
+    }
+  }, 600_000);
+
+  test.each([
+    ['nothing is caught up', 'ageMs < catchUpMs', 'false', /: catch-up: /],
+    ['nodes check too rarely', 'initialMs: 500, maxMs: 5_000', 'initialMs: 500, maxMs: 50_000', /could have begun/],
+    ['missed ticks are not reported', "problems.push({ kind: 'missed', ...missed });", '', /: silent: /],
+    ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
+  ])(
+    'fails if %s',
+    async (_, find, put, violation) => {
+      const copy = await PatchedCopy.make([{ find, put }]);
+      const { code, figures } = await simulateTicks(1, '--library', copy.folder);
+      await copy.remove();
+      expect([code, figures['broken rules']?.details]).toEqual([1, [expect.stringMatching(violation)]]);
+    },
+    600_000,
+  );
+});
