@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Locked, LockLostError } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
+import { existWhileBlocked } from '../../support/blocking-exists.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
@@ -34,6 +35,32 @@ describeWithRedisServer("release: 'background'", () => {
     const client = fixture.client(background);
     for (const value of [1, 2, 3]) expect(await client.tryRun(key, () => value, options)).toEqual({ ran: true, value });
     expect(await client.isLocked('order')).toBe(false);
+    await fixture.expectNothingLeft();
+  });
+
+  test('has written the release when it returns, so the caller may block or exit', async () => {
+    const keys = ['order', 'stock', 'user'];
+    await fixture.client(background).run(keys, () => undefined);
+    expect(
+      existWhileBlocked(
+        fixture.server.port,
+        keys.map((key) => fixture.redisKey(key)),
+      ),
+    ).toBe(0);
+  });
+
+  test("keeps the next call's signal and deadline while the release is unanswered", async () => {
+    const { client, proxy } = await fixture.clientBehindProxy({ ...background, commandTimeout: '20s' });
+    const released = recordEvents(client, 'released');
+    await client.run('order', () => proxy.hold('commands'));
+    await expect(client.tryAcquire('order', { signal: AbortSignal.timeout(1) })).rejects.toMatchObject({
+      code: 'LOCK_ABORTED',
+    });
+    await expect(client.acquire(['order', 'stock'], { wait: '20ms' })).rejects.toMatchObject({
+      code: 'LOCK_UNAVAILABLE',
+    });
+    expect(released).toEqual([]);
+    proxy.release('commands');
     await fixture.expectNothingLeft();
   });
 

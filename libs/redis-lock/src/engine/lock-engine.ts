@@ -16,6 +16,7 @@ import { joinLease, type HandedOffLock } from './holding/joining.js';
 import { labelOf, type KeyName } from './common/key-name.js';
 import type { LockEventEmitter } from './common/lock-events.js';
 import { Reentry } from './reentry.js';
+import { unanswered } from './refusals.js';
 import { Requests } from './requests.js';
 import { isQueuing, type LockSettings } from './common/settings.js';
 import type { Asked, Monitor, ObservedCaller } from './observing/monitor.js';
@@ -98,7 +99,26 @@ export class LockEngine {
   acquire(key: KeyName, settings: LockSettings, quiet = false): Promise<ScopeHandle> {
     // A single attempt must not find the key busy because of a call that has already returned.
     const releasing = isQueuing(settings) ? undefined : this.background.of(key.text);
-    return releasing ? releasing.then(() => this.enter(key, settings, quiet)) : this.enter(key, settings, quiet);
+    return releasing ? this.enterAfter(releasing, key, settings, quiet) : this.enter(key, settings, quiet);
+  }
+
+  /** The caller's signal and deadline also apply while it waits for a release. */
+  private async enterAfter(
+    releasing: Promise<unknown>,
+    key: KeyName,
+    settings: LockSettings,
+    quiet: boolean,
+  ): Promise<ScopeHandle> {
+    const request = new LockRequest(key, settings, this.parts.deadlines);
+    try {
+      await request.race(releasing, (waitedMs) => unanswered(key.text, waitedMs));
+    } catch (error) {
+      throw isLockError(error) && !quiet ? this.refused({ key, settings }, error, request.elapsedMs) : error;
+    } finally {
+      request.dispose();
+    }
+    const waitMs = settings.waitMs && Math.max(1, request.remainingMs);
+    return this.enter(key, { firstAsked: request.started, ...settings, waitMs }, quiet);
   }
 
   private enter(key: KeyName, settings: LockSettings, quiet: boolean): Promise<ScopeHandle> {

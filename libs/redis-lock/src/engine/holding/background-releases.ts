@@ -1,11 +1,15 @@
+import { time } from '../../shared/time.js';
 import type { LockHandle } from '../common/lock-handle.js';
 
 /** The releases whose callers have gone on without the reply. */
 export class BackgroundReleases {
   private readonly byKey = new Map<string, Set<Promise<unknown>>>();
 
-  /** Releases a lock, and remembers its keys until the store has replied. */
-  start(lock: LockHandle): void {
+  /**
+   * Releases a lock, and remembers its keys until the store has replied. Resolves at the end of this turn of the event
+   * loop at the latest, when the store has written its batch: the caller may then block or exit.
+   */
+  start(lock: LockHandle): Promise<void> {
     const release = lock.release();
     for (const key of lock.keys) {
       const pending = this.byKey.get(key) ?? new Set();
@@ -15,6 +19,11 @@ export class BackgroundReleases {
         if (pending.size === 0) this.byKey.delete(key);
       });
     }
+    return new Promise((resolve) => {
+      time.setImmediate(resolve);
+      // Fake timers may hold the immediate back.
+      void release.then(() => resolve());
+    });
   }
 
   /** Resolves once the releases of a key have ended. Undefined if there are none. */
