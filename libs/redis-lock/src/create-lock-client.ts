@@ -114,13 +114,13 @@ export function resolveParts(
     throw new LockArgumentError(`${owner}: set exactly one of "connection", "nodes" and "store".`, owner);
   }
   if (connection !== undefined) {
-    const { prefix, commandTimeoutMs } = settings;
+    const { prefix, commandTimeoutMs, watchdog } = settings;
     // The client may be created inside a lock, and its sockets outlive that lock.
     const acks = [settings.lock, ...own].flatMap(({ replicas }) =>
       replicas && replicas.ack ? [numberFromText(replicas.ack)] : [],
     );
     const redis = runOutsideContext(
-      () => new RedisLockStore({ connection, login: logins[0], prefix, commandTimeoutMs, logger, acks }),
+      () => new RedisLockStore({ connection, login: logins[0], prefix, commandTimeoutMs, watchdog, logger, acks }),
     );
     return { ...parts, store: redis, ownsStore: true };
   }

@@ -3,6 +3,7 @@ import { RESERVED_TOKENS, type AcquireCommand, type AcquireReply, type LockStore
 import { BATCH_SIZE } from '../../../../libs/redis-lock/src/store/redis/connection/script-sender.js';
 import { PROFILES, Service } from '../../../../scripts/lib/service-profiles.mjs';
 import { documentedRights, makeUser } from '../../../support/acl.js';
+import { existWhileBlocked } from '../../../support/blocking-exists.js';
 import { CommandLog } from '../../../support/command-log.js';
 import { withFrozenClock } from '../../../support/frozen-clock.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
@@ -220,6 +221,35 @@ describeWithRedisServer('Batches', () => {
     await store.inspect('other');
     service.profile = PROFILES['a sharded endpoint'];
     expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([ACQUIRED, ACQUIRED]);
+  });
+
+  test.each(['INFO', 'SCRIPT'])(
+    'a server without %s gets single calls: it may be a proxy that routes by the first key',
+    async (command) => {
+      const { url } = await fixture.ownRedis('--rename-command', command, '');
+      const store = fixture.open(url);
+      await acquire(store, 'first');
+      const replies = await batched(store, () => keysOf(3).map((key) => acquire(store, key)));
+      // In a batch they would share a token.
+      expect(new Set(replies.map(({ token }) => token)).size).toBe(3);
+    },
+  );
+
+  test("with watchdog: 'thread', no release waits for a callback that may block", async () => {
+    const keys = keysOf(3);
+    const lock = await fixture.client({ watchdog: 'thread' }).acquire(keys, { renew: false });
+    const left = await new Promise((resolve) => {
+      setImmediate(() => void lock.release());
+      setImmediate(() =>
+        resolve(
+          existWhileBlocked(
+            fixture.server.port,
+            keys.map((key) => fixture.redisKey(key)),
+          ),
+        ),
+      );
+    });
+    expect(left).toBe(0);
   });
 
   test('a lost reply leaves nothing behind, whether a caller stays or gives up', async () => {

@@ -65,6 +65,8 @@ export interface RedisLockStoreOptions {
   readonly logger: LockLogger;
   /** How many replicas locks will wait for, as far as is known. If set, we check at the start whether they can. */
   readonly acks?: readonly Ack[];
+  /** The client's option of that name. */
+  readonly watchdog?: 'main' | 'thread';
 }
 
 const SCRIPTS = [
@@ -106,7 +108,7 @@ export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsu
     const scripts = [...SCRIPTS, ...SHARE_SCRIPTS, ...ANSWER_SCRIPTS, ...TRACE_SCRIPTS, ...ADMIN_SCRIPTS];
     const shared = { commands: this.commands, commandTimeoutMs, logger, common: onceEach(logger), scripts, acks };
     this.fence = tokenCounterKey(options.prefix);
-    const batching = { script: batchScript, fence: this.fence };
+    const batching = { script: batchScript, fence: this.fence, mayBlock: options.watchdog === 'thread' };
     this.servers = isCluster(connection)
       ? new ClusterConnection({ ...shared, prefix: options.prefix, source: connection, login: options.login })
       : new RedisConnection({ ...shared, batching, prefix: options.prefix, source: connection, login: options.login });

@@ -58,6 +58,8 @@ export interface RedlockStoreOptions {
   readonly commandTimeoutMs: number;
   /** Whether tokens are guaranteed to grow, which may take a second round. */
   readonly fencing: boolean;
+  /** The client's option of that name. */
+  readonly watchdog?: 'main' | 'thread';
   readonly logger: LockLogger;
 }
 
@@ -107,7 +109,11 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       commandTimeoutMs,
       logger,
       scripts: SCRIPTS,
-      batching: { script: batchScript, fence: fencing ? this.fence : undefined },
+      batching: {
+        script: batchScript,
+        fence: fencing ? this.fence : undefined,
+        mayBlock: options.watchdog === 'thread',
+      },
       commands: this.commands,
     });
     this.parts = { nodes, tokens: new Tokens(nodes), cancellations: new Cancellations(), fencing };

@@ -18,6 +18,8 @@ export interface Batching {
   readonly script: BatchScript<readonly [string, number, number, ...unknown[]]>;
   /** The key of the token counter. Undefined if fencing is off. */
   readonly fence: string | undefined;
+  /** The next callback may block the event loop for longer than a lease, so no call may wait for it. */
+  readonly mayBlock: boolean;
 }
 
 interface Command {
@@ -68,8 +70,11 @@ export class ScriptSender {
       this.flush();
       this.send([call]);
     } else if (this.due.push(call) === BATCH_SIZE) this.flush();
-    // Not nextTick: requests from different sockets arrive in different callbacks.
-    else if (this.due.length === 1) time.setImmediate(this.flush);
+    else if (this.due.length === 1) {
+      // Requests from different sockets arrive in different callbacks, which only an immediate waits for.
+      if (this.batching?.mayBlock) process.nextTick(this.flush);
+      else time.setImmediate(this.flush);
+    }
   }
 
   /** Sends the calls that are due. */
@@ -81,7 +86,8 @@ export class ScriptSender {
   };
 
   private get batchingNow(): Batching | undefined {
-    return this.parts.link.adapter.capabilities.perSlot ? undefined : this.batching;
+    const { adapter, mayRouteByKey } = this.parts.link;
+    return adapter.capabilities.perSlot || mayRouteByKey ? undefined : this.batching;
   }
 
   /** @param inFull sends the script's text, because the server doesn't know its digest. */
