@@ -48,8 +48,7 @@ describe('around a clock change', () => {
       minutes: some(0, 59),
       hours: fc.option(some(0, 2)),
       startedMinutes: fc.integer({ min: -120, max: 90 }),
-      // Once Troll's clocks have gone back by two hours, cron can no longer compute a time from just before that.
-      lateMs: fc.constantFrom(0, 5, ...(zone === 'Antarctica/Troll' ? [] : [1_500, 59_000])),
+      lateMs: fc.constantFrom(0, 5, 1_500, 59_000),
     });
     fc.assert(
       fc.property(nights, ({ change, second, minutes, hours, startedMinutes, lateMs }) => {
@@ -68,6 +67,12 @@ describe('around a clock change', () => {
       }),
       { seed: Number(process.env['PROPERTY_SEED'] ?? 1), numRuns: 12 },
     );
+  });
+
+  it("a run that starts just after Troll's clocks have gone back by two hours has its tick", () => {
+    const tick = Date.parse('2025-10-26T02:59:59+02:00');
+    jest.spyOn(Date, 'now').mockReturnValue(tick + 1_500);
+    expect(tickOf(new CronTime('59 59 2 * * *', 'Antarctica/Troll'), tick + 1_500).tick).toBe(tick);
   });
 
   it('a skipped 02:30 in Sydney has its tick at 03:30, for one minute', () => {

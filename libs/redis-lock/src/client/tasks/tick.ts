@@ -1,5 +1,7 @@
 /** A luxon date, which the `cron` package calculates with. */
 interface DateLike {
+  readonly hour?: number;
+  minus?(ms: number): DateLike;
   toMillis(): number;
 }
 
@@ -31,6 +33,9 @@ export const NO_TICK: ScheduledCall = { tick: undefined, periodMs: undefined };
 
 /** A call within this time after a tick belongs to that tick, in ms. Clocks and timers are less late than that. */
 export const TICK_WINDOW_MS = 60_000;
+
+/** The largest clock change, in Antarctica/Troll. */
+const LONGEST_CHANGE_MS = 2 * 3_600_000;
 
 export function isCronTime(value: unknown): value is CronTimeLike {
   return typeof (value as Partial<CronTimeLike> | null | undefined)?.getNextDateFrom === 'function';
@@ -96,7 +101,11 @@ function* ticksAfter(time: CronTimeLike, start: number): Generator<number> {
 /** Returns undefined if no date ever matches, as for February 30. */
 function nextAfter(time: CronTimeLike, start: number, zone: string | undefined): number | undefined {
   try {
-    return time.getNextDateFrom(new Date(start), zone).toMillis();
+    const date = time.getNextDateFrom(new Date(start), zone);
+    const earlier = date.toMillis() - LONGEST_CHANGE_MS;
+    // Of a local time that occurs twice, the schedule only finds the first if the clocks went back by an hour or less.
+    const isRepeated = earlier > start && date.minus && date.minus(LONGEST_CHANGE_MS).hour === date.hour;
+    return isRepeated ? earlier : date.toMillis();
   } catch {
     return undefined;
   }
