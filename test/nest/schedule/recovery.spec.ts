@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { Injectable, type Type } from '@nestjs/common';
+import { Inject, Injectable, Module, type DynamicModule, type Type } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
 import { Test, type TestingModule } from '@nestjs/testing';
-import { CronJob } from 'cron';
+import { CronJob, CronTime } from 'cron';
 import {
   CronLocked,
   currentTask,
@@ -15,6 +15,10 @@ import { RecordingLockService } from 'nestjs-redis-lock/testing';
 import { letPass } from '../../support/no-time.js';
 
 const TICK = Date.UTC(2026, 0, 5, 2);
+
+function Drop(_target: object, _name: string, descriptor: PropertyDescriptor): void {
+  descriptor.value = async (): Promise<void> => {};
+}
 
 describe('@CronLocked with catchUp and attempts', () => {
   const apps: TestingModule[] = [];
@@ -40,9 +44,12 @@ describe('@CronLocked with catchUp and attempts', () => {
     }
   }
 
-  async function start(type: Type = Invoices, { cronJobs = true, enabled = true } = {}): Promise<TestingModule> {
+  async function start(
+    type: Type | Type[] = Invoices,
+    { cronJobs = true, enabled = true } = {},
+  ): Promise<TestingModule> {
     const imports = [RedisLockModule.forRoot({ store: 'memory' }), ScheduleModule.forRoot({ cronJobs })];
-    const app = await Test.createTestingModule({ imports, providers: [type] })
+    const app = await Test.createTestingModule({ imports, providers: [type].flat() })
       .overrideProvider(LockService)
       .useValue(new RecordingLockService({ store, enabled }))
       .compile();
@@ -99,6 +106,102 @@ describe('@CronLocked with catchUp and attempts', () => {
       await stopAcrossTheTick();
     }
     expect(runs).toEqual([{ name: 'own', tick: TICK, attempt: 1 }]);
+  });
+
+  test('catch-up waits for the bootstrap hooks, which may set the schedule', async () => {
+    @Injectable()
+    class Configured {
+      constructor(@Inject(SchedulerRegistry) private readonly registry: SchedulerRegistry) {}
+
+      async onApplicationBootstrap(): Promise<void> {
+        await jest.advanceTimersByTimeAsync(10_000);
+        this.registry.getCronJob('export').setTime(new CronTime('0 2 * * *', 'UTC'));
+      }
+
+      @Cron('0 0 1 6 *', { name: 'export' })
+      @CronLocked('export', { catchUp: '6h' })
+      async export(): Promise<void> {
+        runs.push(currentTask());
+      }
+    }
+    await start(Configured);
+    await stopAcrossTheTick();
+    await start(Configured);
+    await jest.advanceTimersByTimeAsync(10_000);
+    expect(runs).toEqual([{ name: 'export', tick: TICK, attempt: 1 }]);
+  });
+
+  test('a tick within the initialDelay of a job is caught up', async () => {
+    const options = { timeZone: 'UTC', initialDelay: 30_000 };
+    @Injectable()
+    class Delayed {
+      @Cron('0 2 * * *', options)
+      @CronLocked('export', { catchUp: '6h' })
+      async export(): Promise<void> {
+        runs.push(currentTask());
+      }
+    }
+    await start(Delayed);
+    await jest.advanceTimersByTimeAsync(40_000);
+    await letPass(apps.pop()!.close());
+    await start(Delayed);
+    await jest.advanceTimersByTimeAsync(40_000);
+    expect(runs).toEqual([{ name: 'export', tick: TICK, attempt: 1 }]);
+  });
+
+  test('a call that an outer decorator drops is no success', async () => {
+    @Injectable()
+    class Gated {
+      @Cron('0 2 * * *', { timeZone: 'UTC' })
+      @Drop
+      @CronLocked('export', { catchUp: '6h' })
+      async export(): Promise<void> {}
+    }
+    const locks = (await start(Gated)).get(LockService);
+    locks.events.on('exhausted', ({ tick }) => void caught.push(tick));
+    await jest.advanceTimersByTimeAsync(80_000);
+    expect(caught).toEqual([TICK]);
+    await expect(locks.runTask('export')).rejects.toThrow('a decorator above @CronLocked');
+  });
+
+  test('a task belongs only to the service that its provider was given', async () => {
+    const own = (prefix: string): DynamicModule =>
+      RedisLockModule.forRoot({ store: 'memory', prefix, isGlobal: false });
+    @Module({ imports: [own('billing')], providers: [Invoices] })
+    class Billing {}
+    const app = await Test.createTestingModule({
+      imports: [Billing, own('other'), ScheduleModule.forRoot()],
+    }).compile();
+    app.useLogger(false);
+    apps.push(await app.init());
+    const results = await Promise.allSettled(
+      app.get(LockService, { each: true }).map(async (locks) => locks.runTask('invoices')),
+    );
+    expect(results.filter((result) => 'reason' in result && /no task named/.test(result.reason.message))).toHaveLength(
+      1,
+    );
+  });
+
+  test('subclasses that inherit one task catch it up once', async () => {
+    @Injectable()
+    class Credits extends Invoices {}
+    await start([Invoices, Credits]);
+    await stopAcrossTheTick();
+    await start([Invoices, Credits]);
+    await jest.advanceTimersByTimeAsync(80_000);
+    expect(runs.map(({ attempt }) => attempt)).toEqual([1, 2]);
+  });
+
+  test('a run that outlives its job is recorded, for long enough for a yearly task', async () => {
+    const keep = jest.spyOn(store.answers, 'keep');
+    const app = await start([]);
+    const [locks, registry] = [app.get(LockService), app.get(SchedulerRegistry)];
+    const options = { catchUp: '1h', job: () => registry.getCronJob('own') } as const;
+    const onTick = locks.guard('own', () => registry.deleteCronJob('own'), options);
+    registry.addCronJob('own', CronJob.from({ cronTime: '0 2 5 1 *', timeZone: 'UTC', onTick, start: true }));
+    await jest.advanceTimersByTimeAsync(80_000);
+    expect(keep.mock.lastCall?.[0].keepMs).toBeGreaterThan(366 * 86_400_000);
+    expect(JSON.parse((await store.answers.read('scheduler:own')) ?? '{}').lastSuccess).toBeGreaterThanOrEqual(TICK);
   });
 
   test('with locks disabled, the task only runs when it fires', async () => {

@@ -16,6 +16,8 @@ interface Named {
 export class TaskNames {
   /** Looks up a job in the application's scheduler, if there is one. */
   findJob: ((name: string) => { readonly cronTime: unknown } | undefined) | undefined;
+  /** Whether the application's startup hooks are still running. No task recovers before they're done. */
+  isStarting = false;
   private readonly latest = new Map<string, Named>();
   private readonly dropped = new FinalizationRegistry<string>((text) => {
     if (!this.find(text)) this.latest.delete(text);

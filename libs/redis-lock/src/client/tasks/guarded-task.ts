@@ -32,6 +32,15 @@ export function shortestPeriod(time: CronTimeLike): number | undefined {
   return periods.length > 0 ? Math.min(...periods) : undefined;
 }
 
+/** `SchedulerRegistry.getCronJob` throws for a job that isn't there yet, or that has been deleted, as on shutdown. */
+function jobFrom(job: GuardOptions['job']): CronJobLike | undefined {
+  try {
+    return job?.();
+  } catch {
+    return undefined;
+  }
+}
+
 /** See LockClient.guard. */
 export function guardTask<Args extends unknown[], Result>(
   locks: LockRunner,
@@ -54,7 +63,7 @@ export function guardTask<Args extends unknown[], Result>(
   let firedBy: CronJobLike | undefined;
   // Once the task has been replaced, the job with its name belongs to its successor.
   const findJob = (): CronJobLike | undefined =>
-    locks.tasks.find(task.key.text) === registered ? (job?.() ?? firedBy ?? locks.tasks.findJob?.(name)) : firedBy;
+    locks.tasks.find(task.key.text) === registered ? (jobFrom(job) ?? firedBy ?? locks.tasks.findJob?.(name)) : firedBy;
   const source = { called: where, job: findJob, work: (): unknown => Reflect.apply(work, findJob(), []) };
   const registered: RegisteredTask = new RegisteredTask(locks, task, source, true);
   task.warnOfSkippedTicks(locks.logger, where, periodMs);

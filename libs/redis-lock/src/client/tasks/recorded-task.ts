@@ -18,6 +18,9 @@ import { isCronTime, TICK_WINDOW_MS, type CronTimeLike } from './tick.js';
 /** A lock that is held for a few commands. If its node dies, it delays the task no longer than this lease. */
 const BRIEF = { ...TICK_SETTINGS, ttlMs: 4_000, minHoldMs: 0, internal: true };
 
+/** The period assumed by a node that has no job: it runs tasks only by hand, or its shutdown has deleted the job. */
+const UNKNOWN_PERIOD_MS = 366 * 24 * 3_600_000;
+
 /** How a client reaches a task without a call from the scheduler. */
 export interface TaskSource {
   /** Names the task in messages: `Jobs.report`. */
@@ -52,9 +55,13 @@ export class RecordedTask {
         task.key.text,
       );
     }
-    this.ledger = new TaskLedger(locks, task.key, () => recovery.catchUpMs + (this.periodAfter(time.wallNow()) ?? 0));
+    this.ledger = new TaskLedger(
+      locks,
+      task.key,
+      () => recovery.catchUpMs + (source.job() ? (this.periodAfter(time.wallNow()) ?? 0) : UNKNOWN_PERIOD_MS),
+    );
     this.watch = new TaskWatch({
-      job: source.job,
+      job: () => (locks.tasks.isStarting ? undefined : source.job()),
       check: async (view) => this.check(view),
       failed: (error) => (isTransient(error) ? undefined : this.log(error)),
       isOver: () => locks.engine.isShuttingDown,

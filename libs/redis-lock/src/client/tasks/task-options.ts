@@ -56,5 +56,5 @@ export function resolveRecovery(
 
 /** The message for a task that has `catchUp` or `attempts`, but no ticks. */
 export function needsCron(where: string): string {
-  return `${where}: "catchUp" and "attempts" need a cron schedule. Use @Cron on the same method, or a CronJob, or remove these options.`;
+  return `${where}: "catchUp" and "attempts" need a cron schedule. Use @Cron on the same method, or locks.guard with a CronJob, or remove these options.`;
 }

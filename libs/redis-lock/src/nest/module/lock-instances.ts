@@ -4,6 +4,7 @@ import { LockService } from '../service/lock.service.js';
 /** The lock services of one application. */
 export class LockInstances {
   private readonly names = new Map<LockService, string | undefined>();
+  private starting = 0;
 
   /** Adds a service, unless a test has replaced it with a mock. Logs a warning if it duplicates another one. */
   add(locks: unknown, name: string | undefined): void {
@@ -16,6 +17,12 @@ export class LockInstances {
       );
     }
     this.names.set(locks, name);
+  }
+
+  /** Counts the modules that have been initialized, but not yet bootstrapped. */
+  countStarting(change: 1 | -1): void {
+    this.starting += change;
+    for (const { tasks } of this.names.keys()) tasks.isStarting = this.starting > 0;
   }
 
   /** Runs a step for all services at once. */

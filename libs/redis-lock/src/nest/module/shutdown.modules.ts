@@ -2,8 +2,10 @@ import {
   Inject,
   Module,
   type BeforeApplicationShutdown,
+  type OnApplicationBootstrap,
   type OnApplicationShutdown,
   type OnModuleDestroy,
+  type OnModuleInit,
 } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { now } from '../../shared/clock.js';
@@ -13,13 +15,27 @@ import { IS_NEST_10 } from '../../compat/nest-10.js';
 // Nest calls every onModuleDestroy, then every beforeApplicationShutdown, closes the servers, and calls every
 // onApplicationShutdown, where BullMQ closes its workers. The two modules here come first and last in each round.
 
+/** At startup too, the hooks of the two modules enclose all others. Which comes last depends on Nest's version. */
+abstract class OutermostModule implements OnModuleInit, OnApplicationBootstrap {
+  protected abstract readonly instances: LockInstances;
+
+  onModuleInit(): void {
+    this.instances.countStarting(1);
+  }
+
+  onApplicationBootstrap(): void {
+    this.instances.countStarting(-1);
+  }
+}
+
 /** Waits for locked work before the application closes what that work needs. */
 @Module({ providers: [LockInstances], exports: [LockInstances] })
-export class RedisLockFirstModule implements OnModuleDestroy, OnApplicationShutdown {
+export class RedisLockFirstModule extends OutermostModule implements OnModuleDestroy, OnApplicationShutdown {
   constructor(
     @Inject(ModulesContainer) modules: ModulesContainer,
-    @Inject(LockInstances) private readonly instances: LockInstances,
+    @Inject(LockInstances) protected readonly instances: LockInstances,
   ) {
+    super();
     setDistance(modules, RedisLockFirstModule, -Infinity);
   }
 
@@ -35,11 +51,12 @@ export class RedisLockFirstModule implements OnModuleDestroy, OnApplicationShutd
 
 /** Closes the lock services once nothing else can need them. */
 @Module({ imports: [RedisLockFirstModule], exports: [RedisLockFirstModule] })
-export class RedisLockLastModule implements BeforeApplicationShutdown, OnApplicationShutdown {
+export class RedisLockLastModule extends OutermostModule implements BeforeApplicationShutdown, OnApplicationShutdown {
   constructor(
     @Inject(ModulesContainer) modules: ModulesContainer,
-    @Inject(LockInstances) private readonly instances: LockInstances,
+    @Inject(LockInstances) protected readonly instances: LockInstances,
   ) {
+    super();
     setDistance(modules, RedisLockLastModule, Infinity);
   }
 

@@ -11,6 +11,8 @@ export interface CronMetadata {
   readonly cronTime: unknown;
   readonly timeZone?: string;
   readonly utcOffset?: number;
+  readonly disabled?: boolean;
+  readonly initialDelay?: number;
 }
 
 /** When a method is due. */

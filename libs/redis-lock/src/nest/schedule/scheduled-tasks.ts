@@ -6,7 +6,7 @@ import { scheduleOf, type Schedule } from './schedule.js';
 import { shortestPeriod } from '../../client/tasks/guarded-task.js';
 import type { ScheduledTask } from '../../client/tasks/scheduled-task.js';
 import { CronTimes, cronTimesOf } from './cron-times.js';
-import { classesIn } from '../service/classes-in.js';
+import { classesIn, providersIn } from '../service/classes-in.js';
 import type { LockService } from '../service/lock.service.js';
 import { time } from '../../shared/time.js';
 import { needsCron } from '../../client/tasks/task-options.js';
@@ -14,6 +14,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import { isMock } from '../service/mocked-service.js';
 import { TaskMethod } from './task-method.js';
 import type { CronJobLike } from '../../client/tasks/task-watch.js';
+import { injectedService } from '../locked/locked-method.js';
 
 /** How long to wait for the jobs of @nestjs/schedule after the application has started, in ms. */
 const JOBS_WITHIN_MS = 10_000;
@@ -62,18 +63,24 @@ export class ScheduledTasks implements OnApplicationBootstrap, OnApplicationShut
 
   private register({ task, method, schedule: { cron }, type, name }: Task): void {
     if (task.recovery && !cron) throw new LockArgumentError(needsCron(method), task.key.text);
-    const job = (): CronJobLike | undefined => cron && this.times.jobOf(cron);
-    TaskMethod.register(this.locks, task, { called: method, job, name, owner: this.singletonOf(type) });
+    const singletons = this.singletonsOf(type);
+    // Modules that aren't global can each have a service of the same name.
+    const owner = singletons.find((each) => (injectedService(each, this.instance) ?? this.locks) === this.locks);
+    if (!owner && singletons.length > 0) return;
+    let isDelayed = Boolean(cron?.initialDelay) && !cron?.disabled;
+    const job = (): CronJobLike | undefined => {
+      const found = cron && this.times.jobOf(cron);
+      // A job in its initial delay isn't stopped: its ticks are missed, like those before the node started.
+      isDelayed &&= !(found?.isActive ?? found?.running);
+      return isDelayed ? undefined : found;
+    };
+    TaskMethod.register(this.locks, task, { called: method, job, name, owner });
   }
 
-  private singletonOf(type: Type): object | undefined {
-    for (const { providers, controllers } of this.modules.values()) {
-      for (const wrapper of [...providers.values(), ...controllers.values()]) {
-        const instance = wrapper.instance as object | undefined;
-        if (instance?.constructor === type && wrapper.isDependencyTreeStatic() && !wrapper.isTransient) return instance;
-      }
-    }
-    return undefined;
+  private singletonsOf(type: Type): object[] {
+    return [...providersIn(this.modules)]
+      .filter(([its, wrapper]) => its === type && wrapper.isDependencyTreeStatic() && !wrapper.isTransient)
+      .map(([, { instance }]) => instance as object);
   }
 
   private *tasks(): Generator<Task> {

@@ -17,9 +17,11 @@ export class TaskMethod {
   private static readonly all = new WeakMap<LockService, Map<ScheduledTask, TaskMethod>>();
   private readonly registered: RegisteredTask;
   /** The runs that the library has started, each with the method's own result once the call has reached it. */
-  private readonly started = new WeakMap<CurrentTask, Promise<unknown> | undefined>();
+  private readonly started: WeakMap<CurrentTask, Promise<unknown> | undefined>;
 
   private constructor(locks: LockService, task: ScheduledTask, source: MethodSource) {
+    // Subclasses that inherit the method share its task, and their calls all reach the last one.
+    this.started = TaskMethod.of(locks, task)?.started ?? new WeakMap();
     this.registered = new RegisteredTask(locks, task, {
       ...source,
       work: async (): Promise<unknown> => this.invoke(source),
@@ -57,6 +59,13 @@ export class TaskMethod {
     const run = currentTask();
     this.started.set(run, undefined);
     const result: unknown = await (Reflect.get(owner, name) as () => unknown).call(owner);
+    if (!this.started.get(run)) {
+      throw new LockArgumentError(
+        `${called} did not run, because a decorator above @CronLocked did not pass the call on. Move that decorator ` +
+          'below @CronLocked. To keep the task off some nodes, use the "disabled" option of @Cron.',
+        called,
+      );
+    }
     // One of those decorators may have swallowed the error.
     await this.started.get(run);
     return result;
