@@ -7,24 +7,32 @@ import { createLockClient } from 'nestjs-redis-lock';
 import { startRedis } from '../scripts/lib/servers.mjs';
 
 const TASKS = 1_000;
-const STARTUP_S = 15;
+const QUIET_S = 10;
 const IDLE_S = 60;
 
 const server = await startRedis();
 const redis = new Redis(server.url);
 const monitor = await redis.monitor();
 let commands = 0;
-monitor.on('monitor', (_time, _args, source) => void (source !== 'lua' && commands++));
+monitor.on('monitor', (_time, [name], source) => void (source !== 'lua' && name !== 'keys' && commands++));
 
-/** Prints what a node sends and computes from now on. @param {string} phase @param {number} seconds */
-async function measure(phase, seconds) {
+/** Prints what the node sends and computes in a phase. @param {string} name @param {() => Promise<void>} phase */
+async function measure(name, phase) {
   const [before, cpu] = [commands, process.cpuUsage()];
-  await sleep(seconds * 1_000);
+  await phase();
   const { user, system } = process.cpuUsage(cpu);
   const cpuMs = Math.round((user + system) / 1_000);
-  process.stdout.write(
-    `${TASKS} tasks, ${phase}: ${commands - before} commands and ${cpuMs} ms of CPU in ${seconds} s\n`,
-  );
+  process.stdout.write(`${TASKS} tasks, ${name}: ${commands - before} commands, ${cpuMs} ms of CPU\n`);
+}
+
+/** Waits until every task has a record, and the node has had time to see that. */
+async function startUp() {
+  for (let round = 0; round < 30; round++) {
+    const { length } = await redis.keys('*:answer');
+    await sleep(QUIET_S * 1_000);
+    if (length === TASKS) return;
+  }
+  throw new Error('Some tasks never got a record');
 }
 
 const daily = `0 ${(new Date().getHours() + 12) % 24} * * *`;
@@ -44,17 +52,12 @@ function startNode() {
   };
 }
 
+const stop = startNode();
 try {
-  const stopFirst = startNode();
-  await measure('first start', STARTUP_S);
-  await stopFirst();
-  const records = (await redis.keys('*:answer')).length;
-  if (records !== TASKS) throw new Error(`Only ${records} of ${TASKS} tasks have a record, so they aren't idle yet`);
-  const stop = startNode();
-  await measure('restart', STARTUP_S);
-  await measure('idle', IDLE_S);
-  await stop();
+  await measure('first start', startUp);
+  await measure(`idle for ${IDLE_S} s`, async () => sleep(IDLE_S * 1_000));
 } finally {
+  await stop();
   monitor.disconnect();
   redis.disconnect();
   await server.stop();

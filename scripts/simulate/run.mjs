@@ -59,7 +59,8 @@ async function search({ library, seed, ms, seeds = Infinity, ticks, topology, sa
     elapsed = performance.now() - began;
     if (elapsed < saysAt) continue;
     saysAt = elapsed + SAYS_MS;
-    said(`${(elapsed / 1_000).toFixed(0).padStart(6)} s  ${found.seeds} seeds, ${found.acquired} acquisitions`);
+    const done = ticks ? `${found.ticks.length} ticks` : `${found.acquired} acquisitions`;
+    said(`${(elapsed / 1_000).toFixed(0).padStart(6)} s  ${found.seeds} seeds, ${done}`);
   }
   const { user, system } = process.cpuUsage(cpu);
   return { ...found, cpuMs: (user + system) / 1_000 };

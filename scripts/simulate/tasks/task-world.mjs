@@ -57,6 +57,9 @@ export class TaskWorld extends World {
     if (!ticks.record) this.violated(new Violation('silent', 'the task never got a record'));
     const left = silent();
     if (left) ticks.broken('silent', left.tick, 'was neither completed nor reported');
+    // The lock of the last tick rests for a minute, and must not count as left behind.
+    this.isOver = true;
+    await scheduler.run(scheduler.now + PROMISED_MS, () => violations.length > 0);
     return results().map(({ result }) => result);
   }
 
