@@ -204,6 +204,12 @@ describe('@CronLocked with catchUp and attempts', () => {
     expect(JSON.parse((await store.answers.read('scheduler:own')) ?? '{}').lastSuccess).toBeGreaterThanOrEqual(TICK);
   });
 
+  test.each([{}, { attempts: 2 }])('runTask from within the task finds it busy, with %j', async (options) => {
+    const locks = (await start([])).get(LockService);
+    const run = locks.guard('own', async () => runs.push(currentTask()) === 1 && locks.runTask('own'), options);
+    expect(await letPass(run())).toEqual({ ran: false, reason: 'busy' });
+  });
+
   test('with locks disabled, the task only runs when it fires', async () => {
     await start(Invoices, { enabled: false });
     await jest.advanceTimersByTimeAsync(80_000);

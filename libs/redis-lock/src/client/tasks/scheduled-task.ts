@@ -134,7 +134,8 @@ export class ScheduledTask {
     retryMs?: number,
   ): Promise<ScopeHandle> {
     const rest = (minHoldMs: number): number => (call ? restOf(minHoldMs, call.tick, call.periodMs) : 0);
-    return locks.acquireTask(this.key, { ...this.options, wait }, rest, retryMs);
+    // A run by hand that the task itself sets off, through an event for example, must not share its lock.
+    return locks.acquireTask(this.key, { ...this.options, wait, ...(!call && { reentrant: false }) }, rest, retryMs);
   }
 
   /** Does the work of a run that this node has, reports how it ended, and releases the lock. */
