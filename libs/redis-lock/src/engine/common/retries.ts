@@ -35,6 +35,8 @@ export class Retries {
     if (isRefusal && this.failures > 0 && forMs === undefined) return undefined;
     const pauseMs = Math.min(backoffDelay(this.failures++, PAUSES), commandTimeoutMs / 4);
     this.sentMs = elapsedMs + pauseMs;
+    // A blocked event loop can use up all the time before the first command has even left.
+    if (this.failures === 1 && forMs === undefined) return pauseMs;
     return this.sentMs < (forMs ?? TIMEOUTS * commandTimeoutMs) ? pauseMs : undefined;
   }
 }
