@@ -34,7 +34,7 @@ export class Story {
    * @param {unknown} answer
    */
   answered({ machine, server }, name, args, answer) {
-    if (SILENT.includes(name)) return;
+    if (SILENT.includes(name) || String(answer).startsWith('run_id:')) return;
     for (const [instance] of String(args).matchAll(INSTANCE)) {
       if (!this.#names.has(instance)) this.#names.set(instance, machine.name);
     }

@@ -68,6 +68,10 @@ export class RedisData {
     return [0, String(Math.floor(this.nowUs / 1e6)), String(Math.floor(this.nowUs % 1e6))];
   }
 
+  INFO() {
+    return 'run_id:simulated';
+  }
+
   /** @param {string[]} keys */
   EXISTS(...keys) {
     let count = 0;

@@ -10,6 +10,8 @@ import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { RedlockServers } from '../../redlock/servers.js';
 import { MINUTE, StoreFixture } from '../store-fixture.js';
+import { probeCapabilities } from '../../../../libs/redis-lock/src/store/redis/capabilities/capabilities.js';
+import { slotOf } from '../../../../libs/redis-lock/src/store/redis/connection/slots.js';
 
 const keysOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `k${index}`);
 
@@ -223,17 +225,25 @@ describeWithRedisServer('Batches', () => {
     expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([ACQUIRED, ACQUIRED]);
   });
 
-  test.each(['INFO', 'SCRIPT'])(
-    'a server without %s gets single calls: it may be a proxy that routes by the first key',
-    async (command) => {
-      const { url } = await fixture.ownRedis('--rename-command', command, '');
-      const store = fixture.open(url);
-      await acquire(store, 'first');
-      const replies = await batched(store, () => keysOf(3).map((key) => acquire(store, key)));
-      // In a batch they would share a token.
-      expect(new Set(replies.map(({ token }) => token)).size).toBe(3);
-    },
-  );
+  test('a server without INFO gets single calls: it may be a proxy that routes by the first key', async () => {
+    const store = fixture.open((await fixture.ownRedis('--rename-command', 'INFO', '')).url);
+    await acquire(store, 'first');
+    const replies = await batched(store, () => keysOf(3).map((key) => acquire(store, key)));
+    // In a batch they would share a token.
+    expect(new Set(replies.map(({ token }) => token)).size).toBe(3);
+  });
+
+  test('are off where the first key of a script picks one of several servers', async () => {
+    const other = fixture.userClient({}, (await fixture.ownRedis()).url);
+    const probe = async (second: typeof other) =>
+      probeCapabilities({
+        prefix: fixture.prefix,
+        slot: undefined,
+        call: async (command, ...args) => (slotOf(String(args[2])) % 2 ? second : fixture.redis).call(command, ...args),
+      });
+    expect(await probe(other)).toMatchObject({ perSlot: false, batches: false });
+    expect(await probe(fixture.redis)).toMatchObject({ batches: true });
+  });
 
   test("with watchdog: 'thread', no release waits for a callback that may block", async () => {
     const keys = keysOf(3);

@@ -8,6 +8,8 @@ import { HIGHEST_TOKEN } from '../scripts/pieces/tokens.js';
 export interface Capabilities {
   /** A script's keys must share a slot, so each slot has its own token counter. */
   readonly perSlot: boolean;
+  /** All keys are known to be on one server, so one script may work on several locks. */
+  readonly batches: boolean;
   /** A hash tag ends at the last `}` of a key, not at the first. */
   readonly greedyTags: boolean;
   /** Scripts can't publish to an inbox but clients can, so the client publishes for them. */
@@ -30,7 +32,7 @@ export interface Probed {
 
 /** What to assume until a server has been probed. */
 export function assumedCapabilities(inCluster: boolean): Capabilities {
-  return { perSlot: inCluster, greedyTags: false, relays: false, tokenFloor: 0 };
+  return { perSlot: inCluster, batches: false, greedyTags: false, relays: false, tokenFloor: 0 };
 }
 
 /** Reads its keys and publishes an empty message. Answers 1 if it could publish. */
@@ -44,7 +46,7 @@ const TAGS = Array.from({ length: 16 }, (_, index) => index.toString(16));
 
 /**
  * Finds out what a server lets scripts do, by trying it. Writes nothing. A single Redis or a Cluster node takes one
- * command.
+ * round trip.
  * @throws the error that prevented an answer, such as a broken connection or a slot that is moving.
  */
 export async function probeCapabilities({ prefix, slot, call }: Probed): Promise<Capabilities> {
@@ -59,8 +61,8 @@ export async function probeCapabilities({ prefix, slot, call }: Probed): Promise
   let tokenFloor = 0;
   if (slot === undefined) {
     const spread = TAGS.map((each) => scratchKey(prefix, each));
-    const published = await unless(spansSlots, run(...spread));
-    if (published !== undefined) return { ...assumedCapabilities(false), relays: await relays(published) };
+    const [published, batches] = await Promise.all([unless(spansSlots, run(...spread)), shareServer(spread, call)]);
+    if (published !== undefined) return { ...assumedCapabilities(false), batches, relays: await relays(published) };
     try {
       await Promise.all(spread.map((each) => call('exists', each)));
       tokenFloor = tokenIn(await unless(isUnreadable, call('get', tokenCounterKey(prefix))));
@@ -71,7 +73,17 @@ export async function probeCapabilities({ prefix, slot, call }: Probed): Promise
   }
   const published = await unless(spansSlots, run(key, `${key}0}`, `${key}1}`));
   const greedyTags = published === undefined;
-  return { perSlot: true, greedyTags, tokenFloor, relays: await relays(published ?? (await run(key))) };
+  return { perSlot: true, batches: false, greedyTags, tokenFloor, relays: await relays(published ?? (await run(key))) };
+}
+
+/**
+ * Whether scripts on these keys all run on one server. A proxy over independent servers routes a script by its first
+ * key and checks no others, so it would store most locks of a batch where nobody else looks for them.
+ */
+async function shareServer(keys: readonly string[], call: Probed['call']): Promise<boolean> {
+  const infos = keys.map((key) => call('eval', "return redis.call('INFO', 'server')", 1, key).catch(() => ''));
+  const ids = new Set((await Promise.all(infos)).map((info) => /^run_id:(\w+)/m.exec(String(info))?.[1]));
+  return ids.size === 1 && !ids.has(undefined);
 }
 
 /** The answer, or undefined after an expected error. */

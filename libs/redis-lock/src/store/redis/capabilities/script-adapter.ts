@@ -39,7 +39,11 @@ export class ScriptAdapter {
   private isUnsure = false;
 
   constructor(private readonly options: ScriptAdapterOptions) {
-    this.capabilities = assumedCapabilities(options.ownSlot !== undefined);
+    // A Redlock node isn't probed: it has to be a single server anyway.
+    this.capabilities = {
+      ...assumedCapabilities(options.ownSlot !== undefined),
+      batches: options.prefix === undefined,
+    };
   }
 
   /** Probes the server. If it can't tell now, what was known stays, and this resolves to the error. */

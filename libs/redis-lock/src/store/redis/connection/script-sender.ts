@@ -86,8 +86,7 @@ export class ScriptSender {
   };
 
   private get batchingNow(): Batching | undefined {
-    const { adapter, mayRouteByKey } = this.parts.link;
-    return adapter.capabilities.perSlot || mayRouteByKey ? undefined : this.batching;
+    return this.parts.link.adapter.capabilities.batches ? this.batching : undefined;
   }
 
   /** @param inFull sends the script's text, because the server doesn't know its digest. */

@@ -14,11 +14,6 @@ export interface Greeting {
   /** Why INFO is unavailable to us; `noWait` is the same for WAIT. */
   readonly noInfo: Error | undefined;
   readonly noWait: Error | undefined;
-  /**
-   * It refuses commands that have no key, as proxies do that shard over independent servers. Those route a script by
-   * its first key, and nobody notices if the others belong elsewhere.
-   */
-  readonly mayRouteByKey: boolean;
   /** It can't run scripts yet. */
   readonly isLoading: boolean;
 }
@@ -49,7 +44,6 @@ export async function greet(redis: Redis, { scripts, acks }: Questions): Promise
     info: typeof info === 'string' ? info : '',
     noInfo: isRefusal(info) ? info : undefined,
     noWait: isRefusal(wait) ? wait : undefined,
-    mayRouteByKey: [info, time, ...loaded].some(isRefusal),
     isLoading: /^loading:1/m.test(String(info)) || [wait, ...loaded].some(isLoading),
   };
 }

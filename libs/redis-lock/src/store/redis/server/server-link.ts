@@ -54,8 +54,6 @@ export class ServerLink {
   generation = 0;
   /** Why this server must not keep locks although it answers. */
   unfit: string | undefined;
-  /** See {@link Greeting.mayRouteByKey}. */
-  mayRouteByKey = false;
   private readonly own: LockLogger;
   private readonly outage: Outage;
   private readonly reachability: Reachability;
@@ -148,7 +146,6 @@ export class ServerLink {
     const greeting = await this.greeted(isOver).catch((error: Error) => void stream.destroy(error));
     if (!greeting || isOver()) return;
     this.unfit ??= whyTooOld(greeting.info);
-    this.mayRouteByKey = greeting.mayRouteByKey;
     this.outage.over();
     this.prepared = true;
     this.becomeReady(true);
