@@ -1,3 +1,4 @@
+import assert from 'node:assert';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,11 +13,11 @@ const template = fileURLToPath(new URL('app', import.meta.url));
  *
  * @param {import('./rows.mjs').AppRow} row
  * @param {import('./project.mjs').Project} project
- * @param {string} tarball
+ * @param {import('./sources.mjs').Sources} sources
  * @param {boolean} [withCli] whether to build with `nest build`, or with the compiler that it calls: the packages of
  *   Nest's CLI take longer to install than all others together
  */
-export async function tryApp(row, project, tarball, withCli = true) {
+export async function tryApp(row, project, { tarball }, withCli = true) {
   await writeSources(row, project);
   writeSettings(row, project);
   const { '@nestjs/cli': _, ...packages } = row.packages;
@@ -35,7 +36,7 @@ export async function tryApp(row, project, tarball, withCli = true) {
  */
 async function writeSources(row, project) {
   const sources = (await readdir(join(template, 'src'))).filter((name) => !row.bare || name !== 'health.module.ts');
-  for (const path of ['one-copy.cjs', ...sources.map((name) => `src/${name}`)]) {
+  for (const path of ['one-copy.cjs', 'worker.mjs', ...sources.map((name) => `src/${name}`)]) {
     const text = inStyleOf(row, await readFile(join(template, path), 'utf8'));
     project.write(
       path,
@@ -101,8 +102,8 @@ async function test({ esm, runner, packages }, project, url) {
     await project.bin('vitest', ['run'], env);
     return;
   }
-  // Nest 11 generates `jest`. Nest 12 is made of ES modules, which Jest loads with this flag alone.
-  const plain = !esm && packages['@nestjs/core']?.startsWith('11.');
+  // Nest 10 and 11 generate `jest`. Nest 12 is made of ES modules, which Jest loads with this flag alone.
+  const plain = !esm && Number.parseInt(packages['@nestjs/core'], 10) < 12;
   const flags = plain ? [] : ['--experimental-vm-modules'];
   await project.run('node', [...flags, 'node_modules/jest/bin/jest.js'], env);
 }
@@ -112,11 +113,14 @@ async function checkHealth(nodes) {
   for (const { status, text } of await Promise.all(nodes.map((node) => node.ask('health', 'GET')))) {
     if (status !== 200 || JSON.parse(text).details.locks.status !== 'up') throw new Error(`Not healthy: ${text}`);
   }
+  for (const { status, text } of await Promise.all(nodes.map((node) => node.ask('health/closed', 'GET')))) {
+    if (status !== 503 || JSON.parse(text).details.locks.status !== 'down') throw new Error(`Not down: ${text}`);
+  }
 }
 
 /** @param {import('./project.mjs').Project} project @param {boolean} [isBare] nothing but us calls its job */
 async function lockOverHttp(project, isBare) {
-  await withTwoNodes(project, async (nodes) => {
+  await withTwoNodes(project, async (nodes, redisUrl) => {
     const answers = await Promise.all([...nodes, ...nodes, ...nodes].map((node) => node.ask('stock/42', 'POST')));
     const taken = answers.map(({ text }) => JSON.parse(text));
     if (taken.some(({ inside }) => inside !== 1) || new Set(taken.map(({ token }) => token)).size !== 6) {
@@ -128,5 +132,19 @@ async function lockOverHttp(project, isBare) {
       const counts = await Promise.all(nodes.map((node) => node.ask('jobs', 'GET')));
       return counts.some(({ text }) => JSON.parse(text).runs > 0);
     });
+    for (const node of nodes) {
+      await project.run('node', ['worker.mjs', node.url], { REDIS_URL: redisUrl });
+      const guarded = await node.ask('edges/guarded', 'POST');
+      assert.deepStrictEqual(JSON.parse(guarded.text), { statusCode: 500, message: 'Internal server error' });
+    }
+    await Promise.all(nodes.map(checkShutdown));
   });
+}
+
+/** @param {import('./running-app.mjs').RunningApp} node */
+async function checkShutdown(node) {
+  const stopped = node.printed(/The request waits for SIGTERM/).then(() => node.stop());
+  const [late] = await Promise.all([node.ask('edges/late', 'POST'), stopped]);
+  assert.deepStrictEqual(late, { status: 201, text: 'locked' });
+  assert.match(node.output, /The last hook got its lock/);
 }

@@ -1,18 +1,17 @@
 #!/usr/bin/env node
-// Installs the packed package into fresh projects, and uses it there. `--only <row,…>` tries some of the rows, `--reduced`
+// Installs the package into fresh projects, and uses it there. `--only <row,…>` tries some of the rows, `--reduced`
 // those that stand for all, built without Nest's CLI; `--counts <file>` or `--json <file>` writes how many passed and failed.
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
 import { lineOf } from '../lib/counts.mjs';
-import { run } from '../lib/run.mjs';
-import { setUpLibrary } from '../setup/build.mjs';
 import { tryApp } from './app-row.mjs';
 import { tryAsNewcomer } from './newcomer-row.mjs';
 import { tryNode } from './node-row.mjs';
 import { Project } from './project.mjs';
-import { appRows, newcomerRows, nodeRows, typesRows } from './rows.mjs';
+import { appRows, newcomerRows, nodeRows, scriptRows, typesRows } from './rows.mjs';
+import { tryScript } from './script-row.mjs';
+import { Sources } from './sources.mjs';
 import { tryTypes } from './types-row.mjs';
 
 const { values } = parseArgs({
@@ -24,10 +23,11 @@ const { values } = parseArgs({
   },
 });
 
-/** @typedef {(project: Project, tarball: string) => Promise<void>} Attempt */
+/** @typedef {(project: Project, sources: Sources) => Promise<void>} Attempt */
 
 /** @type {(import('./rows.mjs').Row & { attempt: Attempt })[]} */
 const all = [
+  ...scriptRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryScript(row, ...on) })),
   ...appRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryApp(row, ...on, !values.reduced) })),
   ...newcomerRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryAsNewcomer(row, ...on) })),
   ...typesRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryTypes(row, ...on) })),
@@ -41,12 +41,12 @@ const rows = choose();
 const cleanup = new Cleanup();
 cleanUpOnSignals(cleanup);
 try {
-  const tarball = await pack();
+  const sources = await Sources.make(makeProject('sources').folder);
   /** @type {Awaited<ReturnType<typeof tryRow>>[]} */
   const results = [];
   const left = rows.entries();
   const tryRows = async () => {
-    for (const [index, row] of left) results[index] = await tryRow(row, tarball);
+    for (const [index, row] of left) results[index] = await tryRow(row, sources);
   };
   // One installs while the other one works.
   await Promise.all([tryRows(), tryRows()]);
@@ -71,19 +71,11 @@ function makeProject(name) {
   return project;
 }
 
-/** @returns {Promise<string>} the tarball, as it would be published */
-async function pack() {
-  const { folder } = makeProject('pack');
-  await setUpLibrary();
-  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
-  return join(folder, (await run('npm', args)).trim());
-}
-
-/** @param {typeof all[number]} row @param {string} tarball */
-async function tryRow({ name, what, attempt }, tarball) {
+/** @param {typeof all[number]} row @param {Sources} sources */
+async function tryRow({ name, what, attempt }, sources) {
   const project = makeProject(name);
   const from = Date.now();
-  const passed = await attempt(project, tarball).then(
+  const passed = await attempt(project, sources).then(
     () => true,
     (reason) => {
       console.error(`\n${name}: ${reason instanceof Error ? reason.message : String(reason)}`);

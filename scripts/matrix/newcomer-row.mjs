@@ -15,12 +15,13 @@ const NEXT = ['docs/getting-started.md', 'docs/testing.md'];
  *
  * @param {import('./rows.mjs').NewcomerRow} row
  * @param {import('./project.mjs').Project} shop
- * @param {string} tarball
+ * @param {import('./sources.mjs').Sources} sources
  */
-export async function tryAsNewcomer(row, shop, tarball) {
+export async function tryAsNewcomer(row, shop, sources) {
   const nest = ['--yes', `@nestjs/cli@${row.cli}`, 'new', 'shop', '--directory', '.'];
   await shop.run('npx', [...nest, '--skip-git', '--package-manager', 'npm']);
-  await shop.run('npm', ['install', '--no-audit', '--no-fund', tarball, 'ioredis', row.schedule]);
+  await shop.run('npm', ['install', '--no-audit', '--no-fund', row.schedule]);
+  await sources.install(row, shop);
   const first = await appOf(FIRST);
   for (const [path, code] of first.files) shop.write(path, inStyleOf(row, code));
   for (const { path, code, where } of first.lines) {
@@ -53,7 +54,7 @@ async function appOf(pages) {
   return { files, lines };
 }
 
-/** @type {Parameters<typeof withTwoNodes>[1]} */
+/** @param {import('./running-app.mjs').RunningApp[]} nodes */
 async function payOnce(nodes) {
   const paid = await Promise.all(nodes.map((node) => node.ask('orders/7/pay', 'POST')));
   const statuses = paid.map(({ status }) => status).sort((one, other) => one - other);

@@ -3,6 +3,7 @@
 /** @typedef {{ name: string, what: string, reduced?: boolean }} Row `what`: for the table; `reduced`: whether `--reduced` has it */
 /** @typedef {typeof appRows[number]} AppRow */
 /** @typedef {typeof newcomerRows[number]} NewcomerRow */
+/** @typedef {typeof scriptRows[number]} ScriptRow */
 /** @typedef {typeof typesRows[number]} TypesRow */
 /** @typedef {typeof nodeRows[number]} NodeRow */
 
@@ -19,10 +20,13 @@ const nest = (nest, testing, cli) => ({
   '@nestjs/cli': cli,
   ...common,
 });
+const nest10 = { ...nest('10.4.22', '10.4.22', '10.4.9'), typescript: '5.9.3' };
 const nest11 = { ...nest('11.2.12', '11.2.12', '11.0.13'), typescript: '5.9.3' };
 const nest12 = { ...nest('12.5.1', '12.1.3', '12.0.15'), typescript: '6.0.3' };
+const schedule10 = { '@nestjs/schedule': '4.1.2' };
 const schedule11 = { '@nestjs/schedule': '6.1.3' };
 const schedule12 = { '@nestjs/schedule': '12.0.2' };
+const terminus10 = { '@nestjs/terminus': '10.3.0' };
 const terminus11 = { '@nestjs/terminus': '11.1.1' };
 const terminus12 = { '@nestjs/terminus': '12.2.0' };
 const jest = { jest: '30.5.2', 'ts-jest': '29.4.15', '@types/jest': '30.0.0' };
@@ -33,6 +37,14 @@ const vitest = { vitest: '4.1.12', vite: '8.0.0' };
  * runner can load what it tests, and below it the row has no test.
  */
 export const appRows = [
+  {
+    name: 'nest10-cjs',
+    what: 'Nest 10, CommonJS, Jest with ts-jest, ioredis 5',
+    esm: false,
+    runner: 'jest',
+    reduced: true,
+    packages: { ...nest10, ...schedule10, ...terminus10, ...ioredis5, ...jest },
+  },
   {
     name: 'nest11-cjs',
     what: 'Nest 11, CommonJS, Jest with ts-jest, ioredis 5',
@@ -85,6 +97,14 @@ export const appRows = [
 /** `cli`: the major version of Nest's command line, of which the newest is taken, as a newcomer does. */
 export const newcomerRows = [
   {
+    name: 'newcomer-nest10',
+    what: 'An app of `nest new` 10 after README.md and docs/getting-started.md',
+    cli: '10',
+    esm: false,
+    runner: 'jest',
+    schedule: '@nestjs/schedule@4',
+  },
+  {
     name: 'newcomer-nest11',
     what: 'An app of `nest new` 11 after README.md and docs/getting-started.md',
     cli: '11',
@@ -100,6 +120,24 @@ export const newcomerRows = [
     runner: 'vitest',
     schedule: '@nestjs/schedule',
   },
+].flatMap((row) => [
+  { ...row, git: false },
+  { ...row, git: true, name: `${row.name}-git`, what: `${row.what}, from git` },
+]);
+
+const compiler = { typescript: '5.9.3', '@types/node': common['@types/node'] };
+
+/** Projects without Nest. `git`: installs from a git URL; `pnpm`: with that version of pnpm. */
+export const scriptRows = [
+  {
+    name: 'script-git',
+    what: 'No Nest, from git with npm, beside TypeORM and BullMQ',
+    git: true,
+    reduced: true,
+    packages: { ...compiler, typeorm: '1.1.1', bullmq: '6.7.6' },
+  },
+  { name: 'script-pnpm', what: 'No Nest, from git with pnpm', git: true, pnpm: '10.34.10', packages: compiler },
+  { name: 'script', what: 'No Nest, from the tarball', reduced: true, packages: compiler },
 ];
 
 export const typesRows = [

@@ -6,14 +6,12 @@ import { outsideOfNpm } from './project.mjs';
 const endsWithinMs = 30_000;
 
 /** The app that was built in a project, as a process. */
-class RunningApp extends Child {
-  #url;
-
+export class RunningApp extends Child {
   /** @param {import('./project.mjs').Project} project @param {string} redisUrl @param {number} port */
   constructor({ folder }, redisUrl, port) {
     const env = { ...outsideOfNpm(), REDIS_URL: redisUrl, PORT: String(port) };
     super(process.execPath, ['dist/main.js'], { cwd: folder, env });
-    this.#url = `http://127.0.0.1:${port}`;
+    this.url = `http://127.0.0.1:${port}`;
   }
 
   async answers() {
@@ -26,7 +24,7 @@ class RunningApp extends Child {
    * @param {'GET' | 'POST'} method
    */
   async ask(path, method) {
-    const answer = await fetch(`${this.#url}/${path}`, { method });
+    const answer = await fetch(`${this.url}/${path}`, { method });
     return { status: answer.status, text: await answer.text() };
   }
 
@@ -41,14 +39,14 @@ class RunningApp extends Child {
  * Starts a Redis, and two nodes of the app that use it.
  *
  * @param {import('./project.mjs').Project} project
- * @param {(nodes: RunningApp[]) => Promise<void>} work
+ * @param {(nodes: RunningApp[], redisUrl: string) => Promise<void>} work
  */
 export async function withTwoNodes(project, work) {
   await withRedis(async (url) => {
     const nodes = await Promise.all([1, 2].map(async () => new RunningApp(project, url, await freePort())));
     try {
       await Promise.all(nodes.map((node) => node.answers()));
-      await work(nodes);
+      await work(nodes, url);
     } finally {
       await Promise.all(nodes.map((node) => node.stop()));
     }

@@ -6,9 +6,9 @@ import { typesPackages } from './rows.mjs';
  *
  * @param {import('./rows.mjs').TypesRow} row
  * @param {import('./project.mjs').Project} project
- * @param {string} tarball
+ * @param {import('./sources.mjs').Sources} sources
  */
-export async function tryTypes({ typescript }, project, tarball) {
+export async function tryTypes({ typescript }, project, { tarball }) {
   const consumer = await readFile(new URL('types/consumer.ts', import.meta.url), 'utf8');
   project.write('consumer.mts', consumer);
   project.write('consumer.cts', consumer);

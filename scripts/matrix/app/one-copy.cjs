@@ -8,5 +8,6 @@ void (async () => {
   const importedTesting = await import('nestjs-redis-lock/testing');
   assert.strictEqual(required.LockService, imported.LockService);
   assert.strictEqual(required.LockError, imported.LockError);
+  assert.strictEqual(require('nestjs-redis-lock/core').LockError, imported.LockError);
   assert.strictEqual(requiredTesting.storeContract, importedTesting.storeContract);
 })();

@@ -1,6 +1,7 @@
 import { Module } from '@nestjs/common';
 import { ScheduleModule } from '@nestjs/schedule';
 import { RedisLockModule } from 'nestjs-redis-lock';
+import { EdgesController } from './edges.controller.js';
 import { HealthModule } from './health.module.js';
 import { Jobs } from './jobs.js';
 import { StockController } from './stock.controller.js';
@@ -13,6 +14,6 @@ import { StockController } from './stock.controller.js';
     ScheduleModule.forRoot(),
     HealthModule,
   ],
-  controllers: [Jobs, StockController],
+  controllers: [EdgesController, Jobs, StockController],
 })
 export class AppModule {}

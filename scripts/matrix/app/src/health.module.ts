@@ -1,5 +1,6 @@
 import { Controller, Get, Module } from '@nestjs/common';
 import { HealthCheck, HealthCheckService, TerminusModule, type HealthCheckResult } from '@nestjs/terminus';
+import { InjectLockService, LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { LockHealthIndicator } from 'nestjs-redis-lock/terminus';
 
 @Controller('health')
@@ -7,6 +8,7 @@ class HealthController {
   constructor(
     private readonly health: HealthCheckService,
     private readonly locks: LockHealthIndicator,
+    @InjectLockService('spare') private readonly spare: LockService,
   ) {}
 
   @Get()
@@ -14,7 +16,18 @@ class HealthController {
   async check(): Promise<HealthCheckResult> {
     return this.health.check([async () => this.locks.isHealthy()]);
   }
+
+  @Get('closed')
+  @HealthCheck()
+  async closed(): Promise<HealthCheckResult> {
+    await this.spare.close();
+    return this.health.check([async () => this.locks.isHealthy('locks', { instance: 'spare' })]);
+  }
 }
 
-@Module({ imports: [TerminusModule], controllers: [HealthController], providers: [LockHealthIndicator] })
+@Module({
+  imports: [TerminusModule, RedisLockModule.forRoot({ name: 'spare', store: 'memory' })],
+  controllers: [HealthController],
+  providers: [LockHealthIndicator],
+})
 export class HealthModule {}

@@ -1,0 +1,35 @@
+import assert from 'node:assert';
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { withRedis } from './running-app.mjs';
+
+/**
+ * Uses `nestjs-redis-lock/core` and the command line in a project without Nest.
+ *
+ * @param {import('./rows.mjs').ScriptRow} row
+ * @param {import('./project.mjs').Project} project
+ * @param {import('./sources.mjs').Sources} sources
+ */
+export async function tryScript(row, project, sources) {
+  project.write('package.json', { name: 'script', private: true, dependencies: row.packages });
+  await sources.install(row, project);
+  const installed = await readdir(join(project.folder, 'node_modules', row.pnpm ? '.pnpm' : ''));
+  assert.deepStrictEqual(
+    installed.filter((name) => /^(@nestjs|rxjs)/.test(name)),
+    [],
+  );
+
+  const files = ['worker.mts', 'worker.cts'];
+  const worker = await readFile(new URL('script/worker.ts', import.meta.url), 'utf8');
+  for (const file of files) project.write(file, worker);
+  const compilerOptions = { target: 'ES2023', module: 'nodenext', types: ['node'], strict: true, skipLibCheck: false };
+  project.write('tsconfig.json', { compilerOptions, files });
+  await project.bin('tsc', []);
+  await withRedis(async (url) => {
+    const env = { REDIS_URL: url };
+    await project.run('node', ['worker.mjs'], env);
+    // With this flag, Node loads the CommonJS files.
+    await project.run('node', ['--no-experimental-require-module', 'worker.cjs'], env);
+    await project.bin('nestjs-redis-lock', ['list', '--url', url]);
+  });
+}

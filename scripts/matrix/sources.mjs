@@ -1,0 +1,52 @@
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { root, run } from '../lib/run.mjs';
+import { setUpLibrary } from '../setup/build.mjs';
+
+/** The working tree in the two forms that users install: a tarball and a git URL. */
+export class Sources {
+  /** @param {string} folder @param {string} tarball @param {string} gitUrl */
+  constructor(folder, tarball, gitUrl) {
+    this.unpacked = join(folder, 'package');
+    this.tarball = tarball;
+    this.gitUrl = gitUrl;
+  }
+
+  /** @param {string} folder an empty one, which receives both */
+  static async make(folder) {
+    await setUpLibrary();
+    const name = await run('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder]);
+    const tarball = join(folder, name.trim());
+    await run('tar', ['-xzf', tarball, '-C', folder]);
+
+    // A repository of its own, so that it has uncommitted changes too.
+    const repository = join(folder, 'repository.git');
+    await run('git', ['init', '--bare', repository]);
+    const git = ['--git-dir', repository, '--work-tree', root, '-c', 'user.name=matrix', '-c', 'user.email='];
+    await run('git', [...git, 'add', '--all']);
+    await run('git', [...git, 'commit', '--no-gpg-sign', '--message=snapshot']);
+    const commit = (await run('git', [...git, 'rev-parse', 'HEAD'])).trim();
+    return new Sources(folder, tarball, `git+${pathToFileURL(repository).href}#${commit}`);
+  }
+
+  /**
+   * Adds the package to a project, as the manual says.
+   *
+   * @param {{ git?: boolean, pnpm?: string }} how `pnpm`: its version
+   * @param {import('./project.mjs').Project} project
+   * @throws unless the installed files are those of the tarball.
+   */
+  async install({ git, pnpm }, project) {
+    const source = git ? this.gitUrl : this.tarball;
+    if (pnpm) {
+      project.write('pnpm-workspace.yaml', { onlyBuiltDependencies: [`nestjs-redis-lock@${source}`] });
+      await project.run('npx', ['--yes', `pnpm@${pnpm}`, 'add', source], { NODE_ENV: 'production' });
+    } else {
+      const install = ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
+      // What the project has comes first, as in an existing app.
+      await project.run('npm', install);
+      await project.run('npm', [...install, source]);
+    }
+    await project.run('diff', ['-rq', '-x', 'node_modules', this.unpacked, 'node_modules/nestjs-redis-lock/']);
+  }
+}
