@@ -11,7 +11,7 @@ export class EdgesController {
 
   /** No interceptor sees the error of a guard. */
   @Post('guarded')
-  @UseGuards({ canActivate: () => Promise.reject(new LockBusyError('secret-key', 'held')) })
+  @UseGuards({ canActivate: () => Promise.reject(new LockBusyError('secret-key', 'held', undefined)) })
   guarded(): void {}
 
   @Post('once')

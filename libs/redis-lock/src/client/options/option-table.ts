@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import type { ClientSettings, LockSettings } from '../../engine/common/settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
+import type { ReplicaDemand } from '../../store/lock-store.js';
 import type { LockOptions } from './lock-options.js';
 import * as parse from './parsers.js';
 
@@ -13,6 +14,9 @@ interface Option<Settings> {
 
 /** `permitsOf` validates these three together, because they depend on each other. */
 const TOGETHER = {} as const;
+
+/** Without the annotation, tsc would import this type from the main entry, and the types of `/core` would need Nest. */
+const parseReplicas: parse.Parse<ReplicaDemand | undefined> = parse.replicas;
 
 /** The options of one lock. */
 export const LOCK_OPTIONS = {
@@ -27,7 +31,7 @@ export const LOCK_OPTIONS = {
   reentrant: { setting: 'reentrant', parse: parse.flag, default: true },
   onLost: { setting: 'onLost', parse: parse.onLost, default: 'throw' },
   release: { setting: 'release', parse: parse.release, default: 'await' },
-  replicas: { setting: 'replicas', parse: parse.replicas, default: false },
+  replicas: { setting: 'replicas', parse: parseReplicas, default: false },
   permits: TOGETHER,
   take: TOGETHER,
   mode: TOGETHER,
