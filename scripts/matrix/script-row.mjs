@@ -30,6 +30,7 @@ export async function tryScript(row, project, sources) {
     await project.run('node', ['worker.mjs'], env);
     // With this flag, Node loads the CommonJS files.
     await project.run('node', ['--no-experimental-require-module', 'worker.cjs'], env);
-    await project.bin('nestjs-redis-lock', ['list', '--url', url]);
+    // This command reads the package's Lua files too.
+    await project.bin('nestjs-redis-lock', ['conformance', '--url', url]);
   });
 }
