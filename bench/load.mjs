@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 // What it costs to load the library: medians of fresh processes. `--project <folder>` uses the packages installed there.
+/* oxlint-disable no-console */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';

@@ -183,6 +183,16 @@ describe('The package, as it is built', () => {
       expect(foreign).toEqual([]);
     });
 
+    // tsc does that for inferred types, and `/core` would then need Nest. A type annotation prevents it.
+    test('has no types that import the main entry', async () => {
+      const importers: string[] = [];
+      for (const path of files.filter((path) => path.endsWith('.d.ts'))) {
+        const targets = (await importsOf(path)).map((name) => posix.join(dirname(path), name));
+        if (targets.includes('dist/esm/index.js')) importers.push(path);
+      }
+      expect(importers).toEqual([]);
+    });
+
     test('has types with their comments, and with nothing that is internal', async () => {
       expect(await read('dist/esm/client/lock-client.d.ts')).toContain('* Runs the work once per key, under a lock');
       expect(await read('libs/redis-lock/src/engine/common/lock-events.ts')).toContain('@internal');
