@@ -1,4 +1,5 @@
 import { NO_TICK, TICK_WINDOW_MS, type ScheduledCall } from './tick.js';
+import type { Duration } from '../../shared/duration.js';
 import type { LockLogger } from '../../shared/logger.js';
 import { asCall } from '../../engine/common/lock-handle.js';
 import { LockKey } from '../key/lock-key.js';
@@ -130,7 +131,7 @@ export class ScheduledTask {
   async lock(
     locks: LockRunner,
     call: ScheduledCall | undefined,
-    wait = this.options.wait ?? 0,
+    wait: Duration = this.options.wait ?? 0,
     retryMs?: number,
   ): Promise<ScopeHandle> {
     const rest = (minHoldMs: number): number => (call ? restOf(minHoldMs, call.tick, call.periodMs) : 0);
