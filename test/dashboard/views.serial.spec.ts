@@ -125,7 +125,7 @@ describeWithRedis('The page for locks', () => {
         lastSuccess: latest - 3 * DAY,
         runs: [{ ...dead, at: dead.tick, failed: false, host: 'web-2', pid: 411 }],
       };
-      await fixture.redis.set(`${fixture.prefix}:{scheduler:export}:answer`, JSON.stringify(record));
+      await fixture.redis.set(`${fixture.prefix}:{scheduler:export}:answer`, JSON.stringify(record), 'PX', DAY);
       const guarded = locks.guard('export', () => undefined, { attempts: 2, job: () => job });
       // The client holds a task only as long as somebody else does.
       fixture.closeLater(() => void guarded);
