@@ -13,7 +13,7 @@ export const SHORT_RUN = {
   'own-keys-8': { rounds: 5, names: [OWN, 'floor', ...FASTEST] },
   'own-keys': { rounds: 5, names: [OWN, 'floor', ...PEERS, 'simple-redis-mutex', '@redis-kit/lock'] },
   distant: { rounds: 3, names: [OWN, `${OWN}, background release`, 'floor', ...FASTEST] },
-  route: { rounds: 5, names: [OWN, 'redis-semaphore'] },
+  route: { rounds: 3, names: [OWN, 'redis-semaphore'] },
   'burst-200': { rounds: 3, names: [...CONTENDED, 'simple-redis-mutex'] },
   'sustained-200': { rounds: 3, names: CONTENDED },
   processes: { rounds: 3, names: CONTENDED },

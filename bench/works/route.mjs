@@ -16,10 +16,11 @@ export const route = {
       const work = () => ({ served: ++served });
       const [url] = await Promise.all([serve(context, competitor, work), workers.all('ready')]);
       workers.send('start', url);
-      await workers.during(context.quick ? 500 : 2_500);
+      // Express and Nest take several thousand requests to warm up.
+      await workers.during(context.quick ? 500 : 6_000);
       return measure(context.counters, async () => {
         const before = served;
-        await workers.during(1_000 * context.seconds);
+        await workers.during(2_000 * context.seconds);
         return { ops: served - before };
       });
     }),
