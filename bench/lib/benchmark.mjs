@@ -24,8 +24,8 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, onl
   const chosen = works
     .filter(({ name }) => (isShort ? name in SHORT_RUN : (only?.includes(name) ?? true)))
     .map((work) => {
-      const { names, rounds = work.rounds ?? 7 } = (isShort && SHORT_RUN[work.name]) || {};
-      const takers = wanted.filter((one) => work.takes(one) && (names?.includes(one.name) ?? true));
+      const rounds = isShort ? 3 : (work.rounds ?? 7);
+      const takers = wanted.filter((one) => work.takes(one) && (!isShort || SHORT_RUN[work.name].includes(one.name)));
       return { work, takers, rounds: quick ? Math.min(2, rounds) : rounds };
     });
   const competitors = [...new Set(chosen.flatMap(({ takers }) => takers))];

@@ -104,6 +104,9 @@ export function figuresOf(results) {
       atMost(read.bestPeer('distant').rate / inBackground, 0.6, '×'),
     ]),
     figure('a Nest route: ≥ 1 × redis-semaphore', [atLeast(against('route').faster, 1, '×')]),
+    figure('the same with `http: false`', [
+      atLeast(read.ratio('route', rate, named('nestjs-redis-lock, http'), named('redis-semaphore')), 1, '×'),
+    ]),
     ...['cold-burst', ...contended, 'processes'].map((work) =>
       figure(`${work}: ≥ 0.95 × the baseline`, [atLeast(read.ratio(work, rate, isOwn, named('baseline')), 0.95, '×')]),
     ),

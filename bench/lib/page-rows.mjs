@@ -22,6 +22,7 @@ export const PAGE_ROWS = [
     { [OWN]: `${OWN}, background release` },
   ],
   ['Requests/s: a Nest route, 64 connections', '每秒请求：Nest 路由，64 个连接', 'route', RATE],
+  ['The same with `http: false`', '同上，使用 `http: false`', 'route', RATE, { [OWN]: `${OWN}, http: false` }],
   [
     'Locks/s: one caller, Redlock on 5 nodes',
     '每秒加锁：单个调用者，5 节点 Redlock',

@@ -1,4 +1,4 @@
-import { importLibrary, own } from '../competitors/own.mjs';
+import { importLibrary, own, ownWithoutHttp } from '../competitors/own.mjs';
 import { redisSemaphore } from '../competitors/redis-semaphore.mjs';
 import { ttlMs } from '../competitors/ttl.mjs';
 import { measure } from '../lib/measure.mjs';
@@ -9,7 +9,7 @@ const CONNECTIONS = 64;
 export const route = {
   name: 'route',
   title: `A Nest route on Express, ${CONNECTIONS} connections, a key per request`,
-  takes: (competitor) => competitor === own || competitor === redisSemaphore,
+  takes: (competitor) => [own, ownWithoutHttp, redisSemaphore].includes(competitor),
   run: (context, competitor) =>
     context.withWorkers(1, async (workers) => {
       let served = 0;
@@ -17,7 +17,7 @@ export const route = {
       const [url] = await Promise.all([serve(context, competitor, work), workers.all('ready')]);
       workers.send('start', url);
       // Express and Nest take several thousand requests to warm up.
-      await workers.during(context.quick ? 500 : 6_000);
+      await workers.during(context.quick ? 500 : 4_500);
       return measure(context.counters, async () => {
         const before = served;
         await workers.during(2_000 * context.seconds);
@@ -51,7 +51,7 @@ export const route = {
 async function serve({ lib, url, open }, competitor, work) {
   const { Controller, Module, Param, Post } = await import('@nestjs/common');
   const { NestFactory } = await import('@nestjs/core');
-  const library = competitor === own ? await importLibrary(lib) : undefined;
+  const library = competitor === redisSemaphore ? undefined : await importLibrary(lib);
   const peer = library ? undefined : await open();
 
   class Orders {
@@ -74,7 +74,8 @@ async function serve({ lib, url, open }, competitor, work) {
   Controller('orders')(Orders);
 
   class App {}
-  const imports = library ? [library.RedisLockModule.forRoot({ connection: url, ttl: ttlMs })] : [];
+  const http = competitor === ownWithoutHttp ? false : undefined;
+  const imports = library ? [library.RedisLockModule.forRoot({ connection: url, ttl: ttlMs, http })] : [];
   Module({ imports, controllers: [Orders] })(App);
   const app = await NestFactory.create(App, { logger: ['error'] });
   await app.listen(0, '127.0.0.1');

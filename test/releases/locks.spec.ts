@@ -45,6 +45,16 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
         }
       });
 
+      test('locks that are taken and released together exclude the other version, and pass to it', async () => {
+        const held = await Promise.all(KEYS.map((key) => first.locks.acquire(key)));
+        expect(await Promise.all(KEYS.map((key) => second.locks.tryAcquire(key)))).toEqual(KEYS.map(() => null));
+        const grown = held.map(({ key, fencingToken }) =>
+          second.locks.run(key, (lock) => lock.fencingToken > fencingToken),
+        );
+        expect(await Promise.all(held.map((lock) => lock.release()))).toEqual(KEYS.map(() => 'released'));
+        expect(await Promise.all(grown)).toEqual(KEYS.map(() => true));
+      });
+
       test('tokens grow past hand-overs while the counter is ahead of the clock', async () => {
         const token = (locks: LockClient): Promise<number> => locks.run('key', (lock) => lock.fencingToken);
         const ahead = (await token(first.locks)) + 3_600_000_000;
