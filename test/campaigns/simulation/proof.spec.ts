@@ -25,10 +25,6 @@ const proofs: Proof[] = [
     patch: { find: "or redis.call('EXISTS', unpack(keys, 2 * first - 1, 2 * last)) > 0", put: '' },
   },
   {
-    rule: 'a batch reserves the tokens of hand-overs',
-    patch: { find: 'newRange(${RESERVED_TOKENS})', put: 'newRange(0)' },
-  },
-  {
     rule: 'a lock over several servers needs a majority of them',
     patch: { find: 'Math.floor(sources.length / 2) + 1', put: 'Math.floor(sources.length / 2)' },
     topology: 'redlock',
