@@ -7,7 +7,7 @@ groups:
         expr: sum by (client, template, reason) (increase(nestjs_redis_lock_lost_total[5m])) > 0
         labels: { severity: critical }
         annotations:
-          summary: 'A lock of {{ $labels.template }} was lost ({{ $labels.reason }}): somebody else may have worked at the same time.'
+          summary: 'Lock {{ $labels.template }} was lost ({{ $labels.reason }}): another caller may have run at the same time.'
           remedy: >-
             Check what was written under it. "expired": see what held up Redis or the process. "taken": see whether Redis failed over, was
             flushed or evicts keys. "maxHold" and "shutdown": shorten the work, or raise the option.
@@ -30,7 +30,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $value }} callers wait for {{ $labels.template }}, and they are getting more.'
+          summary: '{{ $value }} callers are waiting for {{ $labels.template }}, and the queue is growing.'
           remedy: 'See who holds the lock and whether that work hangs. Limit it with "maxHold", and the queue with "maxWaiters".'
 
       - alert: LockRenewalOverdue

@@ -172,7 +172,7 @@ describeWithFaketime('The doctor finds', () => {
     await using server = await startRedis({ args: KEPT, clockOffset: '-90s' });
     const { findings } = await examine(['--url', server.url]);
     expect(withoutTimes(findings)).toEqual([
-      expect.stringMatching(/^WARN clock: The server clock is 1m \d+s behind ours$/),
+      expect.stringMatching(/^WARN clock: The server clock is 1m \d+s behind the local clock$/),
     ]);
   });
 });

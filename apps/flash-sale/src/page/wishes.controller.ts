@@ -16,7 +16,8 @@ export class WishesController {
   @HttpCode(200)
   async passOn(@Body() wish: WishDto): Promise<unknown> {
     const { DEMO_CONTROL_URL } = this.config;
-    if (!DEMO_CONTROL_URL) throw new ServiceUnavailableException('Nobody listens: start npm run demo -- --open');
+    if (!DEMO_CONTROL_URL)
+      throw new ServiceUnavailableException('The demo is not running. Start it with npm run demo -- --open');
     const headers = { 'content-type': 'application/json' };
     const response = await fetch(DEMO_CONTROL_URL, { method: 'POST', headers, body: JSON.stringify(wish) });
     return response.json();

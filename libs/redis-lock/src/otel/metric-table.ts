@@ -64,7 +64,7 @@ export const METRICS = {
     kind: 'counter',
     unit: '{lock}',
     attributes: LOCK,
-    description: 'Locks that a holder passed to a caller of the same process, without Redis',
+    description: 'Locks handed over within a process, without Redis',
   },
   lost: {
     name: 'lost',
@@ -78,7 +78,7 @@ export const METRICS = {
     kind: 'counter',
     unit: '{renewal}',
     attributes: [...LOCK, 'error.type'],
-    description: 'Renewals of leases, including those that failed',
+    description: 'Lease renewals, including failed ones',
   },
   taskRuns: {
     name: 'task.runs',
@@ -120,7 +120,7 @@ export const METRICS = {
     kind: 'histogram',
     unit: 's',
     attributes: ['client', 'script', 'error.type'],
-    description: 'Time until Redis answers a command',
+    description: 'Round-trip time of Redis commands',
     buckets: COMMANDS,
   },
 } as const satisfies Record<string, Metric>;

@@ -47,7 +47,7 @@ export class ClientStandby implements Standby {
     const { silentMs, renewals } = this.joined.thread.beat();
     if (silentMs < BLOCKED_MS || renewals === 0) return;
     this.logger.warn(
-      `The event loop was blocked for about ${Math.round(silentMs / 1_000)} s. The watchdog's thread has renewed locks ` +
+      `The event loop was blocked for about ${Math.round(silentMs / 1_000)} s. The watchdog thread renewed locks ` +
         'in the meantime, up to "maxBlocked" and "maxHold", but their signals could not fire.',
     );
   }

@@ -59,8 +59,9 @@ function forcedWarning(key: string, by: string, { released, removed }: ForcedRel
       : ` ${namesOf(deaf.map(({ member }) => member))} could not be notified and may keep working for up to ` +
         `${Math.ceil(notices / 1000)} s.`;
   if (removed.length > 0) return `${by} removed ${namesOf(removed)} from the queue of lock "${key}".${untold}`;
-  const whom = released.length > 0 ? ` from ${namesOf(released.map(({ member }) => member))}` : ', which nobody held';
-  return `${by} took lock "${key}" away${whom}.${untold}`;
+  const whom =
+    released.length > 0 ? `, held by ${namesOf(released.map(({ member }) => member))}` : ', which nobody held';
+  return `${by} force-released lock "${key}"${whom}.${untold}`;
 }
 
 /** How many members a message names. */

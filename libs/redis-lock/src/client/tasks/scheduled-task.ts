@@ -171,7 +171,7 @@ export class ScheduledTask {
     if (shortestPeriodMs === undefined || this.minHoldMs <= shortestPeriodMs) return;
     logger.warn(
       `${task}: "minHold" is ${this.minHoldMs} ms, and the next tick comes after ${shortestPeriodMs} ms: ` +
-        'ticks are skipped. Make "minHold" shorter than the period, or leave it out.',
+        'some ticks will be skipped. Make "minHold" shorter than the period, or remove it.',
     );
   }
 
@@ -185,7 +185,7 @@ export class ScheduledTask {
     const { logger } = locks;
     if (!isLockError(error) || !isReasonToSkip(error)) throw error;
     if (error.code === 'LOCK_UNAVAILABLE') {
-      logger.warn(`${task} was skipped, because nobody can tell whether another node runs it. ${error.message}`);
+      logger.warn(`${task} was skipped, because another node may be running it. ${error.message}`);
     }
     return this.skipped(locks, error.code, error.code === 'LOCK_BUSY' ? tick : undefined);
   }

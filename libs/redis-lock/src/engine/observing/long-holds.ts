@@ -15,7 +15,7 @@ export class LongHolds {
       labelOf(key),
       (more) =>
         `Lock "${key.text}" has been held for ${Math.floor(heldMs / 1000)} s and is renewed for as long as its work ` +
-        `runs.${more} Set "maxHold" to limit that. A value above what the work needs is fine.`,
+        `runs.${more} Set "maxHold" above the expected duration, so that hung work loses its lock.`,
     );
   }
 }

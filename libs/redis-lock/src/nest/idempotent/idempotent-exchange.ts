@@ -119,7 +119,7 @@ export class IdempotentExchange {
       const why =
         stored.noResult === 'tooLarge'
           ? `It needs more than ${maxBytes} bytes: raise "maxBytes", or respond with an id`
-          : 'It failed or was cut off after the handler had succeeded; only plain data survives that';
+          : 'It failed or was cut off after the handler had succeeded; only a plain-data result can be replayed then';
       warn(`the response wasn't stored, so retries get a 409. ${why}.`);
     }
     return stored;

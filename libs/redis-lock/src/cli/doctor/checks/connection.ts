@@ -68,9 +68,9 @@ const clock: Check = {
   name: 'clock',
   each: async (server) => {
     const { aheadMs } = await server.times();
-    const off = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} ours`;
+    const off = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} the local clock`;
     return Math.abs(aheadMs) < CLOCKS_DIFFER_MS
-      ? pass('Within a second of ours')
+      ? pass('Within a second of the local clock')
       : warn(`The server clock is ${off}`, 'Sync both with NTP: a large clock correction can expire leases early.');
   },
 };
