@@ -139,7 +139,7 @@ describeWithRedis('The option "when" of @Locked', () => {
       const error = await rejection(call());
       expect(error).toBeInstanceOf(LockArgumentError);
       expect((error as Error).message).toMatch(
-        new RegExp(`"when" must return true or false synchronously (got ${gave})`),
+        new RegExp(`"when" must return true or false synchronously \\(got ${gave}\\)`),
       );
     }
   });

@@ -132,7 +132,7 @@ describeWithRedis('guard', () => {
   test.each<[string, (locks: LockClient) => unknown, RegExp]>([
     ['a symbol as its name', (locks) => locks.guard(Symbol('x') as never, () => 1), /must be a string/],
     ['an empty name', (locks) => locks.guard('', () => 1), /must not be empty/],
-    ['a name with no room for the time', (locks) => locks.guard('x'.repeat(1_000), () => 1), /has 1035 bytes/],
+    ['a name with no room for the time', (locks) => locks.guard('x'.repeat(1_000), () => 1), /is 1035 bytes long/],
     ['no work', (locks) => locks.guard('x', {} as never), /the work must be a function/],
     ['a bad period', (locks) => locks.guard('x', () => 1, { every: 0 }), /"every"/],
     ['a bad option', (locks) => locks.guard('x', () => 1, { minHold: '5 parsecs' } as object), /"minHold"/],
