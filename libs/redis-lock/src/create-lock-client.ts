@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import { LockClient } from './client/lock-client.js';
 import { type LockClientParts } from './client/running/lock-runner.js';
 import { adaptStore } from './compat/adapt-store.js';
+import { IoredisMockStore } from './compat/ioredis-mock.js';
 import { processWarnings, type LockLogger } from './shared/logger.js';
 import { numberFromText } from './shared/from-text.js';
 import { printable } from './shared/printable.js';
@@ -15,6 +16,7 @@ import type { LockStore } from './store/lock-store.js';
 import { MemoryLockStore } from './store/memory/memory.store.js';
 import { PassThroughLockStore } from './store/pass-through/pass-through.store.js';
 import { loginsOf, type RedisCredentialsProvider } from './store/redis/ioredis/credentials.js';
+import { isIoredisMock } from './store/redis/ioredis/is-mock.js';
 import { portableSource } from './store/redis/ioredis/portable-source.js';
 import { keyPrefixOf, readConnection } from './store/redis/ioredis/read-connection.js';
 import type { RedisConnectionSource } from './store/redis/ioredis/redis-options.js';
@@ -112,6 +114,9 @@ export function resolveParts(
   if (!settings.enabled) return { ...parts, store: new PassThroughLockStore(), ownsStore: true };
   if ([connection, nodes, store].filter((each) => each !== undefined).length !== 1) {
     throw new LockArgumentError(`${owner}: set exactly one of "connection", "nodes" and "store".`, owner);
+  }
+  if ([connection ?? nodes ?? []].flat().some(isIoredisMock)) {
+    return { ...parts, standby: undefined, store: new IoredisMockStore(), ownsStore: true };
   }
   if (connection !== undefined) {
     const { prefix, commandTimeoutMs, watchdog } = settings;

@@ -37,9 +37,27 @@ describe('A connection that is none', () => {
     expect((refusal(nodeRedis) as Error).message).toMatch(/is a node-redis client\. .* Pass its URL instead/);
   });
 
-  test('points from ioredis-mock to the memory store', () => {
-    const mock = { options: {}, shaScripts: {}, duplicate: () => {}, defineCommand: () => {} };
-    expect((refusal(mock) as Error).message).toMatch(/is an ioredis-mock client, .* store: 'memory'/);
+  const mock = { options: {}, _initCommands: () => {}, duplicate: () => {}, defineCommand: () => {} };
+
+  test.each([{ connection: mock }, { connection: mock, watchdog: 'thread' as const }, { nodes: [mock, mock, mock] }])(
+    'starts with ioredis-mock, and points to the memory store at the first lock (%#)',
+    async (options) => {
+      const locks = createLockClient({ ...options, logger: { warn: () => {} } });
+      const message = expect.stringMatching(/ioredis-mock cannot hold locks.* store: 'memory'/);
+      await expect(locks.acquire('order')).rejects.toMatchObject({
+        code: 'LOCK_UNAVAILABLE',
+        retryable: false,
+        message,
+      });
+      expect(await locks.health()).toMatchObject({ status: 'down', problems: [{ message }] });
+      await locks.close();
+    },
+  );
+
+  test.each([mock, nodeRedis])('is ignored with enabled: false (%#)', async (connection) => {
+    const locks = createLockClient({ connection, enabled: false, logger: { warn: () => {} } });
+    expect(await locks.run('order', () => 'ran')).toBe('ran');
+    await locks.close();
   });
 
   test('does not tell its password', () => {

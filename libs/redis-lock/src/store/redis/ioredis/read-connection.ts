@@ -16,21 +16,15 @@ export function readConnection(source: RedisConnectionSource, warn: Warn): Redis
     return url;
   }
   if (typeof source !== 'object' || source === null) return source;
-  refuseOtherClient(source);
+  refuseNodeRedis(source);
   // A client's options keep the meaning that they have for the client itself, so they are only checked.
   if (isClient(source)) readValues(source.options, () => undefined);
   if ('duplicate' in source) return source;
   return isCluster(source) ? readCluster(source, warn) : readServer(source, warn);
 }
 
-/** Recognizes clients by their members, because their class names say nothing: `Class`, `Commander`, or none. */
-function refuseOtherClient(source: object): void {
-  if ('shaScripts' in source && !('sendCommand' in source)) {
-    throw new LockArgumentError(
-      `Option "connection" is an ioredis-mock client, which cannot hold locks. In tests, use store: 'memory' instead.`,
-      'connection',
-    );
-  }
+/** Recognizes the client by its members, because its class name says nothing: `Class`, `Commander`, or none. */
+function refuseNodeRedis(source: object): void {
   if ('isOpen' in source && 'sendCommand' in source && !('defineCommand' in source)) {
     throw new LockArgumentError(
       'Option "connection" is a node-redis client. It must be a URL, ioredis options or an ioredis client. ' +

@@ -23,7 +23,8 @@ interface Internals {
   connectToSentinel(address: Address, options?: object): Redis;
 }
 
-const Base = SentinelConnector as unknown as new (options: object) => Internals;
+// A mock of the ioredis module has no connector, and the library must still load.
+const Base = (SentinelConnector ?? Object) as unknown as new (options: object) => Internals;
 
 /**
  * Finds the master as ioredis does, and takes care of the clients with which ioredis asks the Sentinels: they end with

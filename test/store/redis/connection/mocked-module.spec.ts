@@ -1,0 +1,21 @@
+import { expect, jest, test } from '@jest/globals';
+
+class RedisMock {
+  readonly options = {};
+  _initCommands(): void {}
+}
+
+jest.unstable_mockModule('ioredis', () => ({ Redis: RedisMock, Cluster: RedisMock, SentinelConnector: undefined }));
+const { createLockClient } = await import('nestjs-redis-lock/core');
+
+test('the memory store works in a test that mocks the ioredis module', async () => {
+  const locks = createLockClient({ store: 'memory' });
+  expect(await locks.run('order', () => 'ran')).toBe('ran');
+  await locks.close();
+});
+
+test('a client with a connection starts, and its locks point to the memory store', async () => {
+  const locks = createLockClient({ connection: `${import.meta.dirname}/none.sock`, logger: { warn: () => {} } });
+  await expect(locks.acquire('order')).rejects.toThrow(/ioredis-mock cannot hold locks.* store: 'memory'/);
+  await locks.close();
+});
