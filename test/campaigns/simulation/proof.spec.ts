@@ -11,12 +11,12 @@ interface Proof extends Rule {
 
 const proofs: Proof[] = [
   RULES.onlyOwnersRelease,
-  { ...RULES.onlyOwnersReleaseAlone, seed: 28 },
-  { ...RULES.leaseEnds, seed: 15 },
-  { ...RULES.leaseCountsFromBefore, seed: 22 },
+  { ...RULES.onlyOwnersReleaseAlone, seed: 58 },
+  { ...RULES.leaseEnds, seed: 21 },
+  { ...RULES.leaseCountsFromBefore, seed: 76 },
   RULES.freshMembers,
-  { ...RULES.grantCountsFromHeld, seed: 22 },
-  { ...RULES.staleGrant, seed: 554 },
+  { ...RULES.grantCountsFromHeld, seed: 26 },
+  { ...RULES.staleGrant, seed: 676 },
   RULES.answerBehindGrant,
   RULES.confirmedGrant,
   RULES.reservedTokens,
@@ -44,6 +44,7 @@ const proofs: Proof[] = [
   {
     rule: 'an idempotent call looks for the result again once it has the lock',
     patch: { find: 'if (!meanwhile)', put: 'if (true)' },
+    seed: 17,
   },
   {
     rule: 'whoever waits asks again when it hears nothing',
