@@ -83,6 +83,7 @@ export class TaskWorld extends World {
     for (let next = after(wallNow()); isActive();) {
       if (wallNow() >= next) {
         next = after(wallNow());
+        this.ticks.firedAt = Math.max(this.ticks.firedAt, wallNow());
         guarded.call(job).catch((/** @type {unknown} */ error) => {
           if (error === FAILURE || (this.library.isLockError(error) && error.code !== 'LOCK_ARGUMENT')) return;
           this.violated(new Violation('unexpected', describe(error)));

@@ -14,6 +14,8 @@ import { Violation } from '../ledger.mjs';
 export class TickLedger {
   /** The first tick after the task got its record. A new task catches up nothing. */
   first = Infinity;
+  /** When the job last fired. That tick replaces earlier ones, even if the clock is set back afterwards. */
+  firedAt = 0;
   /** @type {TaskRecord | undefined} */
   record;
   /** @type {Map<number, Fate>} */
@@ -61,7 +63,7 @@ export class TickLedger {
   /** A node reports ticks as missed. @param {number} first @param {number} last @param {number} now by its clock */
   missed(first, last, now) {
     const { period, options } = this.task;
-    if (now - last < Math.min(period, options.catchUp ?? 0)) {
+    if (Math.max(now, this.firedAt) - last < Math.min(period, options.catchUp ?? 0)) {
       this.broken('catch-up', last, `is reported as missed after ${now - last} ms, when it could still run`);
     }
     for (let tick = first; tick <= last; tick += period) {
