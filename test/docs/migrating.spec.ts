@@ -45,7 +45,11 @@ describeWithRedisServer('The migration guide', () => {
       const mutex = new Mutex(redis, KEY, { acquireAttemptsLimit: 1 });
       if (stage === 'both') return recipes.withMutex(mutex, locks, KEY, work);
       await mutex.acquire();
-      return work().finally(() => mutex.release());
+      try {
+        return await work();
+      } finally {
+        await mutex.release();
+      }
     }
 
     test('without the recipe, a new node runs beside an old one', async () => {

@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { currentTask } from 'nestjs-redis-lock';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, MINUTE, TICK } from './cron-nodes.js';
+import { internalsOf } from '../../support/internals.js';
 
 const nodes = new CronNodes();
 const cause = new Error('the export broke');
@@ -82,7 +83,7 @@ describe.each([{}, { catchUp: '1h', attempts: 2 } as const])('a task with %j', (
       await nodes.until(-1);
       link.before = (name): void => void (link.isDown = name === command && Date.now() < TICK + 200);
       await nodes.until(100);
-      locks.engine.shutdown.begin();
+      internalsOf(locks).engine.shutdown.begin();
       await nodes.until(2_000);
       expect(nodes.runs).toEqual([]);
       await nodes.start(options).job.fireOnTick();

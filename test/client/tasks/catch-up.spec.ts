@@ -116,7 +116,7 @@ describe('catchUp', () => {
     '{"schedule":"x","tick":"x"}',
     JSON.stringify({ schedule: '0 * * * * UTC', since: 0, tick: TICK + 1_000 * HOUR, runs: [null] }),
   ])('the record %s does not stop the task', async (answer) => {
-    const { read } = nodes.store.answers;
+    const read = nodes.store.answers.read.bind(nodes.store.answers);
     nodes.store.answers.read = async (key): Promise<string> => (await read(key)) ?? answer;
     nodes.start({ catchUp });
     await nodes.until(MINUTE);

@@ -89,7 +89,7 @@ export class CronNodes {
   }
 
   async record(): Promise<Record<string, unknown>> {
-    return JSON.parse((await this.store.answers.read('scheduler:export')) ?? 'null');
+    return JSON.parse((await this.store.answers.read('scheduler:export')) ?? 'null') as Record<string, unknown>;
   }
 }
 

@@ -6,6 +6,7 @@ import { startCluster, startSentinelGroup } from '../../../scripts/lib/topologie
 import { ClientFixture } from '../../support/client-fixture.js';
 import { describeWithRedisServer, newRedis, PATIENT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
+import { internalsOf } from '../../support/internals.js';
 
 describeWithRedisServer('A task is retried by another node', () => {
   const fixture = ClientFixture.of(() => ({ commandTimeout: PATIENT }));
@@ -18,7 +19,9 @@ describeWithRedisServer('A task is retried by another node', () => {
     await one.close();
     const attempts: number[] = [];
     const guarded = other.guard('export', () => attempts.push(currentTask().attempt), { attempts: 2, job: () => job });
-    await waitFor(async () => (await other.parts.store.answers?.read('scheduler:export'))?.includes('lastSuccess'));
+    await waitFor(async () =>
+      (await internalsOf(other).parts.store.answers?.read('scheduler:export'))?.includes('lastSuccess'),
+    );
     expect(await guarded.call(job)).toBeUndefined();
     return attempts;
   }

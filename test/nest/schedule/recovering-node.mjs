@@ -38,6 +38,6 @@ const app = await NestFactory.createApplicationContext(
 );
 app.enableShutdownHooks();
 for (const event of /** @type {const} */ (['missed', 'abandoned', 'exhausted'])) {
-  app.get(LockService).events.on(event, ({ tick }) => say(event, { tick }));
+  app.get(LockService).events.on(event, (/** @type {{ tick?: number }} */ { tick }) => say(event, { tick }));
 }
 say('started');

@@ -2,13 +2,14 @@ import { expect, jest, test } from '@jest/globals';
 import { CronTime } from 'cron';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { RedlockServers } from './servers.js';
+import { internalsOf } from '../../support/internals.js';
 
 describeWithRedisServer('Scheduled tasks on Redlock', () => {
   const servers = RedlockServers.use(3);
 
   test.each(['a tick', 'an interval'])('%s runs once although the vote was split', async (kind) => {
     const locks = await servers.connectedClient();
-    const { store } = locks.parts;
+    const { store } = internalsOf(locks).parts;
     const acquire = store.acquire.bind(store);
     // Two rivals each reach one server first. Like this client, they find no majority and withdraw.
     jest.spyOn(store, 'acquire').mockImplementationOnce(async (command) => {
