@@ -3,6 +3,7 @@ import { CronTime } from 'cron';
 import { MemoryLockStore } from 'nestjs-redis-lock';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
+import { sleep } from '../../support/link.js';
 
 describe('catchUp', () => {
   const nodes = new CronNodes();
@@ -121,6 +122,25 @@ describe('catchUp', () => {
     nodes.start({ catchUp });
     await nodes.until(MINUTE);
     expect(nodes.runs).toEqual([[TICK, 1]]);
+  });
+
+  test('many new tasks check their records a few at a time', async () => {
+    const { answers } = nodes.store;
+    const read = answers.read.bind(answers);
+    let [reading, most] = [0, 0];
+    answers.read = async (key) => {
+      most = Math.max(most, ++reading);
+      await sleep(10);
+      reading--;
+      return read(key);
+    };
+    const { locks, job } = nodes.start({ catchUp });
+    const names = Array.from({ length: 50 }, (_, index) => `task-${index}`);
+    const tasks = names.map((name) => locks.guard(name, () => undefined, { catchUp, job: () => job }));
+    await nodes.until(-MINUTE / 2);
+    const records = await Promise.all(names.map(async (name) => read(`scheduler:${name}`)));
+    expect(records.filter(Boolean)).toHaveLength(tasks.length);
+    expect(most).toBe(16);
   });
 
   test('a long run on a node without the option is not repeated', async () => {

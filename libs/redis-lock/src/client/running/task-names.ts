@@ -1,6 +1,7 @@
 import type { LockLogger } from '../../shared/logger.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { TryRunResult } from './try-run.js';
+import { Lanes } from './lanes.js';
 
 interface Runnable {
   runNow(): Promise<TryRunResult<unknown>>;
@@ -18,6 +19,8 @@ export class TaskNames {
   findJob: ((name: string) => { readonly cronTime: unknown } | undefined) | undefined;
   /** Whether the application's startup hooks are still running. No task recovers before they're done. */
   isStarting = false;
+  /** Hundreds of tasks that check their records at once would block the event loop and outlast their leases. */
+  readonly checks = new Lanes(16);
   private readonly latest = new Map<string, Named>();
   private readonly dropped = new FinalizationRegistry<string>((text) => {
     if (!this.find(text)) this.latest.delete(text);

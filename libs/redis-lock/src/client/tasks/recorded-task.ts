@@ -61,6 +61,7 @@ export class RecordedTask {
       () => recovery.catchUpMs + (source.job() ? (this.periodAfter(time.wallNow()) ?? 0) : UNKNOWN_PERIOD_MS),
     );
     this.watch = new TaskWatch({
+      lanes: locks.tasks.checks,
       job: () => (locks.tasks.isStarting ? undefined : source.job()),
       check: async (view) => this.check(view),
       failed: (error) => (isTransient(error) ? undefined : this.log(error)),

@@ -4,6 +4,7 @@ import { time } from '../../shared/time.js';
 import type { LocalView } from './task-plan.js';
 import { nextTick } from './tick-range.js';
 import { isCronTime, type CronTimeLike } from './tick.js';
+import type { Lanes } from '../running/lanes.js';
 
 /** The part of a `CronJob` that the library reads. */
 export interface CronJobLike {
@@ -24,6 +25,8 @@ const AFTER_TICK_MS = 500;
 
 /** What a watch needs from its task. */
 export interface Watched {
+  /** Shared by all tasks of a client. */
+  readonly lanes: Lanes;
   job(): CronJobLike | undefined;
   /** Does what is due. Resolves to whether there's nothing more to do until the next tick. */
   check(view: LocalView): Promise<boolean>;
@@ -66,7 +69,7 @@ export class TaskWatch {
   private async wake(): Promise<void> {
     if (this.task.isOver()) return;
     try {
-      await this.look();
+      await this.task.lanes.run(async () => this.look());
     } catch (error) {
       this.dueAt = 0;
       this.task.failed(error);
