@@ -24,7 +24,7 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, onl
   const chosen = works
     .filter(({ name }) => (isShort ? name in SHORT_RUN : (only?.includes(name) ?? true)))
     .map((work) => {
-      const rounds = isShort ? 3 : (work.rounds ?? 7);
+      const rounds = work.staysWarm ? 21 : isShort ? 3 : (work.rounds ?? 7);
       const takers = wanted.filter((one) => work.takes(one) && (!isShort || SHORT_RUN[work.name].includes(one.name)));
       return { work, takers, rounds: quick ? Math.min(2, rounds) : rounds };
     });

@@ -74,6 +74,12 @@ export class Callers {
     this.running = false;
   }
 
+  /** Stops, and waits until every caller has released its lock. */
+  async finish() {
+    this.stop();
+    await Promise.all(this.#loops);
+  }
+
   /** How long those have waited who wait now. */
   get waiting() {
     const now = performance.now();

@@ -1,5 +1,6 @@
 // One round of one competitor, in a process of its own: neither its heap nor what the compiler has learned of the
 // others' code may make a difference. Started by start-child.mjs.
+import { once } from 'node:events';
 import { competitors } from '../competitors/index.mjs';
 import { UnavailableError } from '../competitors/unavailable.mjs';
 import { works } from '../works/index.mjs';
@@ -33,6 +34,13 @@ const context = {
   seconds: quick ? 0.5 : isShort ? 1 : 2,
   cutOffMs: quick ? 15_000 : 60_000,
   open: (options, through = url) => competitor.open(through, { lib, retryMs, ...options }),
+  async repeat(warmUpMs, round) {
+    await round(quick ? 200 : warmUpMs);
+    for (;;) {
+      process.send?.(await round(150 * context.seconds));
+      await once(process, 'message');
+    }
+  },
   async withWorkers(count, body) {
     const workers = new Workers(count, job);
     try {

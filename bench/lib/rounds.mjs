@@ -25,17 +25,21 @@ const limitMs = 300_000;
  */
 export async function runRound(job) {
   const child = startChild(job);
-  try {
-    const ended = once(child, 'exit').then(() => ({ error: new Error('The process ended without a result') }));
-    const late = delay(limitMs, undefined, { ref: false }).then(() => ({ error: new Error('The round did not end') }));
-    const [message] = await Promise.race([
-      once(child, 'message'),
-      Promise.race([ended, late]).then((result) => [result]),
-    ]);
-    return message;
-  } finally {
-    child.kill('SIGKILL');
-  }
+  return resultOf(child).finally(() => child.kill('SIGKILL'));
+}
+
+/**
+ * @param {import('node:child_process').ChildProcess} child
+ * @returns {Promise<Record<string, unknown>>}
+ */
+async function resultOf(child) {
+  const done = new AbortController();
+  const { signal } = done;
+  return Promise.race([
+    once(child, 'message', { signal }).then(([message]) => message),
+    once(child, 'exit', { signal }).then(() => ({ error: new Error('The process ended without a result') })),
+    delay(limitMs, undefined, { signal, ref: false }).then(() => ({ error: new Error('The round did not end') })),
+  ]).finally(() => done.abort());
 }
 
 /**
@@ -52,6 +56,14 @@ export async function runWork(work, competitors, rounds, jobFor, tell) {
   /** @type {Map<string, Record<string, unknown>[]>} */
   const results = new Map(competitors.map(({ name }) => [name, []]));
   const names = [...results.keys()];
+  /** @type {Map<string, import('node:child_process').ChildProcess>} */
+  const warm = new Map();
+  const runWarm = (/** @type {import('./start-child.mjs').Job} */ job) => {
+    if (warm.has(job.competitor)) warm.get(job.competitor).send('again');
+    else warm.set(job.competitor, startChild(job));
+    return resultOf(warm.get(job.competitor));
+  };
+  const run = work.staysWarm ? runWarm : runRound;
   for (let round = 0; round < rounds; round++) {
     for (let turn = 0; turn < names.length; turn++) {
       // Each round begins with another one.
@@ -59,9 +71,10 @@ export async function runWork(work, competitors, rounds, jobFor, tell) {
       const done = results.get(name) ?? [];
       if (done.some((result) => 'unavailable' in result || 'error' in result)) continue;
       tell(round, name);
-      done.push(await runRound({ ...jobFor(name), work: work.name, competitor: name }));
+      done.push(await run({ ...jobFor(name), work: work.name, competitor: name }));
     }
   }
+  for (const child of warm.values()) child.kill('SIGKILL');
   return competitors.map(({ name, group }) => ({ competitor: name, group, ...summary(results.get(name) ?? []) }));
 }
 

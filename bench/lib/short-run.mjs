@@ -1,7 +1,8 @@
 const OWN = 'nestjs-redis-lock';
 const FASTEST = ['redis-semaphore', '@verrou/core'];
-const PEERS = [...FASTEST, '@sesamecare-oss/redlock', 'redlock-universal'];
-const CONTENDED = [OWN, 'baseline', ...PEERS];
+const IN_README = ['redis-semaphore', '@sesamecare-oss/redlock', 'redlock-universal'];
+const PEERS = [...IN_README, '@verrou/core'];
+const CONTENDED = [OWN, 'baseline', ...IN_README];
 
 /**
  * What runs by default, by workload: the libraries that the README compares, and the fastest other peer.
@@ -15,8 +16,8 @@ export const SHORT_RUN = {
   distant: [OWN, `${OWN}, background release`, 'floor', ...FASTEST],
   route: [OWN, `${OWN}, http: false`, 'redis-semaphore'],
   'burst-200': [...CONTENDED, 'simple-redis-mutex'],
-  'sustained-200': CONTENDED,
-  processes: CONTENDED,
+  'sustained-200': [...CONTENDED, '@verrou/core'],
+  processes: [...CONTENDED, '@verrou/core'],
   wake: [...CONTENDED, 'simple-redis-mutex'],
   nodes: [`${OWN}, 5 nodes`, 'a bare majority'],
 };

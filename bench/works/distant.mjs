@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { sustain } from './sustained.mjs';
+import { onFreeKeys } from './own-keys.mjs';
 import { locks } from './takes.mjs';
 
 const DELAY_MS = 1;
@@ -10,12 +10,12 @@ export const distant = {
   name: 'distant',
   title: `One caller, a new key each time, ${DELAY_MS} ms added to each round trip`,
   takes: (competitor) => locks(competitor) || competitor.group === 'distant',
+  staysWarm: true,
   run: (context) =>
     context.withWorkers(1, async (workers) => {
       const [port] = await workers.all('port');
       const open = () => context.open({}, `redis://127.0.0.1:${Number(port)}`);
-      const result = await sustain({ ...context, open }, 1, (_, turn) => `key:${turn}`);
-      return { ...result, msPerOp: 1_000 / Number(result.opsPerSecond) };
+      return onFreeKeys({ ...context, open }, 1, (_, turn) => `key:${turn}`);
     }),
   async worker({ url }, { send }) {
     const { hostname: host, port } = new URL(url);

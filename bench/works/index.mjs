@@ -10,6 +10,8 @@
  *   a new client of the competitor
  * @property {(count: number, body: (workers: import('../lib/workers.mjs').Workers) => Promise<RoundResult>) => Promise<RoundResult>} withWorkers
  *   processes with a client each, see the work's `worker`
+ * @property {(warmUpMs: number, round: (ms: number) => Promise<RoundResult>) => Promise<never>} repeat
+ *   for a work that `staysWarm`: warms up once, then runs a short round whenever it's this competitor's turn
  * @property {boolean} quick
  * @property {number} seconds how long a round is at least
  * @property {number} cutOffMs when a burst is given up
@@ -24,6 +26,7 @@
  * @property {string} title
  * @property {(competitor: Competitor) => boolean} takes whether this competitor does this work
  * @property {number} [retryMs] how often the peers that poll ask again, where another pause makes them faster
+ * @property {boolean} [staysWarm] one process per competitor runs many short rounds; see `repeat`
  * @property {Column[]} [columns] instead of the usual ones
  * @property {number} [rounds] instead of the usual number: what takes a minute is done once
  * @property {(context: RoundContext, competitor: Competitor) => Promise<RoundResult>} run

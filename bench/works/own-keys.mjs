@@ -1,12 +1,37 @@
-import { sustain } from './sustained.mjs';
+import { Callers } from '../lib/callers.mjs';
+import { measure } from '../lib/measure.mjs';
+import { waitsOf } from '../lib/numbers.mjs';
 import { locks } from './takes.mjs';
+
+/**
+ * Callers of one process that never want the same key.
+ *
+ * @param {import('./index.mjs').RoundContext} context
+ * @param {number} count
+ * @param {(caller: number, turn: number) => string} keyOf
+ */
+export async function onFreeKeys({ open, counters, repeat }, count, keyOf) {
+  const user = await open();
+  return repeat(3_000, async (ms) => {
+    const callers = new Callers(user);
+    const result = await measure(counters, async () => {
+      callers.start(count, keyOf);
+      await callers.record(ms);
+      await callers.finish();
+      return { ops: callers.obtained };
+    });
+    const msPerOp = 1_000 / Number(result.opsPerSecond);
+    return { ...result, ...waitsOf(callers.waits), msPerOp, failures: callers.failures };
+  });
+}
 
 /** @type {import('./index.mjs').Work} */
 export const single = {
   name: 'single',
   title: 'One caller, a new key each time',
   takes: (competitor) => locks(competitor) || competitor.group === 'single',
-  run: (context) => sustain(context, 1, (_, turn) => `key:${turn}`),
+  staysWarm: true,
+  run: (context) => onFreeKeys(context, 1, (_, turn) => `key:${turn}`),
 };
 
 /** @type {import('./index.mjs').Work} */
@@ -14,7 +39,8 @@ export const ownKeys = {
   name: 'own-keys',
   title: '64 callers of one process, each on a key of its own',
   takes: locks,
-  run: (context) => sustain(context, 64, (caller) => `key:${caller}`),
+  staysWarm: true,
+  run: (context) => onFreeKeys(context, 64, (caller) => `key:${caller}`),
 };
 
 /** @type {import('./index.mjs').Work} */
@@ -22,5 +48,6 @@ export const ownKeys8 = {
   name: 'own-keys-8',
   title: '8 callers of one process, each on a key of its own',
   takes: locks,
-  run: (context) => sustain(context, 8, (caller) => `key:${caller}`),
+  staysWarm: true,
+  run: (context) => onFreeKeys(context, 8, (caller) => `key:${caller}`),
 };

@@ -10,33 +10,41 @@ export const route = {
   name: 'route',
   title: `A Nest route on Express, ${CONNECTIONS} connections, a key per request`,
   takes: (competitor) => [own, ownWithoutHttp, redisSemaphore].includes(competitor),
+  staysWarm: true,
   run: (context, competitor) =>
     context.withWorkers(1, async (workers) => {
       let served = 0;
       const work = () => ({ served: ++served });
       const [url] = await Promise.all([serve(context, competitor, work), workers.all('ready')]);
       workers.send('start', url);
+      await workers.all('idle');
       // Express and Nest take several thousand requests to warm up.
-      await workers.during(context.quick ? 500 : 4_500);
-      return measure(context.counters, async () => {
-        const before = served;
-        await workers.during(2_000 * context.seconds);
-        return { ops: served - before };
-      });
+      return context.repeat(3_000, (ms) =>
+        measure(context.counters, async () => {
+          const before = served;
+          workers.send('load', 2 * ms);
+          await workers.all('idle');
+          return { ops: served - before };
+        }),
+      );
     }),
   async worker(_, { send, told }) {
     const { Pool } = await import('undici');
     send('ready');
     const pool = new Pool(String(await told('start')), { connections: CONNECTIONS });
     let id = 0;
-    const request = async () => {
-      for (;;) {
+    const request = async (/** @type {number} */ until) => {
+      while (performance.now() < until) {
         const { statusCode, body } = await pool.request({ method: 'POST', path: `/orders/${++id}` });
         const text = await body.text();
         if (statusCode !== 201) throw new Error(`The route responded with ${statusCode}: ${text}`);
       }
     };
-    await Promise.all(Array.from({ length: CONNECTIONS }, request));
+    for (;;) {
+      send('idle');
+      const until = Number(await told('load')) + performance.now();
+      await Promise.all(Array.from({ length: CONNECTIONS }, () => request(until)));
+    }
   },
 };
 
