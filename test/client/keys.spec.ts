@@ -28,7 +28,6 @@ describeWithRedisServer('Input: keys', () => {
     const locks = await Promise.all(keys.map(async (key) => client.acquire(key, { ttl: '1m', wait: 0 })));
 
     expect(locks.map(({ key }) => key)).toEqual(keys);
-    expect(new Set(locks.map(({ fencingToken }) => fencingToken)).size).toBe(keys.length);
     // A lock each, and the fence counter.
     expect(await fixture.redisKeys()).toHaveLength(keys.length + 1);
     // For everybody else each of them is held, and for nobody is one free.

@@ -157,6 +157,7 @@ describeWithRedis('What the page for locks shows', () => {
       { key: 'scheduler:broken', runs: [expect.objectContaining({ ...HERE, failed: true })], skipped: [] },
       {
         key: 'scheduler:report',
+        lastSuccess: expect.any(Number),
         runs: [expect.objectContaining({ ...HERE, failed: false })],
         skipped: [expect.objectContaining({ ...HERE, code: 'LOCK_BUSY' })],
       },

@@ -48,13 +48,14 @@ describe('The scripts, as they are published', () => {
     expect(scripts['describe-all']?.repeats).toBe(true);
   });
 
-  test.each(Object.entries(scripts))('%s uses the keys and arguments that it names, and no others', (_, script) => {
+  test.each(Object.entries(scripts))('%s uses the keys and arguments that it names, and no others', (name, script) => {
     const text = readFileSync(join(folder, script.file), 'utf8');
     const highest = (of: string): number =>
       Math.max(0, ...[...text.matchAll(new RegExp(`\\b${of}\\[(\\d+)\\]`, 'g'))].map(([, number]) => Number(number)));
     expect(highest('KEYS')).toBeLessThanOrEqual(script.keys.length);
-    // With several locks, their numbers are worked out.
-    const args = script.repeats ? 0 : script.args.length + (script.optional?.length ?? 0);
-    expect(highest('ARGV')).toBe(args);
+    // A batch gives each call an ARGV of its own. Other scripts on several locks work out their numbers.
+    const called = ['acquire', 'release', 'renew'].map((each) => scripts[name.replace(/batch$/, each)] ?? script);
+    const counts = called.map(({ repeats, args, optional }) => (repeats ? 0 : args.length + (optional?.length ?? 0)));
+    expect(highest('ARGV')).toBe(Math.max(...counts));
   });
 });

@@ -103,12 +103,16 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
         expect(await second.locks.run(['b', 'c'], () => 'free')).toBe('free');
       });
 
-      // Tokens show the order only where one server issues them all.
+      // Replies keep the order of the commands only on one connection.
       if (topology === 'one Redis') {
         test('several keys are taken in the same order, so that nobody deadlocks', async () => {
-          const order = ({ fencingTokens }: LockHandle): string[] =>
-            [...fencingTokens].sort(([, a], [, b]) => a - b).map(([key]) => key);
-          expect(await second.locks.run(KEYS.toReversed(), order)).toEqual(await first.locks.run(KEYS, order));
+          const order = async (locks: LockClient, keys: string[]): Promise<string[]> => {
+            const acquired: string[] = [];
+            locks.events.on('acquired', ({ key }) => acquired.push(key));
+            return locks.run(keys, () => acquired);
+          };
+          expect(await order(first.locks, KEYS)).toEqual(KEYS.toSorted());
+          expect(await order(second.locks, KEYS.toReversed())).toEqual(KEYS.toSorted());
         });
       }
 

@@ -5,6 +5,7 @@ import { newPage, slotsIn, type Slot } from '../../../libs/redis-lock/src/thread
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
+import type * as Library from 'nestjs-redis-lock';
 
 // A thread can only run compiled files, so it works in blocked.serial.spec.ts. Here, it can't start.
 describeWithRedisServer('A watchdog whose thread cannot run', () => {
@@ -17,20 +18,33 @@ describeWithRedisServer('A watchdog whose thread cannot run', () => {
       { connection: undefined, store: 'memory' },
       'the thread only supports "connection" and "nodes"',
     ],
-    [
-      'cannot get a function',
-      { connection: { host: '127.0.0.1', lookup: () => undefined } as RedisOptions },
-      'could not be cloned',
-    ],
   ])('%s → one warning, and locks as ever', async (_, options, reason) => {
-    const port = Number(new URL(fixture.server.url).port);
-    const connection = options.connection && { ...(options.connection as object), port };
-    const client = fixture.client({ ...options, ...(connection ? { connection } : {}), watchdog: 'thread' });
+    const client = fixture.client({ ...options, watchdog: 'thread' });
     const outcomes = [await (await client.acquire('a')).release(), await (await client.acquire('b')).release()];
     expect(outcomes).toEqual(['released', 'released']);
     await waitFor(() => fixture.warnings.some((warning) => warning.includes(reason)));
     const about = fixture.warnings.filter((warning) => warning.includes('The watchdog thread is unavailable'));
     expect(about).toEqual([expect.stringContaining(reason)]);
+  });
+
+  test('cannot get a function → one warning, and locks as ever', async () => {
+    // Only the built package has the thread's file.
+    const built = new URL('../../../dist/esm/core/index.js', import.meta.url);
+    const { createLockClient } = (await import(built.href)) as typeof Library;
+    const connection = { host: '127.0.0.1', port: fixture.server.port, lookup: () => undefined } as RedisOptions;
+    const warnings: string[] = [];
+    const logger = { warn: (line: string) => warnings.push(line) };
+    const client = createLockClient({
+      connection,
+      watchdog: 'thread',
+      commandTimeout: '10s',
+      slowWait: Infinity,
+      logger,
+    });
+    fixture.closeLater(async () => client.close());
+    for (const key of ['a', 'b']) expect(await client.run(key, () => key)).toBe(key);
+    await waitFor(() => warnings.length > 0);
+    expect(warnings).toEqual([expect.stringContaining('could not be cloned')]);
   });
 
   test('a client that only joins locks of others says so, too', async () => {

@@ -55,7 +55,7 @@ describe('The option "nodes"', () => {
     [{ fair: true }, /"fair" must be false.*\(got true\)/],
     [{ replicas: { ack: 1 } }, /"replicas" must be false.*\(got \{/],
   ])('goes without %j', (more, what) => {
-    expect(refusal({ nodes: three, ...more }).message).toContain(what);
+    expect(refusal({ nodes: three, ...more }).message).toMatch(what);
   });
 });
 
