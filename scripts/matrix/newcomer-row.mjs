@@ -32,11 +32,20 @@ export async function tryAsNewcomer(row, shop, sources) {
   await withTwoNodes(shop, payOnce);
 
   for (const [path, code] of (await appOf(NEXT)).files) shop.write(path, inStyleOf(row, code));
+  await closeAppInTest(shop);
   for (const script of ['build', 'lint', 'test', 'test:e2e']) await shop.run('npm', ['run', script]);
   await withTwoNodes(shop, async (nodes) => {
     await payOnce(nodes);
     await Promise.race(nodes.map((node) => node.printed(/I write the report/)));
   });
+}
+
+/** The test that Nest 10 generates leaves its app open, so Jest would never exit. @param {import('./project.mjs').Project} shop */
+async function closeAppInTest(shop) {
+  const path = 'test/app.e2e-spec.ts';
+  const text = await readFile(join(shop.folder, path), 'utf8');
+  if (!text.includes('app.close()'))
+    shop.write(path, text.replace('  it(', '  afterEach(() => app.close());\n\n  it('));
 }
 
 /** @param {string[]} pages @throws where two of them say different things. */
