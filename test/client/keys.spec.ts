@@ -37,6 +37,13 @@ describeWithRedisServer('Input: keys', () => {
     expect(await Promise.all(locks.map(async (lock) => lock.release()))).toEqual(keys.map(() => 'released'));
     expect(await Promise.all(keys.map(async (key) => other.isLocked(key)))).toEqual(keys.map(() => false));
     await fixture.expectNothingLeft();
+    // Keys of one batch share a token, but each key's tokens grow.
+    const next = fixture.client();
+    await Promise.all(
+      locks.map(async ({ key, fencingToken }) => {
+        expect(await next.run(key, (lock) => lock.fencingToken, { wait: '30s' })).toBeGreaterThan(fencingToken);
+      }),
+    );
   });
 
   test('case 52: every string excludes within one process', async () => {
