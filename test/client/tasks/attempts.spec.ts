@@ -21,6 +21,19 @@ describe('attempts', () => {
     expect(await nodes.record()).not.toHaveProperty('lastSuccess');
   });
 
+  test.each([500, 600, 700, 800, 900, 1_000, 1_500, 2_000])(
+    "after an outage of %d ms, the scheduler's call runs the tick, not the node's own check",
+    async (ms) => {
+      const { link, locks } = nodes.start({ attempts: 2 });
+      const skipped: object[] = [];
+      locks.events.on('skipped', (event) => void skipped.push(event));
+      await nodes.until(-1);
+      link.before = (): void => void (link.isDown = Date.now() < TICK + ms);
+      await nodes.until(MINUTE);
+      expect([nodes.runs, skipped]).toEqual([[[TICK, 1]], []]);
+    },
+  );
+
   test('the count survives crashes, and a stale node marks nothing as done', async () => {
     const gate = deferred();
     const all = [1, 2, 3].map(() => {

@@ -40,6 +40,8 @@ interface Started {
 export class RecordedTask {
   private readonly ledger: TaskLedger;
   private readonly watch: TaskWatch;
+  /** How many calls of the scheduler are trying to start their tick. */
+  private firing = 0;
 
   /** @throws LockArgumentError if the store can't keep the record. */
   constructor(
@@ -76,12 +78,14 @@ export class RecordedTask {
     const startBy = Math.max(tick + this.recovery.graceMs, time.wallNow() + BRIEF.ttlMs);
     view.fired = { firstTick: view.fired?.firstTick ?? tick, tick, startBy };
     let started: Started | boolean;
+    this.firing++;
     try {
       started = await this.advance(view);
     } catch (error) {
       if (isLockError(error) && error.code === 'LOCK_LOST') return task.skipped(locks, 'LOCK_UNAVAILABLE');
       return task.skip(locks, this.source.called, error);
     } finally {
+      this.firing--;
       this.watch.hurry();
     }
     if (typeof started === 'object') return this.finish(started, work);
@@ -102,7 +106,8 @@ export class RecordedTask {
   }
 
   private async check(view: LocalView): Promise<boolean> {
-    const started = await this.advance(view);
+    // The scheduler's call comes first: it has the arguments, and waits for the result or the error.
+    const started = await this.advance(view, () => this.firing > 0);
     if (typeof started === 'boolean') return started;
     // No scheduler is there to log the error.
     this.finish(started, this.source.work).catch((error: unknown) => this.log(error));
@@ -110,7 +115,7 @@ export class RecordedTask {
   }
 
   /** Starts the run that is due. If this node gets none, returns whether the task is settled until its next tick. */
-  private async advance(view: LocalView): Promise<Started | boolean> {
+  private async advance(view: LocalView, yields?: () => boolean): Promise<Started | boolean> {
     const { locks, task } = this;
     this.refuseInShutdown();
     const stored = await this.ledger.read();
@@ -118,7 +123,7 @@ export class RecordedTask {
     const { run, record, isSettled } = this.plan(stored, view);
     if (!run && isSame(record, stored)) return isSettled;
     // Asking for a busy lock every few seconds would count as contention.
-    if ((await this.inspect(task.key)).status === 'held') return false;
+    if ((await this.inspect(task.key)).status === 'held' || yields?.()) return false;
     this.refuseInShutdown();
     const lock = run
       ? await task.lock(locks, { tick: run.tick, periodMs: this.periodAfter(run.tick) }, 0)
