@@ -41,11 +41,22 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
   });
 
   test('three of five hang: unavailable, which says how many answered, and everything is undone', async () => {
-    const client = await servers.connectedClient();
+    const store = await servers.store();
+    for (const server of servers.servers.slice(2)) server.pause();
+    const error = await rejection(store.acquire({ key: 'k', member: 'm#1', leaseMs: 60_000, withinMs: 60_000 }));
+    expect(error).toBeInstanceOf(LockUnavailableError);
+    expect((error as Error).message).toContain('only 2 of 5 nodes responded, 3 are needed');
+    for (const server of servers.servers) server.resume();
+    await servers.expectNothingLeft();
+  });
+
+  test('three of five hang: a single attempt is resent, gives up, and leaves nothing', async () => {
+    const client = await servers.connectedClient({ commandTimeout: '3s' });
     for (const server of servers.servers.slice(2)) server.pause();
     const error = await rejection(client.acquire('k', { wait: 0 }));
     expect(error).toBeInstanceOf(LockUnavailableError);
-    expect((error as Error).message).toContain('only 2 of 5 nodes responded, 3 are needed');
+    // The last command may be sent before or after the silent connections are dropped.
+    expect((error as Error).message).toMatch(/only 2 of 5 nodes (responded|are reachable), 3 are needed/);
     for (const server of servers.servers) server.resume();
     await servers.expectNothingLeft();
   });
