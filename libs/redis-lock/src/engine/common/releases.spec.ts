@@ -41,3 +41,10 @@ test('what stops does not wait for a back-off', async () => {
   expect(await released).toBe('unknown');
   expect(attempts()).toBe(1);
 });
+
+test('what stops during an attempt starts no back-off after it', async () => {
+  const { releases, attempts } = away(HOUR);
+  releases.inBackground({ key: 'order', member: 'a#1', minHoldMs: 0, leaseMs: HOUR });
+  await releases.stop();
+  expect(attempts()).toBe(1);
+});

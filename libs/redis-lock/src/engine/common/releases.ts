@@ -153,6 +153,7 @@ export class Releases {
 
   /** Ends early when everything stops. */
   private pause(ms: number): Promise<void> {
+    if (this.stopped) return Promise.resolve();
     return new Promise((resolve) => {
       const end = (): void => {
         time.clearTimeout(timer);
