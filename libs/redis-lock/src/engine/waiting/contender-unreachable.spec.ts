@@ -25,6 +25,22 @@ test('a store says at the last moment why it is out of reach → its caller hear
   await client.close();
 });
 
+test('a single attempt behind an unanswered background release → gives up within four command timeouts', async () => {
+  const store = new MemoryLockStore();
+  const client = createLockClient({ store, commandTimeout: 300, release: 'background', shutdown: { drain: 0 } });
+  const never = async (): Promise<never> => new Promise(() => undefined);
+  const ran = client.run('order', () => Object.assign(store, { acquire: never, release: never }));
+  await jest.advanceTimersByTimeAsync(1);
+  await ran;
+  const started = Date.now();
+  const refused = client.acquire('order', { wait: 0 }).catch((error: unknown) => ({ error, ms: Date.now() - started }));
+  await jest.advanceTimersByTimeAsync(6 * 300);
+  const { error, ms } = (await refused) as { error: unknown; ms: number };
+  expect(error).toBeInstanceOf(LockUnavailableError);
+  expect(ms).toBeLessThanOrEqual(4 * 300);
+  await Promise.all([client.close(), jest.advanceTimersByTimeAsync(2 * 300)]);
+});
+
 /** It tells nobody when a lock is free, and takes its time to answer. */
 class SlowStore extends MemoryLockStore {
   answersAfterMs = 0;

@@ -19,7 +19,8 @@ export class OwnContender extends Contender {
   /** A single attempt is repeated under the same member, so it finds a lock whose answer was lost to be its own. */
   protected override pauseAfter(reason: LockUnavailableError): number | undefined {
     if (this.queues) return super.pauseAfter(reason);
-    const { started, settings } = this.request;
+    const { settings } = this.request;
+    const started = settings.firstAsked ?? this.request.started;
     this.retries ??= new Retries(this.parts.settings.commandTimeoutMs, started, settings.retryMs);
     return this.retries.pauseAfter(reason);
   }
