@@ -26,6 +26,14 @@ describe('A connection from the environment', () => {
     ],
     [{ tls: { rejectUnauthorized: 'false' } }, { tls: { rejectUnauthorized: false } }],
     [{ tls: { rejectUnauthorized: '' } }, { tls: { rejectUnauthorized: '' } }],
+    [
+      { host: 'a', ttl: 5 },
+      { host: 'a', ttl: 5 },
+    ],
+    [
+      { port: 7000, password: 'p', connectionName: 'n' },
+      { port: 7000, password: 'p', connectionName: 'n' },
+    ],
     [{ tls: 'RedisCloudFixed' }, { tls: 'RedisCloudFixed' }],
     [
       { sentinels: [{ host: ' a', port: '26379' }], name: 'm ', port: NaN, enableTLSForSentinelMode: 'false' },
@@ -46,7 +54,11 @@ describe('A connection from the environment', () => {
     ['rediss://a?tls=false', { host: 'a', tls: true }, 'TLS stays on'],
     ['redis://a?tls=require', { host: 'a', tls: true }, '"tls"'],
     [{ port: '7000 # staging' }, { port: 7000 }, '"port"'],
-    [{ ssl: true }, { ssl: true }, 'TLS is off'],
+    [{ host: 'a', ssl: true }, { host: 'a', ssl: true }, 'TLS is off'],
+    [{ hostname: 'a', port: 7000 }, { hostname: 'a', port: 7000 }, '"hostname" is not an ioredis option'],
+    [{ uri: 'redis://:hunter2@a' }, { uri: 'redis://:hunter2@a' }, '"uri" is not an ioredis option'],
+    [{ socket: { host: 'a' } }, { socket: { host: 'a' } }, '"socket" is not an ioredis option'],
+    [{ connection: { host: 'a' } }, { connection: { host: 'a' } }, 'so localhost is used'],
     [{ connectTimeout: NaN }, {}, '"connectTimeout"'],
     [{ host: '' }, { host: '' }, 'localhost'],
   ])('%j works, with a warning', (source, options, what) => {

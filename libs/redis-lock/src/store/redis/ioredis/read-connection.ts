@@ -1,7 +1,7 @@
 import type { ClusterNode, ClusterOptions, RedisOptions } from 'ioredis';
 import { readValues, refusedValue, type Warn } from './option-values.js';
 import { isClient, isCluster, type RedisClusterNodes, type RedisConnectionSource } from './redis-options.js';
-import { isRedisUrl, optionsIn } from './redis-url.js';
+import { isRedisUrl, optionNames, optionsIn } from './redis-url.js';
 import { flagFromText } from '../../../shared/from-text.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 
@@ -41,7 +41,15 @@ function readServer(source: RedisOptions, warn: Warn): RedisOptions {
   // ioredis would connect to localhost.
   if (cluster && !(host || port || path || sentinels)) throw refusedValue('cluster', 'a list of nodes');
   if (sentinels && !name && !Connector) throw refusedValue('name', 'the master name configured in Sentinel');
+  if (host !== '' && !(host || path || sentinels || Connector)) warnOfMisplacedAddress(options, warn);
   return options;
+}
+
+/** The address may be under another client's name for it, such as `socket` or `hostname`. */
+function warnOfMisplacedAddress(options: RedisOptions, warn: Warn): void {
+  const known = optionNames();
+  const [unknown] = Object.entries(options).find(([name, value]) => value && !known.includes(name)) ?? [];
+  if (unknown) warn(`"${unknown}" is not an ioredis option, so localhost is used. Set "host", or pass a URL.`);
 }
 
 function readCluster({ cluster, options }: RedisClusterNodes, warn: Warn): RedisClusterNodes {

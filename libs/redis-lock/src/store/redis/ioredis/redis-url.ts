@@ -13,14 +13,23 @@ export function isRedisUrl(text: string): boolean {
   return URLS.test(text);
 }
 
+/** The names of the ioredis options for one server. */
+export function optionNames(): string[] {
+  return Object.keys({ ...defaultOptions() }).concat(WITHOUT_DEFAULT);
+}
+
+function defaultOptions(): RedisOptions {
+  return new Redis({ lazyConnect: true }).options;
+}
+
 /**
  * Returns what a URL says, and nothing else, as ioredis options.
  * @throws LockArgumentError if it says something that ioredis would ignore: locks would go elsewhere, or in plain text.
  */
 export function optionsIn(url: string, warn: Warn = () => undefined): RedisOptions {
   if (!url.startsWith('/')) checkParts(url);
-  const defaults = new Redis({ lazyConnect: true }).options;
-  const usable = withKnownQuery(url, [...Object.keys(defaults), ...WITHOUT_DEFAULT], warn);
+  const defaults = defaultOptions();
+  const usable = withKnownQuery(url, warn);
   const said = Object.entries(new Redis(usable, { lazyConnect: true }).options);
   const own = said.filter(([name, value]) => value !== defaults[name as keyof RedisOptions]);
   const options = readValues(Object.fromEntries(own), warn);
@@ -30,9 +39,10 @@ export function optionsIn(url: string, warn: Warn = () => undefined): RedisOptio
 }
 
 /** Unknown parameters aren't refused, because a URL is often shared with other clients that have their own. */
-function withKnownQuery(url: string, known: readonly string[], warn: Warn): string {
+function withKnownQuery(url: string, warn: Warn): string {
   const start = url.indexOf('?');
   if (start < 0) return url;
+  const known = optionNames();
   const kept = new URLSearchParams();
   for (const [name, value] of new URLSearchParams(url.slice(start))) {
     if (name.includes('@')) throw unread('has a "?" before its "@"');
