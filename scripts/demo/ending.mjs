@@ -25,7 +25,7 @@ ${sale.stock} vouchers, ${sale.users} users, and each of them clicked on three n
 1. A mutex in each node is not enough, because no node sees the locks of the others: ${orders(mutex.duplicates)} went to
    users who had one already.
 2. All nodes see a lock in Redis, and ${orders(locked.duplicates)} went to such users. But this lock guards one user, not the
-   stock that all share: ${locked.oversold > 0 ? `${locked.oversold} vouchers were sold that did not exist` : 'that it was not oversold was luck'}.
+   stock that all share: ${locked.oversold > 0 ? `${locked.oversold} vouchers were sold that did not exist` : 'only luck kept it from being oversold'}.
 3. So the database has the last word, with a unique index and "stock > 0" in its statement. Then every
    way sold ${sold}.
 4. It is faster to decide early. A gate in Redis says at once who gets a voucher, and a queue writes the
@@ -50,7 +50,7 @@ const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
 
 /** @param {import('./claims.mjs').Results['speed']} speed */
 function speedTable(speed) {
-  const head = ['', 'answers a second', 'half answered in', '99 % answered in', 'all written in'];
+  const head = ['', 'responses/s', 'p50', 'p99', 'all orders saved in'];
   const rows = routes.map((route) => {
     const { perSecond, p50, p99, written } = speed[route];
     return [ways[route], perSecond, seconds(p50), seconds(p99), seconds(written)];

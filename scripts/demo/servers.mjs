@@ -43,7 +43,7 @@ async function answering(url, variable, defaultPort) {
     await once(socket, 'connect');
     return { url };
   } catch (cause) {
-    throw new UnreachableError(`${variable}: nothing answers at ${host}:${port || defaultPort}`, { cause });
+    throw new UnreachableError(`${variable}: no server is listening at ${host}:${port || defaultPort}`, { cause });
   } finally {
     socket.destroy();
   }

@@ -34,8 +34,8 @@ export function wishes(where, redis, cleanup, awayMs = 5_000) {
       const route = way === 'locked' ? 'locked' : 'queued';
       void later(() => burst(route, where, cleanup)).finally(() => (isBusy = false));
       return route === 'queued'
-        ? 'Users come: the gate decides who gets a voucher'
-        : 'Users come: each takes a lock and asks the database';
+        ? 'Users are arriving: the gate decides who gets a voucher'
+        : 'Users are arriving: each takes a lock and asks the database';
     },
     kill(name) {
       const node = where.nodes.all.find((each) => each.name === name && each.pid);
@@ -45,14 +45,14 @@ export function wishes(where, redis, cleanup, awayMs = 5_000) {
         await sleep(awayMs);
         await node.start();
       });
-      return `${name} is killed in the middle of its work, and starts again in ${awayMs / 1_000} s`;
+      return `${name} was killed in the middle of its work, and restarts in ${awayMs / 1_000} s`;
     },
     'restart-redis'() {
       if (!redis.restart) return 'This Redis is yours: the demo restarts only its own';
       if (isRestarting) return 'Redis is about to start';
       isRestarting = true;
       void later(async () => redis.restart?.()).finally(() => (isRestarting = false));
-      return 'Redis is killed and starts again: nobody buys until the gate knows what was sold';
+      return 'Redis was killed and is restarting: nobody can buy until the gate knows what was sold';
     },
   };
 }

@@ -48,7 +48,7 @@ export async function installFromBackports(name) {
   const main = ['Created-By: Packages', 'Origin: Debian', 'Component: main'];
   const targets = await aptGet(['indextargets', '--format', '$(CODENAME) $(REPO_URI)', ...main]);
   const [, codename, uri] = /^(\w+) (\S+)$/m.exec(targets) ?? [];
-  if (!codename) throw new Error('This is no Debian');
+  if (!codename) throw new Error('Backports are only available on Debian');
   const suite = `${codename}-backports`;
   writeFileSync(backportsList, `deb ${uri} ${suite} main\n`);
   await whileThere(backportsList, async () => {

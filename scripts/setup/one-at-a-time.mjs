@@ -15,7 +15,7 @@ const LONGEST_MS = 15 * 60_000;
  */
 export async function oneAtATime(work, file = join(root, '.setup.pid')) {
   for (let waited = false; !take(file); waited = true) {
-    if (!waited) console.log('Another command sets up this clone; waiting for it …');
+    if (!waited) console.log('Another command is setting up this clone; waiting for it …');
     await sleep(200);
   }
   await whileThere(file, work);

@@ -122,8 +122,8 @@ describeWithRedisServer('Input: options', () => {
     [{ renew: 10 }, 'from 20 ms'],
     [{ renew: 'often' }, 'a duration'],
     [{ renew: null }, 'a duration'],
-    [{ renew: '16s' }, 'at most half of "ttl", 15000 ms'],
-    [{ renew: '2s', ttl: '3s' }, 'at most half of "ttl", 1500 ms'],
+    [{ renew: '16s' }, 'at most 15000 ms, half of "ttl"'],
+    [{ renew: '2s', ttl: '3s' }, 'at most 1500 ms, half of "ttl"'],
   ])('case 51: %o → an error that says when renewals may come', async (options, why) => {
     const message: unknown = expect.stringMatching(new RegExp(`"renew" must be .*${why}`));
     expect(await rejection(fixture.client().acquire('order', options as never))).toMatchObject({ message });

@@ -59,7 +59,7 @@ describeWithMariadb('The page of the sale', () => {
       const page = await open();
       await page.getByText('There is nothing on sale.').waitFor();
       await page.getByRole('button', { name: 'Start the burst' }).click();
-      await storyOf(page).getByText('Users come: the gate decides').waitFor();
+      await storyOf(page).getByText('Users are arriving: the gate decides').waitFor();
       await storyOf(page).getByText('Voucher 1 is on sale: 2,000 in stock').waitFor();
       await page.getByRole('heading', { name: /^[1-9][\d,]* sold · [\d,]+ left$/ }).waitFor();
       await page.getByText(/^✓ The books balance: [1-9][\d,]* orders \+ [\d,]+ in stock = 2,000/).waitFor();

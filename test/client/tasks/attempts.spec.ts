@@ -133,6 +133,7 @@ describe('bad input', () => {
     ...[0, true, null, 'soon'].map((catchUp): [object, string] => [{ catchUp }, '"catchUp"']),
     [{ attempts: 2, every: '1m' }, 'need a cron schedule'],
     [{ job: {} }, '"job"'],
+    [{ ttl: 'soon' }, 'guard("other"): option "ttl" must be'],
   ])('guard refuses %j', (options, message) => {
     expect(() => nodes.start({}).locks.guard('other', fail, options)).toThrow(message);
   });

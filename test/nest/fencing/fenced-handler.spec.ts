@@ -82,7 +82,8 @@ describeWithRedis('A request with a fencing token', () => {
         })),
       ]) {
         const answer = await server.get('/reports/7', { method: 'PUT', headers });
-        expect(answer).toMatchObject({ status: 400, json: { error: 'LOCK_ARGUMENT' } });
+        const message = 'The X-Fencing-Token header is missing or invalid';
+        expect(answer).toMatchObject({ status: 400, json: { error: 'LOCK_ARGUMENT', message } });
       }
       expect(await server.get('/reports/open/7', { method: 'PUT' })).toMatchObject({ status: 200 });
       expect((await server.get('/reports/open/7', { method: 'PUT', headers: { 'X-Fencing-Token': 'x' } })).status).toBe(

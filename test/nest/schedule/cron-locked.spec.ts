@@ -130,7 +130,7 @@ describeWithRedis('@CronLocked', () => {
     await waitFor(() => skipped.some(({ key }) => key === 'scheduler:every-second'));
 
     expect([app.get(ByHand).runs, app.get(EverySecond).fired.length]).toEqual([0, 0]);
-    expect(fixture.logs.of('warn').join()).toMatch(/ByHand\.report was skipped.*another node/);
+    expect(fixture.logs.of('warn').join()).toMatch(/ByHand\.report was skipped, because Redis is unavailable/);
     expect(fixture.logs.of('error')).toEqual([]);
   });
 

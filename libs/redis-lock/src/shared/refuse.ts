@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { LockArgumentError } from './lock.errors.js';
 
-/** What takes options without being a lock: the client, a module, `health()` or a decorator. */
-const NOT_A_KEY = /^(createLockClient|RedisLockModule( ".*")?|LockDashboardModule|health|@\w+ on .+)$/;
+/** What takes options without being a lock: the client, a module, `health()`, `guard()` or a decorator. */
+const NOT_A_KEY = /^(createLockClient|RedisLockModule( ".*")?|LockDashboardModule|health|guard\(".*"\)|@\w+ on .+)$/;
 
 /** How a message about an option starts: `Lock "order:7"` for a key, or else the name of what was configured. */
 export function subjectOf(owner: string): string {

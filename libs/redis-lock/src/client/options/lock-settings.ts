@@ -91,9 +91,9 @@ function settingsOf(options: LockOptions, defaults: LockSettings, lock: string):
   const { minHoldMs, maxHoldMs, renew, ttlMs } = settings as unknown as LockSettings;
   // A renewal that fails must leave time for another one.
   if (typeof renew === 'number' && renew > ttlMs / 2) {
-    refuse('renew', renew, `at most half of "ttl", ${ttlMs / 2} ms`, lock);
+    refuse('renew', renew, `at most ${ttlMs / 2} ms, half of "ttl"`, lock);
   }
-  if (minHoldMs > maxHoldMs) refuse('minHold', minHoldMs, `at most "maxHold", ${maxHoldMs} ms`, lock);
+  if (minHoldMs > maxHoldMs) refuse('minHold', minHoldMs, `at most ${maxHoldMs} ms, the value of "maxHold"`, lock);
   return settings as unknown as LockSettings;
 }
 

@@ -42,7 +42,7 @@ export function checkPermits(given: unknown, lock: string, take = 1): number {
   if (!isCount(permits) || permits > MAX_PERMITS) {
     refuse('permits', permits, `a whole number from 1 to ${MAX_PERMITS}`, lock);
   }
-  if (take > permits) refuse('take', take, `a whole number from 1 to "permits", ${permits}`, lock);
+  if (take > permits) refuse('take', take, `a whole number from 1 to ${permits}, the value of "permits"`, lock);
   return permits;
 }
 

@@ -185,7 +185,7 @@ export class ScheduledTask {
     const { logger } = locks;
     if (!isLockError(error) || !isReasonToSkip(error)) throw error;
     if (error.code === 'LOCK_UNAVAILABLE') {
-      logger.warn(`${task} was skipped, because another node may be running it. ${error.message}`);
+      logger.warn(`${task} was skipped, because Redis is unavailable. ${error.message}`);
     }
     return this.skipped(locks, error.code, error.code === 'LOCK_BUSY' ? tick : undefined);
   }

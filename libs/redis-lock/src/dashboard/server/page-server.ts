@@ -112,7 +112,7 @@ export class PageServer {
     refuseOtherSites(request);
     if (!this.options.actions) throw new RefusedRequest(403, 'This page is read-only.');
     const { key, member } = await readAction(request, body);
-    const who = by ?? `the page for locks on ${processName()}`;
+    const who = by ?? `the lock dashboard on ${processName()}`;
     const { released, removed } = await this.options.client.forceRelease(key, { by: who, ...(member && { member }) });
     return { released: released.map(({ member: holder, told }) => ({ member: holder, told })), removed };
   }

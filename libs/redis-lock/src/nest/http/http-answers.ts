@@ -75,6 +75,7 @@ export function completeAnswer(
 function messageOf(error: LockError): string {
   if (error instanceof LockArgumentError) {
     const { fromRequest, hint } = error;
+    if (fromRequest === 'headers.x-fencing-token') return 'The X-Fencing-Token header is missing or invalid';
     return `Invalid lock key: check ${fromRequest}${hint === undefined ? '' : ` (${hint})`}`;
   }
   return MESSAGES[error.code] ?? MESSAGES[error.httpStatus] ?? 'Lock failed';

@@ -104,7 +104,8 @@ export function fenceKey(key: string): string {
 }
 
 async function write(redis: FencedRedis, key: string, lock: Fence, args: readonly (string | Buffer)[]): Promise<void> {
-  if (typeof key !== 'string' || key === '') throw new LockArgumentError('fencedSet: the key is empty.', 'fencedSet');
+  if (typeof key !== 'string' || key === '')
+    throw new LockArgumentError('Fenced write: the key is empty.', 'fencedSet');
   const token = tokenOf(lock, key);
   const fence = fenceKey(key);
   const { keyPrefix = '' } = redis.options ?? {};

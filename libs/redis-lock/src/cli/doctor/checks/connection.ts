@@ -35,7 +35,7 @@ const role: Check = {
       return fail('This is a Cluster node', remedy);
     }
     if (mode !== 'cluster' && topology === 'cluster' && !perSlot) {
-      return fail('This Redis is not a Cluster', 'Connect to it without { cluster: … }, and here with --url.');
+      return fail('This Redis is not a Cluster', 'Use --url here, and a URL instead of { cluster: … } in your app.');
     }
     const is = await server.told('replication', 'role');
     return is === 'slave'

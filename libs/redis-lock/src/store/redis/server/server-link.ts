@@ -150,7 +150,7 @@ export class ServerLink {
     this.prepared = true;
     this.becomeReady(true);
     const { acks = [], common = this.own } = this.options;
-    if (this.unfit) this.own.warn(`${this.unfit}. Until then it cannot grant locks.`);
+    if (this.unfit) this.own.warn(`${this.unfit}. This server cannot grant locks until that is fixed.`);
     warnOf(greeting, acks, this.own, common);
   }
 
