@@ -117,7 +117,7 @@ describeWithMariadb('The page of the sale', () => {
       await once(witness, 'ready');
       const killed = once(witness, 'close');
       await page.getByRole('button', { name: 'Restart Redis' }).click();
-      await storyOf(page).getByText('Redis is killed').waitFor();
+      await storyOf(page).getByText('Redis was killed').waitFor();
       await killed;
       witness.disconnect();
       const buy = { method: 'POST', headers: { 'x-user-id': '7' } };
