@@ -15,6 +15,10 @@ interface JobOrchestrator {
   readonly cronJobs?: Readonly<Record<string, { readonly options?: unknown }>>;
 }
 
+// Their methods identify the two, because bundlers rename classes.
+const REGISTRY = ['getCronJobs', 'addCronJob', 'getTimeouts', 'doesExist'];
+const ORCHESTRATOR = ['addCron', 'mountCron'];
+
 type CronTimeClass = new (cronTime: unknown, timeZone?: string, utcOffset?: number) => unknown;
 
 /**
@@ -42,7 +46,7 @@ export class CronTimes {
   /** The job of a method; undefined until it's created, and once it's deleted. */
   jobOf(cron: CronMetadata): CronJobLike | undefined {
     if (!this.names.has(cron) && this.areKnown) {
-      const { cronJobs = {} } = (this.provider('SchedulerOrchestrator', 'cronJobs') ?? {}) as JobOrchestrator;
+      const { cronJobs = {} } = (this.provider(ORCHESTRATOR) ?? {}) as JobOrchestrator;
       this.names.set(cron, cron.name || Object.keys(cronJobs).find((name) => cronJobs[name]?.options === cron));
     }
     return this.jobNamed(this.names.get(cron));
@@ -63,13 +67,14 @@ export class CronTimes {
   }
 
   private findRegistry(): JobRegistry | undefined {
-    return (this.registry ??= this.provider('SchedulerRegistry', 'getCronJobs') as JobRegistry | undefined);
+    return (this.registry ??= this.provider(REGISTRY) as JobRegistry | undefined);
   }
 
-  private provider(className: string, member: string): unknown {
+  private provider(methods: readonly string[]): unknown {
+    const hasAll = (object: unknown): boolean => methods.every((method) => method in Object(object));
     for (const { providers } of this.modules.values()) {
-      for (const { name, instance } of providers.values()) {
-        if (name === className && member in Object(instance)) return instance;
+      for (const { token, instance } of providers.values()) {
+        if (typeof token === 'function' && hasAll(token.prototype) && hasAll(instance)) return instance;
       }
     }
     return undefined;
