@@ -12,6 +12,7 @@ import {
   type CurrentTask,
 } from 'nestjs-redis-lock';
 import { RecordingLockService } from 'nestjs-redis-lock/testing';
+import { EMPTY } from 'rxjs';
 import { letPass } from '../../support/no-time.js';
 
 const TICK = Date.UTC(2026, 0, 5, 2);
@@ -180,6 +181,76 @@ describe('@CronLocked with catchUp and attempts', () => {
     expect(results.filter((result) => 'reason' in result && /no task named/.test(result.reason.message))).toHaveLength(
       1,
     );
+  });
+
+  test('the jobs are found although a bundler has renamed the classes of @nestjs/schedule', async () => {
+    const types = ScheduleModule.forRoot().providers!.concat(Reflect.getMetadata('providers', ScheduleModule));
+    const names = types.flatMap((type) => (typeof type === 'function' ? [[type, type.name] as const] : []));
+    expect(names.map(([, name]) => name)).toEqual(
+      expect.arrayContaining(['SchedulerRegistry', 'SchedulerOrchestrator']),
+    );
+    try {
+      for (const [type, name] of names) Object.defineProperty(type, 'name', { value: `${name}2` });
+      await start();
+      await stopAcrossTheTick();
+      await start();
+      await jest.advanceTimersByTimeAsync(80_000);
+      expect(runs.map(({ tick }) => tick)).toEqual([TICK, TICK]);
+    } finally {
+      for (const [type, value] of names) Object.defineProperty(type, 'name', { value });
+    }
+  });
+
+  describe.each([{}, { attempts: 2 }])('with %j, super.method() is part of the run of', (options) => {
+    class Base {
+      @CronLocked('export', options)
+      async export(): Promise<void> {
+        runs.push(currentTask());
+      }
+    }
+    @Injectable()
+    class Inheriting extends Base {
+      @Cron('0 2 * * *', { timeZone: 'UTC' })
+      override async export(): Promise<void> {
+        await super.export();
+      }
+    }
+    @Injectable()
+    class Decorated extends Base {
+      @Cron('0 2 * * *', { timeZone: 'UTC' })
+      @CronLocked('export', options)
+      override async export(): Promise<void> {
+        await super.export();
+      }
+    }
+
+    test.each([
+      ['an override that inherits the lock', Inheriting],
+      ['a decorated override', Decorated],
+    ])('%s', async (_, type) => {
+      const [app] = [await start(type), await start(type)];
+      await jest.advanceTimersByTimeAsync(70_000);
+      await app.get(LockService).runTask('export');
+      expect(runs.map(({ tick }) => tick)).toEqual([TICK, undefined]);
+    });
+  });
+
+  test('a task that returns an Observable gets advice that works', async () => {
+    @Injectable()
+    class Streaming {
+      @CronLocked('export')
+      export(): Promise<void> {
+        return EMPTY as never;
+      }
+    }
+    await expect((await start(Streaming)).get(Streaming).export()).rejects.toThrow('lastValueFrom');
+    expect(() =>
+      CronLocked('export', { returns: 'observable' } as never)(
+        Streaming.prototype,
+        'export',
+        Object.getOwnPropertyDescriptor(Streaming.prototype, 'export')!,
+      ),
+    ).toThrow(/Valid options: (?!.*permits)/);
   });
 
   test('subclasses that inherit one task catch it up once', async () => {

@@ -52,10 +52,13 @@ export function resultOf(kind: ReturnKind, call: () => unknown, method: string):
   return kind === 'iterable' ? iterableFrom(call, method) : promiseOf(call, method);
 }
 
-/** @throws LockArgumentError if the method doesn't return a promise. */
-export function promiseOf(call: () => unknown, method: string): PromiseLike<unknown> {
+/**
+ * @param remedy for a decorator that doesn't have the option `returns`.
+ * @throws LockArgumentError if the method doesn't return a promise.
+ */
+export function promiseOf(call: () => unknown, method: string, remedy?: string): PromiseLike<unknown> {
   const result = call();
-  if (isObservable(result) || !isThenable(result)) throw wrongKind(method, 'a promise', result);
+  if (isObservable(result) || !isThenable(result)) throw wrongKind(method, 'a promise', result, remedy);
   return result;
 }
 
@@ -198,16 +201,16 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | null | undefined)?.then === 'function';
 }
 
-function wrongKind(method: string, expected: string, result: unknown): LockArgumentError {
-  const got = isObservable(result)
-    ? "an Observable; set the option returns: 'observable'"
+function wrongKind(method: string, expected: string, result: unknown, remedy?: string): LockArgumentError {
+  const [got, usually] = isObservable(result)
+    ? ['an Observable', "set the option returns: 'observable'"]
     : isAsyncIterable(result)
-      ? "an async iterable; set the option returns: 'iterable'"
+      ? ['an async iterable', "set the option returns: 'iterable'"]
       : isThenable(result)
-        ? "a promise; set the option returns: 'promise'"
-        : 'a plain value; make the method async, or set the option returns to match its return type';
+        ? ['a promise', "set the option returns: 'promise'"]
+        : ['a plain value', 'make the method async, or set the option returns to match its return type'];
   return new LockArgumentError(
-    `${method} is locked as a method that returns ${expected}, but it returned ${got}.`,
+    `${method} is locked as a method that returns ${expected}, but it returned ${got}; ${remedy ?? usually}.`,
     method,
   );
 }

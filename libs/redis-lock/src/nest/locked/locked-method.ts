@@ -22,7 +22,7 @@ export function lockMethod(method: DecoratedMethod, lock: CallingLock): void {
   const { target, descriptor, called } = method;
   receiveService(target, lock.instance);
   addMethodLock(method, lock);
-  descriptor.value = wrap(called, descriptor.value as Method, lock);
+  descriptor.value = wrap(target, called, descriptor.value as Method, lock);
 }
 
 /** Gives a lock service to an instance that Nest didn't create. */
@@ -83,7 +83,7 @@ function lockOverride(override: object, name: PropertyKey, locks: readonly Calli
   if (typeof descriptor?.value !== 'function' || lockWrappers.has(descriptor.value as Method)) return;
   if (ownMethodLocks(override).get(name)?.some(replacesMethod)) return;
   const called = methodName(override, name);
-  const locked = locks.reduceRight((method, lock) => wrap(called, method, lock), descriptor.value as Method);
+  const locked = locks.reduceRight((method, lock) => wrap(override, called, method, lock), descriptor.value as Method);
   Object.defineProperty(override, name, { ...descriptor, value: locked });
 }
 
@@ -91,12 +91,12 @@ function replacesMethod(lock: MethodLock): lock is MethodLock & CallingLock {
   return lock.call !== undefined;
 }
 
-function wrap(called: string, original: Method, { instance, call }: CallingLock): Method {
+function wrap(prototype: object, called: string, original: Method, { instance, call }: CallingLock): Method {
   const service = serviceProperty(instance);
   const wrapper = function (this: object, ...args: never[]): unknown {
     const locks = (this as Partial<Record<symbol, LockService>> | undefined)?.[service];
     if (!locks) throw notBuiltByNest(called);
-    return call(refuseEmptyMock(locks, called), () => original.apply(this, args), args, this);
+    return call(refuseEmptyMock(locks, called), () => original.apply(this, args), args, this, prototype);
   };
   lockWrappers.add(wrapper);
   return passFor(wrapper, original);

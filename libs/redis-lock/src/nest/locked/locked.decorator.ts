@@ -4,6 +4,7 @@ import 'reflect-metadata';
 import type { LockOptions } from '../../client/options/lock-options.js';
 import { MAX_PERMITS } from '../../engine/common/shares.js';
 import { DEFAULT_SETTINGS, givenIn, resolveLockSettings } from '../../client/options/lock-settings.js';
+import type { Place } from '../../client/options/option-table.js';
 import { LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
 import { withClassDefaults } from './lock-defaults.decorator.js';
@@ -181,11 +182,16 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
  * Validates the options of a decorator. `extra` names those that a plain lock doesn't have.
  * @throws LockArgumentError
  */
-export function checkOptions(options: LockedOptions, where: string, extra: readonly string[]): LockedOptions {
+export function checkOptions(
+  options: LockedOptions,
+  where: string,
+  extra: readonly string[],
+  at: Place = 'method',
+): LockedOptions {
   // A function is only called when the method is: it may not know the number yet when the class is defined.
   const permits = typeof options?.permits === 'function' ? MAX_PERMITS : options?.permits;
   const lockOptions = permits === undefined ? options : { ...options, permits };
-  resolveLockSettings(lockOptions, DEFAULT_SETTINGS, where, { at: 'method', where, extra });
+  resolveLockSettings(lockOptions, DEFAULT_SETTINGS, where, { at, where, extra });
   if (typeof options.onBusy !== 'function') checkChoice(options.onBusy, 'onBusy', ['throw', 'skip'], where);
   if (options.instance !== undefined) checkInstanceName(options.instance, where);
   if (options.when !== undefined && typeof options.when !== 'function') {

@@ -24,8 +24,14 @@ export interface MethodLock {
   readonly call?: LockedCall;
 }
 
-/** One call of a locked method. `call` runs the original method. */
-export type LockedCall = (locks: LockService, call: () => unknown, args: readonly unknown[], self: object) => unknown;
+/** One call of a locked method. `call` runs the original method, which `prototype` declares. */
+export type LockedCall = (
+  locks: LockService,
+  call: () => unknown,
+  args: readonly unknown[],
+  self: object,
+  prototype: object,
+) => unknown;
 
 const locks = new WeakMap<object, Map<PropertyKey, MethodLock[]>>();
 
@@ -53,6 +59,12 @@ export function methodLocksOf(type: { readonly prototype: object }): Map<Propert
 /** A prototype, followed by the ones it inherits from. */
 export function* prototypesFrom(first: object | null): Generator<object> {
   for (let prototype = first; prototype; prototype = Object.getPrototypeOf(prototype) as object | null) yield prototype;
+}
+
+/** Whether the class of an instance overrides the method of one of its prototypes. */
+export function overrides(self: object, name: PropertyKey, prototype: object): boolean {
+  const chain = [...prototypesFrom(Object.getPrototypeOf(self) as object | null)];
+  return chain.findIndex((each) => Object.hasOwn(each, name)) < chain.indexOf(prototype);
 }
 
 /** `@Locked 'shop:order:<id>' { wait: '2s' }`. */

@@ -1,11 +1,15 @@
 import { ScheduledTask } from '../../client/tasks/scheduled-task.js';
+import { findTask } from '../../client/tasks/current-task.js';
 import { promiseOf } from '../locked/locked-kinds.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/locked-method.js';
+import { overrides } from '../locked/method-locks.js';
 import { checkOptions, type LockedDecorator, type LockedOptions } from '../locked/locked.decorator.js';
 import { tickNow } from './cron-times.js';
 import { RECOVERY_OPTIONS, type TaskOptions } from '../../client/tasks/task-options.js';
 import { TaskMethod } from './task-method.js';
+
+const ONLY_PROMISES = 'make the method async, and await its work there, with lastValueFrom for an Observable';
 
 /** Options of a scheduled task. */
 export interface CronLockedOptions extends TaskOptions, Pick<LockedOptions, 'instance'> {}
@@ -41,7 +45,7 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
   return (target, property, descriptor) => {
     const method = decoratedMethod('@CronLocked', target, property, descriptor);
     const { called, where } = method;
-    const { instance, ...checked } = checkOptions(options, where, ['instance', ...RECOVERY_OPTIONS]);
+    const { instance, ...checked } = checkOptions(options, where, ['instance', ...RECOVERY_OPTIONS], 'task');
     const task = new ScheduledTask(name, checked, where);
     lockMethod(method, {
       key: task.key.text,
@@ -49,9 +53,11 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
       instance,
       hasClassDefaults: false,
       task,
-      call: async (locks, call, _args, self) => {
+      call: async (locks, call, _args, self, prototype) => {
+        const work = async (): Promise<unknown> => promiseOf(call, called, ONLY_PROMISES);
+        // `super.method()` in an override is part of the run that the override has started.
+        if (findTask()?.name === name && overrides(self, property, prototype)) return work();
         const due = tickNow(locks, self, property);
-        const work = async (): Promise<unknown> => promiseOf(call, called);
         return TaskMethod.of(locks, task)?.call(due, work) ?? task.call(locks, called, due, work);
       },
     });
