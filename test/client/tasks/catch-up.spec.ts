@@ -171,3 +171,32 @@ describe('catchUp', () => {
     });
   });
 });
+
+describe('a node that fires minutes late, after a pause', () => {
+  const nodes = new CronNodes();
+
+  /** The clock goes on while the timers stand still. */
+  async function pauseAcrossTheTick(): Promise<void> {
+    jest.setSystemTime(TICK + 5 * MINUTE);
+    await jest.advanceTimersByTimeAsync(MINUTE);
+  }
+
+  test.each([{ attempts: 1 }, { catchUp: '1h' } as const])('runs that tick once with %j', async (options) => {
+    nodes.start(options);
+    nodes.start(options);
+    await nodes.until(-1);
+    await pauseAcrossTheTick();
+    expect(nodes.runs).toEqual([[TICK, 1]]);
+  });
+
+  test('is told from a call by hand', async () => {
+    const { job } = nodes.start({ attempts: 1 });
+    await nodes.until(5 * MINUTE);
+    await job.fireOnTick();
+    await nodes.until(6 * MINUTE);
+    expect(nodes.runs).toEqual([
+      [TICK, 1],
+      [undefined, 1],
+    ]);
+  });
+});

@@ -39,7 +39,7 @@ interface Started {
 /** A task with `catchUp` or `attempts` on one client. Its record decides which tick runs, and which attempt it is. */
 export class RecordedTask {
   private readonly ledger: TaskLedger;
-  private readonly watch: TaskWatch;
+  readonly watch: TaskWatch;
   /** How many calls of the scheduler are trying to start their tick. */
   private firing = 0;
 

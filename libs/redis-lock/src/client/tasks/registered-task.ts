@@ -27,7 +27,8 @@ export class RegisteredTask {
     this.warnIfReplaced();
     if (!recorded) return task.call(locks, source.called, call, work);
     const cron = source.job()?.cronTime;
-    if (call.tick !== undefined && isCronTime(cron)) return recorded.fire(cron, call.tick, work);
+    const tick = call.tick ?? recorded.watch.firedTick();
+    if (tick !== undefined && isCronTime(cron)) return recorded.fire(cron, tick, work);
     const lock = await task.acquire(locks, source.called, call);
     return lock && recorded.runOnce(lock, work);
   }

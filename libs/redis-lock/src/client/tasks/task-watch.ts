@@ -2,8 +2,8 @@ import { runOutsideContext } from '../../shared/async-context.js';
 import { backoffDelay } from '../../shared/backoff.js';
 import { time } from '../../shared/time.js';
 import type { LocalView } from './task-plan.js';
-import { nextTick } from './tick-range.js';
-import { isCronTime, type CronTimeLike } from './tick.js';
+import { lastTick, nextTick } from './tick-range.js';
+import { isCronTime, TICK_WINDOW_MS, type CronTimeLike } from './tick.js';
 import type { Lanes } from '../running/lanes.js';
 
 /** The part of a `CronJob` that the library reads. */
@@ -40,6 +40,8 @@ export interface Watched {
  */
 export class TaskWatch {
   private view: LocalView | undefined;
+  /** Since when this node has known the schedule, in ms since 1970. */
+  private knownSince = 0;
   /** When the next check is due, in ms since 1970; 0 for the next time the timer fires. */
   private dueAt = 0;
   /** The upcoming tick; undefined until it's computed for the current schedule. */
@@ -55,9 +57,20 @@ export class TaskWatch {
   /** What this node has seen of a schedule. A changed schedule starts afresh. */
   viewOf(cron: CronTimeLike): LocalView {
     if (this.view?.cron === cron) return this.view;
+    this.knownSince = time.wallNow();
     this.dueAt = 0;
     this.next = undefined;
     return (this.view = { cron, started: 0, stoppedAt: 0 });
+  }
+
+  /** The tick that the job has just fired for, however late a paused process is. Undefined if it hasn't just fired. */
+  firedTick(): number | undefined {
+    const { cronTime, lastExecution } = this.task.job() ?? {};
+    const firedAt = lastExecution?.getTime() ?? -Infinity;
+    if (!isCronTime(cronTime) || time.wallNow() - firedAt >= TICK_WINDOW_MS) return undefined;
+    this.viewOf(cronTime);
+    // An earlier tick can't be the reason: `runOnInit` fires a job too.
+    return lastTick(cronTime, this.knownSince, firedAt);
   }
 
   /** Checks again soon. */
