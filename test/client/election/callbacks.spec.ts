@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import type { Election } from 'nestjs-redis-lock';
@@ -52,6 +53,16 @@ describeWithRedisServer('The callbacks of an election', () => {
     await a.stop();
     expect(fixture.history.at(-1)).toBe('a stopped');
     await fixture.expectNothingLeft();
+  });
+
+  test.each<[string, (signal: AbortSignal) => Promise<unknown>]>([
+    ['an AbortError', async (signal) => pause(60_000, undefined, { signal })],
+    ['its reason', async (signal) => once(signal, 'abort').then(() => signal.throwIfAborted())],
+  ])('onElected obeys its signal with %s → nothing is reported', async (_, work) => {
+    const a = fixture.candidate('a', undefined, { onElected: async ({ signal }) => work(signal) });
+    await fixture.happened('a elected');
+    await a.stop();
+    expect(fixture.warnings).toEqual([]);
   });
 
   test.each(['throws', 'rejects'])('onRevoked %s → it is reported, and the campaign goes on', async (how) => {

@@ -100,9 +100,16 @@ export class LeaderTerm {
       await runOutsideContext(() => this.parts.lock.inScope(callback));
       return true;
     } catch (error) {
+      if (name === 'onElected' && this.isAbort(error)) return true;
       const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
       this.parts.warn(`${name} threw: ${what}`);
       return false;
     }
+  }
+
+  /** Whether an error only says that the work has obeyed the signal. Node's own functions wrap the reason. */
+  private isAbort(error: unknown): boolean {
+    const { aborted, reason } = this.leadership.signal as { aborted: boolean; reason: unknown };
+    return aborted && (error === reason || (error as Error | undefined)?.name === 'AbortError');
   }
 }
