@@ -13,12 +13,18 @@ const APP = `
   const id = 'bundled-' + process.pid;
   try {
     class Orders {
-      @Locked('order:<id>:<user.name>')
-      async pay(user, id) {}
+      @Locked('order:<id>:<buyer.name>')
+      async pay(buyer, id) {}
     }
   } catch (error) {
     console.log(error.message);
   }
+  const user = [];
+  class Users {
+    @Locked('user:<user2>')
+    async merge(user, user2) {}
+  }
+  user.push(Users);
   const locks = createLockClient({ connection: process.argv[2], prefix: id, watchdog: 'thread', commandTimeout: '20s', logger: { warn: console.log } });
   locks.run('order', () => console.log('ran under the lock')).finally(() => locks.close());
 `;
@@ -44,6 +50,7 @@ describeWithRedis('An app that esbuild has bundled with the library', () => {
       await bundling;
       const { stdout } = await run(process.execPath, [join(folder, name), sharedRedisUrl()]);
       expect(stdout).toContain("Use positions, which survive bundling: 'order:<1>:<0.name>'");
+      expect(stdout).toContain('<user2> of "user:<user2>" may name the wrong argument');
       expect(stdout).toContain('Mark nestjs-redis-lock as external');
       expect(stdout).toContain('ran under the lock');
     } finally {

@@ -1,12 +1,13 @@
 import { inspect } from 'node:util';
 import 'reflect-metadata';
+import { Logger } from '@nestjs/common';
 import { METHOD_METADATA } from '@nestjs/common/constants.js';
 import { LockKey, type LockKeys } from '../../client/key/lock-key.js';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import { isLockError, LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
 import type { Method } from './decorated-method.js';
 import { parametersOf, type Parameter } from './parameters.js';
-import { positionalTemplate } from './positional-template.js';
+import { mayHaveMoved, positionalTemplate } from './positional-template.js';
 
 /**
  * The key of a method: a template, several templates, or a function of the method's arguments that returns one key or
@@ -145,6 +146,12 @@ function rootReader(
       `${where}: there is no parameter "${root}" for "${template}"; ` +
         `${names === undefined ? 'its source cannot be read' : `the method has (${names})`}. ${remedy}`,
       template,
+    );
+  }
+  if (mayHaveMoved(root, parameters ?? [])) {
+    new Logger('RedisLock').warn(
+      `${where}: <${root}> of "${template}" may name the wrong argument, because a bundler seems to have renamed ` +
+        'the parameters. Use their positions, as <0>.',
     );
   }
   return parameters?.[index]?.rest ? (args) => args.slice(index) : (args) => args[index];

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { positionalTemplate } from './positional-template.js';
+import { mayHaveMoved, positionalTemplate } from './positional-template.js';
 
 it.each([
   ['order:<id>', ['id2'], 'order:<0>'],
@@ -11,4 +11,18 @@ it.each([
 ])('the positional form of %s for %j is %s', (template, names, expected) => {
   const parameters = names.map((name) => ({ name, rest: false }));
   expect(positionalTemplate(template, parameters)).toBe(expected);
+});
+
+it.each([
+  ['user2', ['user2', 'user22'], true],
+  ['user2', ['user', 'user2', 'user22'], false],
+  ['user2', ['user1', 'user2'], false],
+  ['line1', ['line1', 'line12'], false],
+])('whether %s of %j may have moved: %s', (name, names, expected) => {
+  expect(
+    mayHaveMoved(
+      name,
+      names.map((each) => ({ name: each, rest: false })),
+    ),
+  ).toBe(expected);
 });

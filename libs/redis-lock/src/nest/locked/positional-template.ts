@@ -20,3 +20,12 @@ export function positionalTemplate(template: string, parameters: readonly Parame
   });
   return isClear ? rewritten : undefined;
 }
+
+/** Whether a parameter may have got the name of another: a bundler makes `(user2, user22)` of `(user, user2)`. */
+export function mayHaveMoved(name: string, parameters: readonly Parameter[]): boolean {
+  const isSuffixed = (other: string | undefined): boolean =>
+    /\D[2-9]{2}$/.test(other ?? '') && other?.slice(0, -1) === name;
+  return (
+    parameters.some((other) => isSuffixed(other.name)) && !parameters.some((other) => other.name === name.slice(0, -1))
+  );
+}
