@@ -38,6 +38,14 @@ describeWithRedisServer("release: 'background'", () => {
     await fixture.expectNothingLeft();
   });
 
+  test('lets no later caller overtake a single attempt', async () => {
+    const { client, proxy } = await fixture.clientBehindProxy(background);
+    await client.run('order', () => proxy.hold('commands'));
+    const both = Promise.all([client.tryRun('order', () => 1), client.run('order', () => 2)]);
+    proxy.release('commands');
+    expect(await both).toEqual([{ ran: true, value: 1 }, 2]);
+  });
+
   test('has written the release when it returns, so the caller may block or exit', async () => {
     const keys = ['order', 'stock', 'user'];
     await fixture.client(background).run(keys, () => undefined);

@@ -98,7 +98,7 @@ export class LockEngine {
    */
   acquire(key: KeyName, settings: LockSettings, quiet = false): Promise<ScopeHandle> {
     // A single attempt must not find the key busy because of a call that has already returned.
-    const releasing = isQueuing(settings) ? undefined : this.background.of(key.text);
+    const releasing = this.background.of(key.text, isQueuing(settings));
     return releasing ? this.enterAfter(releasing, key, settings, quiet) : this.enter(key, settings, quiet);
   }
 

@@ -4,6 +4,8 @@ import type { LockHandle } from '../common/lock-handle.js';
 /** The releases whose callers have gone on without the reply. */
 export class BackgroundReleases {
   private readonly byKey = new Map<string, Set<Promise<unknown>>>();
+  /** The releases that somebody waits for. */
+  private readonly awaited = new WeakSet<Set<Promise<unknown>>>();
 
   /**
    * Releases a lock, and remembers its keys until the store has replied. Resolves at the end of this turn of the event
@@ -26,10 +28,15 @@ export class BackgroundReleases {
     });
   }
 
-  /** Resolves once the releases of a key have ended. Undefined if there are none. */
-  of(key: string): Promise<unknown> | undefined {
+  /**
+   * Resolves once the releases of a key have ended. Undefined if there are none.
+   * @param mayQueue the caller needs to wait only if another does, which it must not overtake.
+   */
+  of(key: string, mayQueue = false): Promise<unknown> | undefined {
     const pending = this.byKey.get(key);
-    return pending && Promise.all(pending);
+    if (!pending || (mayQueue && !this.awaited.has(pending))) return undefined;
+    this.awaited.add(pending);
+    return Promise.all(pending);
   }
 
   /** Waits for those that are under way, which takes `commandTimeout` at most. */
