@@ -61,6 +61,27 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     await servers.expectNothingLeft();
   });
 
+  test.each(['before it is sent', 'on its way'])('a release that a node misses %s is resent', async (when) => {
+    const proxy = await Network.to(servers.servers[0]!.port);
+    servers.closeLater(async () => proxy.close());
+    const client = await servers.connectedClient({ nodes: [proxy.url, ...servers.urls.slice(1)] });
+    const lock = await client.acquire('k', { ttl: '1m' });
+    await waitFor(() => lock.nodes === 5);
+    const disconnect = async (): Promise<unknown> => {
+      proxy.refuse();
+      void proxy.cut();
+      return waitFor(() => servers.warnings.length > 0);
+    };
+    proxy.hold('commands');
+    if (when === 'before it is sent') await disconnect();
+    expect(await lock.release()).toBe('released');
+    if (when === 'on its way') await disconnect();
+    proxy.release('commands');
+    expect(await servers.redis[0]!.exists(servers.redisKey('k'))).toBe(1);
+    await proxy.accept();
+    await servers.expectNothingLeft();
+  });
+
   test('case 45: slow nodes: never obtained without validity, and freed everywhere', async () => {
     const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
     try {

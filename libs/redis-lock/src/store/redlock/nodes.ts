@@ -8,6 +8,7 @@ import { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
 import type { RedisServerSource } from '../redis/ioredis/redis-options.js';
 import type { Batching } from '../redis/connection/script-sender.js';
+import { MissedReleases } from './missed-releases.js';
 
 export interface NodesOptions {
   readonly sources: readonly RedisServerSource[];
@@ -28,6 +29,7 @@ export class Nodes {
   readonly majority: number;
   readonly timeoutMs: number;
   readonly deadlines = new Deadlines();
+  readonly missed = new MissedReleases();
 
   /** @throws LockArgumentError if a source is invalid. */
   constructor({ sources, logins, timeoutMs, commandTimeoutMs, logger, scripts, batching, commands }: NodesOptions) {
@@ -39,19 +41,19 @@ export class Nodes {
     try {
       for (const [index, source] of sources.entries()) {
         const named = { warn: (message: string) => logger.warn(`Node ${index + 1} of ${sources.length}: ${message}`) };
-        opened.push(
-          new RedisConnection({
-            source,
-            login: logins?.[index],
-            commandTimeoutMs,
-            logger: named,
-            common,
-            scripts,
-            batching,
-            commands,
-            isOneOfMany: true,
-          }),
-        );
+        const node: RedisConnection = new RedisConnection({
+          source,
+          login: logins?.[index],
+          commandTimeoutMs,
+          logger: named,
+          common,
+          scripts,
+          batching,
+          commands,
+          isOneOfMany: true,
+          onReady: () => this.missed.resend(node),
+        });
+        opened.push(node);
       }
     } catch (error) {
       void this.close();

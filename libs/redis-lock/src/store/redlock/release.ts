@@ -1,6 +1,7 @@
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ReleaseCommand, ReleaseReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
+import type { ReleaseCall } from './missed-releases.js';
 import type { Nodes } from './nodes.js';
 import { Vote } from './vote.js';
 import { releaseScript } from './scripts/release.js';
@@ -12,19 +13,24 @@ export class Release extends Vote<Status, ReleaseReply> {
   private released = 0;
   private kept = 0;
   private lost = 0;
+  private readonly call: ReleaseCall;
 
   constructor(
     nodes: Nodes,
-    private readonly command: ReleaseCommand,
-    private readonly keys: readonly [lock: string, queue: string],
+    { key, member, token, minHoldMs }: ReleaseCommand,
+    keys: readonly [lock: string, queue: string],
   ) {
-    super(nodes, command.key);
+    super(nodes, key);
+    this.call = { key, keys, args: [member, token === undefined ? '' : String(token), String(minHoldMs)] };
   }
 
   start(): Promise<ReleaseReply> {
-    const { member, token, minHoldMs } = this.command;
-    const args = [member, token === undefined ? '' : String(token), String(minHoldMs)] as const;
-    return this.ask(releaseScript, this.keys, () => args);
+    const { keys, args } = this.call;
+    return this.ask(releaseScript, keys, () => args);
+  }
+
+  protected override missedBy(node: RedisConnection): void {
+    if (!node.isReady) this.nodes.missed.add(node, this.call);
   }
 
   protected answered(_: RedisConnection, status: Status): void {

@@ -32,6 +32,9 @@ export abstract class Vote<Answer, Outcome> {
   /** Calls {@link settle} or {@link fail} if the answers suffice. `lost`: how many answers won't come. */
   protected abstract decide(lost: number): void;
 
+  /** Called for a node that wasn't asked, or whose command failed. */
+  protected missedBy(_node: RedisConnection): void {}
+
   /** Called when no more answers can come. */
   protected ended(): void {}
 
@@ -52,11 +55,11 @@ export abstract class Vote<Answer, Outcome> {
     });
     this.limit = nodes.deadlines.in(nodes.timeoutMs, () => this.timeIsOver());
     for (const node of nodes.all) {
-      if (!node.isReady) this.miss(nodes.outOfReach(key, node));
+      if (!node.isReady) this.miss(node, nodes.outOfReach(key, node));
       else {
         node.run(script, key, keys, argsOf(node)).then(
           (answer) => this.heard(node, answer),
-          (error: LockUnavailableError) => this.miss(error),
+          (error: LockUnavailableError) => this.miss(node, error),
         );
       }
     }
@@ -79,7 +82,8 @@ export abstract class Vote<Answer, Outcome> {
     this.limit?.cancel();
   }
 
-  private miss(error: LockUnavailableError): void {
+  private miss(node: RedisConnection, error: LockUnavailableError): void {
+    this.missedBy(node);
     this.firstFailure ??= error;
     this.failures++;
     if (!error.retryable) this.lasting++;

@@ -43,6 +43,8 @@ export interface ServerLinkOptions extends Pick<ScriptAdapterOptions, 'prefix' |
   readonly isOneOfMany?: boolean;
   /** Called when the connection breaks. */
   readonly onBroken?: () => void;
+  /** Called whenever the server can serve locks again, before waiting callers go on. */
+  readonly onReady?: () => void;
 }
 
 /** Our connection to one Redis. It reconnects whenever it breaks, and knows when the server can serve locks. */
@@ -149,6 +151,7 @@ export class ServerLink {
     this.outage.over();
     this.prepared = true;
     this.becomeReady(true);
+    this.options.onReady?.();
     const { acks = [], common = this.own } = this.options;
     if (this.unfit) this.own.warn(`${this.unfit}. This server cannot grant locks until that is fixed.`);
     warnOf(greeting, acks, this.own, common);
