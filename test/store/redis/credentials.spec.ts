@@ -52,12 +52,22 @@ describeWithRedisServer('Credentials', () => {
     expect(third - second).toBeGreaterThanOrEqual(1_000);
   });
 
-  test.each(['ioredis 5', 'ioredis 6', 'a getter'])('follow the password of %s', async (kind) => {
+  test.each(['ioredis 5', 'ioredis 6', 'a getter', 'a class'])('follow the password of %s', async (kind) => {
     await rotatePassword([fixture.server], 'first');
     const given = { ...at(), username: 'app', password: 'first', lazyConnect: true };
     const own = kind === 'ioredis 6' ? new Redis6(given) : new Redis(given);
     const getter = Object.defineProperty({ ...given }, 'password', { get: () => own.options.password });
-    const lock = await fixture.client({ connection: kind === 'a getter' ? getter : own }).acquire('order');
+    class Config {
+      username = 'app';
+      get port() {
+        return given.port;
+      }
+      get password() {
+        return own.options.password;
+      }
+    }
+    const connection = { 'a getter': getter, 'a class': new Config() }[kind] ?? own;
+    const lock = await fixture.client({ connection }).acquire('order');
     own.options.password = 'second';
     await rotatePassword([fixture.server], 'second');
     await lock.extend();
@@ -78,6 +88,18 @@ describeWithRedisServer('Credentials', () => {
       ran: true,
       value: true,
     });
+  });
+
+  test('a getter of the password that throws shows no secret', async () => {
+    await rotatePassword([fixture.server], 'first');
+    let text = '"first"';
+    const get = (): unknown => JSON.parse(text);
+    const connection = Object.defineProperty({ ...at(), username: 'app' }, 'password', { get, enumerable: true });
+    await connected(fixture.client({ connection }));
+    text = 'hunter2';
+    await rotatePassword([fixture.server], 'first');
+    await waitFor(() => fixture.warnings.join().includes('threw SyntaxError'));
+    expect(fixture.warnings.join()).not.toContain('hunter2');
   });
 
   test('are asked for again soon if the last ones have expired', async () => {
@@ -105,6 +127,7 @@ describeWithRedisServer('Credentials', () => {
 
   test.each<[string, () => unknown]>([
     ['threw SyntaxError', (): unknown => JSON.parse('hunter2')],
+    ['threw SyntaxError', () => Object.defineProperty({}, 'password', { get: (): unknown => JSON.parse('hunter2') })],
     ['must return { password }', () => 'hunter2'],
     ['milliseconds since 1970', () => ({ password: 'hunter2', expiresAt: Date.now() / 1_000 })],
     ['WRONGPASS', () => ({ username: 'app', password: 'hunter2' })],

@@ -14,6 +14,7 @@ export function authenticate(redis: Redis, ask: () => Promise<Secret | undefined
   const connect = connector.connect.bind(connector);
   const disconnect = connector.disconnect.bind(connector);
   let abort: (() => void) | undefined;
+  let hasOpened = false;
   connector.disconnect = () => {
     abort?.();
     disconnect();
@@ -28,13 +29,17 @@ export function authenticate(redis: Redis, ask: () => Promise<Secret | undefined
       const open = (secret: Secret | undefined): void => {
         if (isAborted) return;
         if (secret && redis.condition) redis.condition.auth = authOf(redis, secret);
+        hasOpened = true;
         resolve(connect(emit));
       };
       ask()
         .then(open)
         .catch((error: Error) => {
-          // It may still listen to Sentinels.
-          if (!isAborted) disconnect();
+          // It may still listen to Sentinels. Once is enough: each time adds a listener to the old socket.
+          if (!isAborted && hasOpened) {
+            hasOpened = false;
+            disconnect();
+          }
           reject(error);
         });
     });

@@ -35,22 +35,32 @@ export function loginsOf(
   logger: LockLogger,
 ): (Login | undefined)[] {
   return sources.map((source, node) => {
-    const ask = credentials ? async (): Promise<Secret> => checked(await call(credentials, node)) : follow(source);
+    const ask = credentials ? async (): Promise<Secret> => call(credentials, node) : follow(source);
     return ask && new Login(ask, logger);
   });
 }
 
-/** Only the kind of an error is passed on. Its message may quote a secret, as that of `JSON.parse` does. */
-async function call(credentials: RedisCredentialsProvider, node: number): Promise<RedisCredentials> {
-  return (async () => credentials({ node }))().catch((error: unknown) => {
-    const { name = 'an error', code } = Object(error) as { name?: string; code?: unknown };
-    const kind = typeof code === 'string' ? `${name} ${code}` : name;
-    throw new Error(`the "credentials" function threw ${kind}; catch it in the function to see the details`);
+async function call(credentials: RedisCredentialsProvider, node: number): Promise<Secret> {
+  const given = await discreetly('the "credentials" function', async () => {
+    // These may be getters too.
+    const { username, password, expiresAt } = Object(await credentials({ node })) as RedisCredentials;
+    return { username, password, expiresAt };
   });
+  return checked(given);
 }
 
-function checked(given: RedisCredentials | undefined): Secret {
-  const { username, password, expiresAt: end } = given ?? {};
+/** Only the kind of an error is passed on. Its message may quote a secret, as that of `JSON.parse` does. */
+async function discreetly<T>(who: string, read: () => T | Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    const { name = 'an error', code } = Object(error) as { name?: string; code?: unknown };
+    const kind = typeof code === 'string' ? `${name} ${code}` : name;
+    throw new Error(`${who} threw ${kind}; catch it there to see the details`);
+  }
+}
+
+function checked({ username, password, expiresAt: end }: RedisCredentials): Secret {
   if (typeof password !== 'string' || password === '' || typeof (username ?? '') !== 'string') {
     throw new Error('the "credentials" function must return { password } or { username, password }, as strings');
   }
@@ -69,12 +79,17 @@ function follow(source: RedisConnectionSource): (() => Promise<Secret | undefine
     const { redisOptions }: ClusterOptions = source.options ?? {};
     return redisOptions ?? {};
   };
-  const hasGetter = 'get' in (Object.getOwnPropertyDescriptor(options(), 'password') ?? {});
+  const hasGetter =
+    'password' in options() && !('value' in (Object.getOwnPropertyDescriptor(options(), 'password') ?? {}));
   if (!('duplicate' in source) && !hasGetter) return undefined;
-  const first = { ...options() };
+  const read = (): RedisOptions => {
+    const { username, password } = options();
+    return { username, password };
+  };
+  const first = read();
   let hasChanged = false;
   return async () => {
-    const { username, password } = options();
+    const { username, password } = await discreetly('the getter of the password', read);
     hasChanged ||= username !== first.username || password !== first.password;
     return hasChanged && password ? { username, password } : undefined;
   };

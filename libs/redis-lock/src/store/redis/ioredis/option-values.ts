@@ -70,10 +70,19 @@ const FAMILIES: readonly unknown[] = [0, 4, 6, 'IPv4', 'IPv6'];
 const milliseconds = tuning('a number of milliseconds', (value) => isBetween(value, 0, MAX_DURATION_MS));
 const trimmed: Read = (value) => (typeof value === 'string' ? value.trim() : value);
 
+/** A function that was meant to rotate the password. ioredis would send its source code, or ignore it. */
+const misplacedCredentials: Read = (value, name, warn) => {
+  if (typeof value === 'function')
+    warn(`"${name}" is a function, which ioredis never calls. Pass it as "credentials", next to "connection".`);
+  return value;
+};
+
 const ADDRESS: Record<string, Read> = { host, port: place(1, 65_535) };
 
 /** The other options that the library doesn't override. User names and passwords are never changed. */
 const OTHERS: Record<string, Read> = {
+  password: misplacedCredentials,
+  credentials: misplacedCredentials,
   db: place(0, 2 ** 31 - 1),
   path: trimmed,
   name: trimmed,

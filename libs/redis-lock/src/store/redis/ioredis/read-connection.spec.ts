@@ -59,6 +59,8 @@ describe('A connection from the environment', () => {
     [{ uri: 'redis://:hunter2@a' }, { uri: 'redis://:hunter2@a' }, '"uri" is not an ioredis option'],
     [{ socket: { host: 'a' } }, { socket: { host: 'a' } }, '"socket" is not an ioredis option'],
     [{ connection: { host: 'a' } }, { connection: { host: 'a' } }, 'so localhost is used'],
+    [{ host: 'a', password: String }, { host: 'a', password: String }, 'Pass it as "credentials"'],
+    [{ host: 'a', credentials: String }, { host: 'a', credentials: String }, 'next to "connection"'],
     [{ connectTimeout: NaN }, {}, '"connectTimeout"'],
     [{ host: '' }, { host: '' }, 'localhost'],
   ])('%j works, with a warning', (source, options, what) => {

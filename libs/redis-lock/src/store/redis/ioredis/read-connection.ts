@@ -35,7 +35,7 @@ function refuseNodeRedis(source: object): void {
 }
 
 function readServer(source: RedisOptions, warn: Warn): RedisOptions {
-  const options = readValues(source, warn);
+  const options = readValues(withInherited(source), warn);
   const { cluster, host, port, path, sentinels, name, Connector } = options as RedisOptions & { cluster?: unknown };
   if (flagFromText(Reflect.get(source, 'ssl')) && !options.tls) warn('"ssl" is ignored, so TLS is off. Write tls: {}.');
   // ioredis would connect to localhost.
@@ -43,6 +43,13 @@ function readServer(source: RedisOptions, warn: Warn): RedisOptions {
   if (sentinels && !name && !Connector) throw refusedValue('name', 'the master name configured in Sentinel');
   if (host !== '' && !(host || path || sentinels || Connector)) warnOfMisplacedAddress(options, warn);
   return options;
+}
+
+/** A configuration class has its getters on a prototype, where a copy of the options would leave them. */
+function withInherited(options: RedisOptions): RedisOptions {
+  if (Object.getPrototypeOf(options) === Object.prototype) return options;
+  const inherited = optionNames().filter((name) => name in options && !Object.hasOwn(options, name));
+  return { ...options, ...Object.fromEntries(inherited.map((name) => [name, Reflect.get(options, name)])) };
 }
 
 /** The address may be under another client's name for it, such as `socket` or `hostname`. */
@@ -55,7 +62,7 @@ function warnOfMisplacedAddress(options: RedisOptions, warn: Warn): void {
 function readCluster({ cluster, options }: RedisClusterNodes, warn: Warn): RedisClusterNodes {
   return {
     cluster: cluster.map((node) => readConnection(node as RedisConnectionSource, warn) as ClusterNode),
-    options: { ...options, redisOptions: readValues(options?.redisOptions ?? {}, warn, false) },
+    options: { ...options, redisOptions: readValues(withInherited(options?.redisOptions ?? {}), warn, false) },
   };
 }
 
