@@ -139,14 +139,28 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     expect(health.problems).toEqual([
       {
         reason: 'replicas_missing',
-        message: '0 of the 1 required replicas are connected; reconnect the others.',
+        message: '0 of the 1 required replicas are working; restore the others.',
       },
     ]);
     const replica = await fixture.ownRedis(...follow);
     await untilHealth(client, 'up');
+    replica.pause();
+    await untilHealth(client, 'degraded');
+    replica.resume();
+    await untilHealth(client, 'up');
     await replica.kill();
     await untilHealth(client, 'degraded');
     expect(reasonsOf({ problems: knownProblems(client) })).toEqual(['replicas_missing']);
+  });
+
+  test.each([
+    ['-wait', 1, 'This Redis has no WAIT'],
+    ['-info', 'quorum', 'This Redis has no INFO'],
+  ] as const)('is degraded if a user with %s cannot wait for %s', async (right, ack, message) => {
+    await makeUser([fixture.server], fixture.prefix, ['~*', '&*', '+@all', right]);
+    const connection = { port: fixture.server.port, username: fixture.prefix, password: 'secret' };
+    const { problems } = await untilHealth(fixture.client({ connection, replicas: { ack } }), 'degraded');
+    expect(problems).toEqual([{ reason: 'replicas_missing', message: expect.stringContaining(message) }]);
   });
 
   test('is down once the client drains, and it closes nothing itself', async () => {

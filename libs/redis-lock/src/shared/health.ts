@@ -10,7 +10,7 @@
  * - `renewal_overdue`: a lease isn't renewed in time, because Redis doesn't answer or the event loop is blocked
  * - `node_away`: some of the servers are out of reach. With Redlock, a majority is left. In a Cluster, the locks of the
  *   missing masters can't be acquired
- * - `replicas_missing`: fewer replicas are connected than locks with `replicas` wait for
+ * - `replicas_missing`: fewer replicas work than locks with `replicas` wait for, or Redis doesn't let them wait
  */
 export type LockProblemReason =
   'unreachable' | 'refusing' | 'shutdown' | 'polling' | 'renewal_overdue' | 'node_away' | 'replicas_missing';

@@ -40,7 +40,7 @@ export class RedisHealth implements Required<HealthStore> {
     if (keepers.length === 0) return { roundTripMs: undefined, problems: [problemOf(servers.trouble ?? UNKNOWN)] };
     const [pongs] = await Promise.all([
       Promise.all(keepers.map(async ({ server, scratch }) => ping(server, [scratch, tokenCounterKey(prefix)], left))),
-      Promise.all(keepers.map(async ({ server }) => this.countReplicas(server, left))),
+      Promise.all(keepers.map(async ({ server }) => this.checkReplicas(server, left))),
     ]);
     const troubles = pongs.map((pong) => pong.error);
     return { roundTripMs: slowest(pongs), problems: [...problems(troubles), ...this.others(keepers)] };
@@ -64,13 +64,10 @@ export class RedisHealth implements Required<HealthStore> {
     return [...(isPolling ? [POLLING] : []), ...this.replicas.problems(reachable)];
   }
 
-  private async countReplicas(server: RedisConnection, withinMs: number): Promise<void> {
+  private async checkReplicas(server: RedisConnection, withinMs: number): Promise<void> {
     if (!this.replicas.matter || server.trouble) return;
     const late = (): Error => new Error('no response');
-    const count = withTimeout(server.replicas('ping'), PATIENCE * withinMs, late);
-    // Without INFO, only the locks themselves can tell.
-    const connected = await count.catch(() => undefined);
-    if (connected !== undefined) this.replicas.saw(server, connected);
+    await withTimeout(this.replicas.check(server), PATIENCE * withinMs, late).catch(() => undefined);
   }
 }
 

@@ -1,4 +1,6 @@
 import type { LockProblem } from '../../../shared/health.js';
+import type { LockUnavailableError } from '../../../shared/lock.errors.js';
+import { sentenceOf, withoutReply } from '../errors/health-problems.js';
 import type { Ack } from '../server/greeting.js';
 import type { RedisConnection } from './redis-connection.js';
 import { quorumOf } from './replica-pool.js';
@@ -7,6 +9,8 @@ import { quorumOf } from './replica-pool.js';
 export class ConnectedReplicas {
   /** How many replicas a server had last, and how many at most. */
   private readonly seen = new WeakMap<RedisConnection, { readonly last: number; readonly most: number }>();
+  /** The servers that refuse a command that waiting for replicas needs. */
+  private readonly refusing = new WeakMap<RedisConnection, LockUnavailableError | undefined>();
   private readonly acks: Set<Ack>;
 
   /** @param acks how many replicas locks will wait for, as far as is known. */
@@ -29,20 +33,34 @@ export class ConnectedReplicas {
     if (count < wanted || count > (this.seen.get(server)?.last ?? Infinity)) this.saw(server, count);
   }
 
-  /** The server has this many replicas. */
-  saw(server: RedisConnection, count: number): void {
-    const { most = 0 } = this.seen.get(server) ?? {};
-    this.seen.set(server, { last: count, most: Math.max(most, count) });
+  /** Asks a server for what a lock would need. Never rejects. */
+  async check(server: RedisConnection): Promise<void> {
+    const [counted, waited] = await Promise.allSettled([server.replicas('ping'), server.acknowledged('ping', 0, 1)]);
+    if (counted.status === 'fulfilled' && counted.value)
+      this.saw(server, counted.value.working, counted.value.connected);
+    const needed = this.acks.has('quorum') ? [waited, counted] : [waited];
+    const errors = needed.flatMap((each) => (each.status === 'rejected' ? [each.reason as LockUnavailableError] : []));
+    this.refusing.set(
+      server,
+      errors.find(({ retryable }) => !retryable),
+    );
   }
 
   problems(servers: readonly RedisConnection[]): readonly LockProblem[] {
     for (const server of servers) {
+      const refusal = this.refusing.get(server);
+      if (refusal) return [{ reason: 'replicas_missing', message: sentenceOf(withoutReply(refusal.what)) }];
       const { last, most } = this.seen.get(server) ?? { last: Infinity, most: Infinity };
       const needed = Math.max(...[...this.acks].map((ack) => (ack === 'quorum' ? quorumOf(most) : ack)));
       if (last >= needed) continue;
-      const message = `${last} of the ${needed} required replicas are connected; reconnect the others.`;
+      const message = `${last} of the ${needed} required replicas are working; restore the others.`;
       return [{ reason: 'replicas_missing', message }];
     }
     return [];
+  }
+
+  private saw(server: RedisConnection, working: number, connected = working): void {
+    const { most = 0 } = this.seen.get(server) ?? {};
+    this.seen.set(server, { last: working, most: Math.max(most, connected) });
   }
 }

@@ -7,6 +7,7 @@ import { adaptKeys } from '../capabilities/adapt-script.js';
 import type { Capabilities } from '../capabilities/capabilities.js';
 import { answerToForeign, isForeign } from './foreign-keys.js';
 import { ServerLink, type ServerLinkOptions } from '../server/server-link.js';
+import { replicasIn, type ReplicaCount } from '../server/server-info.js';
 import { NO_INFO, NO_WAIT } from '../server/server-warnings.js';
 import { scratchKey } from '../physical-key.js';
 import { isCrossSlot, isRefusal, toUnavailable } from '../errors/redis-errors.js';
@@ -150,17 +151,16 @@ export class RedisConnection {
   }
 
   /**
-   * Returns how many replicas are connected, or undefined if INFO leaves that out.
+   * Counts the replicas. Returns undefined if INFO leaves them out.
    * @throws LockUnavailableError
    */
-  async replicas(name: string): Promise<number | undefined> {
+  async replicas(name: string): Promise<ReplicaCount | undefined> {
     const ask = async (): Promise<unknown> => this.redis.call('INFO', 'replication');
     const info = await this.tell(name, ask, this.options.commandTimeoutMs, {
       without: NO_INFO,
       logged: this.options.acks?.includes('quorum'),
     });
-    const count = /connected_slaves:(\d+)/.exec(String(info))?.[1];
-    return count === undefined ? undefined : Number(count);
+    return replicasIn(String(info));
   }
 
   /**

@@ -9,7 +9,7 @@ const SIZE = 8;
 
 interface PooledConnection {
   /** How many replicas are connected now, if the server tells. */
-  replicas(name: string): Promise<number | undefined>;
+  replicas(name: string): Promise<{ readonly connected: number } | undefined>;
   retire(): Promise<void>;
   close(): Promise<void>;
 }
@@ -40,7 +40,7 @@ export class ReplicaPool<Connection extends PooledConnection> {
 
   /** How many replicas form a majority together with the master, of those seen so far. */
   async quorum(connection: Connection, name: string): Promise<number> {
-    const connected = await connection.replicas(name);
+    const connected = (await connection.replicas(name))?.connected;
     if (connected === undefined) this.logger.warn(UNCOUNTED);
     else this.mostReplicas = Math.max(this.mostReplicas, connected);
     return quorumOf(this.mostReplicas);

@@ -35,8 +35,16 @@ export function problemsOf(servers: Troubles, needed: number, partly: string): r
 /** Leaves out what the server or the socket said, because that may name an address, a user or a key. */
 export function problemOf(error: LockUnavailableError): LockProblem {
   const { cause, retryable, what } = error;
-  const meaning = meaningOf(cause) ?? (retryable || cause !== undefined ? undefined : what.replace(/ \(.*/s, ''));
-  if (meaning !== undefined)
-    return { reason: 'refusing', message: `${meaning.charAt(0).toUpperCase()}${meaning.slice(1)}.` };
+  const meaning = meaningOf(cause) ?? (retryable || cause !== undefined ? undefined : withoutReply(what));
+  if (meaning !== undefined) return { reason: 'refusing', message: sentenceOf(meaning) };
   return { reason: 'unreachable', message: 'Redis is unreachable. Check Redis and the network; the log has details.' };
+}
+
+/** An error's `what` without the server's own words, which follow in parentheses. */
+export function withoutReply(what: string): string {
+  return what.replace(/ \(.*/s, '');
+}
+
+export function sentenceOf(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }

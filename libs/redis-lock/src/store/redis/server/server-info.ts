@@ -23,3 +23,23 @@ export function evictionPolicyOf(info: string): string | undefined {
   const policy = /maxmemory_policy:(\S+)/.exec(info)?.[1];
   return policy === 'noeviction' || /maxmemory:0\b/.test(info) ? undefined : policy;
 }
+
+/** A replica acknowledges once a second. After this many seconds without that, it's stuck. */
+const STUCK_S = 3;
+
+/** The replicas of a master. */
+export interface ReplicaCount {
+  readonly connected: number;
+  /** Those that would acknowledge a lock: not stuck, and not in their first synchronization. */
+  readonly working: number;
+}
+
+/** Counts the replicas, according to INFO. Undefined if it doesn't say. */
+export function replicasIn(info: string): ReplicaCount | undefined {
+  const connected = Number(/connected_slaves:(\d+)/.exec(info)?.[1]);
+  if (Number.isNaN(connected)) return undefined;
+  const idle = [...info.matchAll(/^slave\d+:.*state=(\w+).*lag=(\d+)/gm)].filter(
+    ([, state, lag]) => state !== 'online' || Number(lag) >= STUCK_S,
+  );
+  return { connected, working: connected - idle.length };
+}
