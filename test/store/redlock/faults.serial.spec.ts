@@ -69,7 +69,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     await waitFor(() => lock.nodes === 5);
     const disconnect = async (): Promise<unknown> => {
       proxy.refuse();
-      void proxy.cut();
+      proxy.cut();
       return waitFor(() => servers.warnings.length > 0);
     };
     proxy.hold('commands');

@@ -1,3 +1,4 @@
+import type { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { releaseScript } from './scripts/release.js';
 
@@ -18,7 +19,8 @@ export interface ReleaseCall {
 export class MissedReleases {
   private readonly byNode = new Map<RedisConnection, ReleaseCall[]>();
 
-  add(node: RedisConnection, call: ReleaseCall): void {
+  add(node: RedisConnection, call: ReleaseCall, { retryable }: LockUnavailableError): void {
+    if (!retryable) return;
     const missed = this.byNode.get(node) ?? [];
     if (missed.length < MOST) missed.push(call);
     this.byNode.set(node, missed);
@@ -29,7 +31,9 @@ export class MissedReleases {
     const missed = this.byNode.get(node) ?? [];
     this.byNode.delete(node);
     for (const call of missed) {
-      node.run(releaseScript, call.key, call.keys, call.args).catch(() => node.isReady || this.add(node, call));
+      node
+        .run(releaseScript, call.key, call.keys, call.args)
+        .catch((error: LockUnavailableError) => this.add(node, call, error));
     }
   }
 }

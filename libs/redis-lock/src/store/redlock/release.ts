@@ -29,8 +29,8 @@ export class Release extends Vote<Status, ReleaseReply> {
     return this.ask(releaseScript, keys, () => args);
   }
 
-  protected override missedBy(node: RedisConnection): void {
-    if (!node.isReady) this.nodes.missed.add(node, this.call);
+  protected override missedBy(node: RedisConnection, error: LockUnavailableError): void {
+    this.nodes.missed.add(node, this.call, error);
   }
 
   protected answered(_: RedisConnection, status: Status): void {

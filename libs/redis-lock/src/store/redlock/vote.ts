@@ -33,7 +33,7 @@ export abstract class Vote<Answer, Outcome> {
   protected abstract decide(lost: number): void;
 
   /** Called for a node that wasn't asked, or whose command failed. */
-  protected missedBy(_node: RedisConnection): void {}
+  protected missedBy?(node: RedisConnection, error: LockUnavailableError): void;
 
   /** Called when no more answers can come. */
   protected ended(): void {}
@@ -83,7 +83,7 @@ export abstract class Vote<Answer, Outcome> {
   }
 
   private miss(node: RedisConnection, error: LockUnavailableError): void {
-    this.missedBy(node);
+    this.missedBy?.(node, error);
     this.firstFailure ??= error;
     this.failures++;
     if (!error.retryable) this.lasting++;
