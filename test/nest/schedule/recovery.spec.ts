@@ -201,6 +201,16 @@ describe('@CronLocked with catchUp and attempts', () => {
     }
   });
 
+  test('a job that fires while it is being created has its tick', async () => {
+    jest.setSystemTime(TICK + 5);
+    // `cron` fires at once if the tick passes while it computes the wait.
+    const late = jest.spyOn(CronTime.prototype, 'getTimeout').mockReturnValueOnce(-5);
+    const quiet = jest.spyOn(console, 'warn').mockReturnValueOnce();
+    await start().finally(() => [late, quiet].forEach((spy) => spy.mockRestore()));
+    await jest.advanceTimersByTimeAsync(100);
+    expect(runs).toEqual([{ name: 'invoices', tick: TICK, attempt: 1 }]);
+  });
+
   describe.each([{}, { attempts: 2 }])('with %j, super.method() is part of the run of', (options) => {
     class Base {
       @CronLocked('export', options)

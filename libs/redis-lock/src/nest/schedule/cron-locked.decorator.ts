@@ -57,6 +57,8 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
         const work = async (): Promise<unknown> => promiseOf(call, called, ONLY_PROMISES);
         // `super.method()` in an override is part of the run that the override has started.
         if (findTask()?.name === name && overrides(self, property, prototype)) return work();
+        // A job can fire while it's being created. Its schedule is registered right after that.
+        await Promise.resolve();
         const due = tickNow(locks, self, property);
         return TaskMethod.of(locks, task)?.call(due, work) ?? task.call(locks, called, due, work);
       },
