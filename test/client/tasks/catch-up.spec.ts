@@ -189,6 +189,16 @@ describe('a node that fires minutes late, after a pause', () => {
     expect(nodes.runs).toEqual([[TICK, 1]]);
   });
 
+  test.each([
+    [{ attempts: 1 }, [], [{ kind: 'missed', tick: TICK }]],
+    [{ catchUp: '1h' } as const, [[TICK, 1]], []],
+  ])('with %j, adds no run to what its own check has settled', async (options, runs, problems) => {
+    nodes.start(options);
+    await nodes.until(-20_000);
+    await pauseAcrossTheTick();
+    expect([nodes.runs, nodes.problems]).toMatchObject([runs, problems]);
+  });
+
   test('is told from a call by hand', async () => {
     const { job } = nodes.start({ attempts: 1 });
     await nodes.until(5 * MINUTE);

@@ -52,27 +52,32 @@ describeWithRedisServer('Credentials', () => {
     expect(third - second).toBeGreaterThanOrEqual(1_000);
   });
 
-  test.each(['ioredis 5', 'ioredis 6', 'a getter', 'a class'])('follow the password of %s', async (kind) => {
-    await rotatePassword([fixture.server], 'first');
-    const given = { ...at(), username: 'app', password: 'first', lazyConnect: true };
-    const own = kind === 'ioredis 6' ? new Redis6(given) : new Redis(given);
-    const getter = Object.defineProperty({ ...given }, 'password', { get: () => own.options.password });
-    class Config {
-      username = 'app';
-      get port() {
-        return given.port;
+  test.each(['ioredis 5', 'ioredis 6', 'a getter', 'a hidden getter', 'a class'])(
+    'follow the password of %s',
+    async (kind) => {
+      await rotatePassword([fixture.server], 'first');
+      const given = { ...at(), username: 'app', password: 'first', lazyConnect: true };
+      const own = kind === 'ioredis 6' ? new Redis6(given) : new Redis(given);
+      const getter = Object.defineProperty({ ...given }, 'password', { get: () => own.options.password });
+      const hidden = Object.defineProperty({ ...at(), username: 'app' }, 'password', {
+        get: () => own.options.password,
+      });
+      class Config {
+        username = 'app';
+        host = given.host;
+        port = given.port;
+        get password() {
+          return own.options.password;
+        }
       }
-      get password() {
-        return own.options.password;
-      }
-    }
-    const connection = { 'a getter': getter, 'a class': new Config() }[kind] ?? own;
-    const lock = await fixture.client({ connection }).acquire('order');
-    own.options.password = 'second';
-    await rotatePassword([fixture.server], 'second');
-    await lock.extend();
-    expect(await lock.release()).toBe('released');
-  });
+      const connection = { 'a getter': getter, 'a hidden getter': hidden, 'a class': new Config() }[kind] ?? own;
+      const lock = await fixture.client({ connection }).acquire('order');
+      own.options.password = 'second';
+      await rotatePassword([fixture.server], 'second');
+      await lock.extend();
+      expect(await lock.release()).toBe('released');
+    },
+  );
 
   test.each<[string, () => Promise<never>]>([
     ['fails', async () => Promise.reject(new Error('down'))],
@@ -95,8 +100,12 @@ describeWithRedisServer('Credentials', () => {
     let text = '"first"';
     const get = (): unknown => JSON.parse(text);
     const connection = Object.defineProperty({ ...at(), username: 'app' }, 'password', { get, enumerable: true });
-    await connected(fixture.client({ connection }));
+    const client = fixture.client({ connection });
+    await connected(client);
     text = 'hunter2';
+    // Waiting opens a second connection.
+    await fixture.client().acquire('order');
+    expect(await rejection(client.acquire('order', { wait: '1s' }))).toMatchObject({ code: 'LOCK_TIMEOUT' });
     await rotatePassword([fixture.server], 'first');
     await waitFor(() => fixture.warnings.join().includes('threw SyntaxError'));
     expect(fixture.warnings.join()).not.toContain('hunter2');

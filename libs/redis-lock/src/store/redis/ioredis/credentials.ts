@@ -86,7 +86,8 @@ function follow(source: RedisConnectionSource): (() => Promise<Secret | undefine
     const { username, password } = options();
     return { username, password };
   };
-  const first = read();
+  // As in a copy of the options, so that the value of a getter that a copy loses counts as a change.
+  const first = { ...options() };
   let hasChanged = false;
   return async () => {
     const { username, password } = await discreetly('the getter of the password', read);

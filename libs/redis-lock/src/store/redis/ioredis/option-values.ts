@@ -111,7 +111,9 @@ export function readValues(
   warn: Warn,
   hasAddress = !options.path && !options.sentinels,
 ): RedisOptions {
-  return readWith(hasAddress ? { ...ADDRESS, ...OTHERS } : OTHERS, options, warn);
+  // From here on, only the login calls a getter of the password. It may throw.
+  const fixed = 'get' in (Object.getOwnPropertyDescriptor(options, 'password') ?? {}) ? { ...options } : options;
+  return readWith(hasAddress ? { ...ADDRESS, ...OTHERS } : OTHERS, fixed, warn);
 }
 
 /** The error for a value inside the option `connection`. */

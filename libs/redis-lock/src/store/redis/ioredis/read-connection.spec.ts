@@ -68,6 +68,16 @@ describe('A connection from the environment', () => {
     expect(read(source).warnings.join()).not.toContain('hunter2');
   });
 
+  test("an address in a class's getter is reported", () => {
+    class Config {
+      host = 'a';
+      get db(): number {
+        return 2;
+      }
+    }
+    expect(read(new Config()).warnings).toEqual([expect.stringContaining('"db" is ignored')]);
+  });
+
   test.each<[string, unknown]>([
     ['"db"', { db: NaN }],
     ['"db"', { db: '' }],

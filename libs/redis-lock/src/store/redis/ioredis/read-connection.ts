@@ -5,6 +5,9 @@ import { isRedisUrl, optionNames, optionsIn } from './redis-url.js';
 import { flagFromText } from '../../../shared/from-text.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 
+/** The options that say where the locks are, and how they get there. */
+const PLACE = ['host', 'port', 'path', 'sentinels', 'db', 'tls'];
+
 /**
  * Checks the values of a connection once, before anything is opened, and converts those that came as strings.
  * @throws LockArgumentError that names the option.
@@ -35,7 +38,9 @@ function refuseNodeRedis(source: object): void {
 }
 
 function readServer(source: RedisOptions, warn: Warn): RedisOptions {
-  const options = readValues(withInherited(source), warn);
+  const lost = PLACE.find((name) => Reflect.get(source, name) && !Object.keys(source).includes(name));
+  if (lost) warn(`"${lost}" is ignored, because it's a getter of a class. Pass a plain object.`);
+  const options = readValues(source, warn);
   const { cluster, host, port, path, sentinels, name, Connector } = options as RedisOptions & { cluster?: unknown };
   if (flagFromText(Reflect.get(source, 'ssl')) && !options.tls) warn('"ssl" is ignored, so TLS is off. Write tls: {}.');
   // ioredis would connect to localhost.
@@ -45,16 +50,9 @@ function readServer(source: RedisOptions, warn: Warn): RedisOptions {
   return options;
 }
 
-/** A configuration class has its getters on a prototype, where a copy of the options would leave them. */
-function withInherited(options: RedisOptions): RedisOptions {
-  if (Object.getPrototypeOf(options) === Object.prototype) return options;
-  const inherited = optionNames().filter((name) => name in options && !Object.hasOwn(options, name));
-  return { ...options, ...Object.fromEntries(inherited.map((name) => [name, Reflect.get(options, name)])) };
-}
-
 /** The address may be under another client's name for it, such as `socket` or `hostname`. */
 function warnOfMisplacedAddress(options: RedisOptions, warn: Warn): void {
-  const known = optionNames();
+  const known = [...optionNames(), 'scripts'];
   const [unknown] = Object.entries(options).find(([name, value]) => value && !known.includes(name)) ?? [];
   if (unknown) warn(`"${unknown}" is not an ioredis option, so localhost is used. Set "host", or pass a URL.`);
 }
@@ -62,7 +60,7 @@ function warnOfMisplacedAddress(options: RedisOptions, warn: Warn): void {
 function readCluster({ cluster, options }: RedisClusterNodes, warn: Warn): RedisClusterNodes {
   return {
     cluster: cluster.map((node) => readConnection(node as RedisConnectionSource, warn) as ClusterNode),
-    options: { ...options, redisOptions: readValues(withInherited(options?.redisOptions ?? {}), warn, false) },
+    options: { ...options, redisOptions: readValues(options?.redisOptions ?? {}, warn, false) },
   };
 }
 
