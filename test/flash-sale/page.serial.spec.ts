@@ -85,7 +85,7 @@ describeWithMariadb('The page of the sale', () => {
       await page.getByText('✓ The books balance: 0 orders + 10 in stock = 10').waitFor();
       expect(await broken.getAttribute('d')).toBe('');
       await sql.query('UPDATE seckill_voucher SET stock = 9 WHERE id = ?', [voucherId]);
-      await page.getByText('⚠ The books are broken: 0 orders and 9 in stock, but there were 10').waitFor();
+      await page.getByText('⚠ The books are broken: 0 orders and 9 in stock, but the initial stock was 10').waitFor();
       expect(await broken.getAttribute('d')).toMatch(/^M\d/);
       await storyOf(page).getByText('The books are broken').waitFor();
       await sql.query('UPDATE seckill_voucher SET stock = -1, total = 1 WHERE id = ?', [voucherId]);
@@ -93,7 +93,7 @@ describeWithMariadb('The page of the sale', () => {
         voucherId,
         voucherId,
       ]);
-      await page.getByText('⚠ Oversold: 2 orders, but there were 1').waitFor();
+      await page.getByText('⚠ Oversold: 2 orders, but the initial stock was 1').waitFor();
     });
 
     test('kills a node, shows that it is gone, and when it is back; the page of that node comes back by itself', async () => {

@@ -9,9 +9,9 @@ const TOP = 0.88;
 /** @param {Books} books @returns {string | undefined} what is wrong with them */
 export function faultOf({ total, stock, orders }) {
   if (stock + orders !== total) {
-    return `The books are broken: ${text(orders)} orders and ${text(stock)} in stock, but there were ${text(total)}`;
+    return `The books are broken: ${text(orders)} orders and ${text(stock)} in stock, but the initial stock was ${text(total)}`;
   }
-  return stock < 0 ? `Oversold: ${text(orders)} orders, but there were ${text(total)}` : undefined;
+  return stock < 0 ? `Oversold: ${text(orders)} orders, but the initial stock was ${text(total)}` : undefined;
 }
 
 /** @param {Books | undefined} books */
@@ -40,7 +40,7 @@ function balance(books) {
   if (!books) return 'There is nothing on sale.';
   const { total, stock, orders, reserved = 0 } = books;
   const onTheirWay = reserved > 0 ? `. ${text(reserved)} more orders are on their way` : '';
-  return `✓ The books balance: ${text(orders)} orders + ${text(stock)} in stock = ${text(total)}, which is what there was${onTheirWay}`;
+  return `✓ The books balance: ${text(orders)} orders + ${text(stock)} in stock = ${text(total)}, the initial stock${onTheirWay}`;
 }
 
 /** @param {import('./figures.js').Figures['points']} points */
