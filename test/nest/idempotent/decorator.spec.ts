@@ -163,6 +163,19 @@ describe('@Idempotent when the class is defined', () => {
     expect((error as Error).message).toMatch(message);
   });
 
+  test('an Observable that only the call reveals gets advice that works', async () => {
+    class Hidden {
+      @Idempotent('pay')
+      pay(): Promise<number> {
+        return of(1) as never;
+      }
+    }
+    const locks = new RecordingLockService();
+    const error = await rejection(attachLocks(new Hidden(), locks).pay());
+    await locks.close();
+    expect((error as Error).message).toContain('lastValueFrom');
+  });
+
   test('a method that returns a stream, or stands on the class, is refused', () => {
     const stream = thrownBy(() => {
       class Bad {

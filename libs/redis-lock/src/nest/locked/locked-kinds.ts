@@ -40,7 +40,7 @@ export function invoke(kind: ReturnKind, invocation: LockedInvocation): unknown 
 
 async function lockedPromise({ locks, enter, onLost, call, method }: LockedInvocation): Promise<unknown> {
   const lock = await enter();
-  return lock instanceof WithoutLock ? lock.value : locks.complete(lock, () => promiseOf(call, method), onLost);
+  return lock instanceof WithoutLock ? lock.value : locks.complete(lock, () => promiseFrom(call, method), onLost);
 }
 
 /**
@@ -49,14 +49,22 @@ async function lockedPromise({ locks, enter, onLost, call, method }: LockedInvoc
  */
 export function resultOf(kind: ReturnKind, call: () => unknown, method: string): unknown {
   if (kind === 'observable') return observableFrom(call, method);
-  return kind === 'iterable' ? iterableFrom(call, method) : promiseOf(call, method);
+  return kind === 'iterable' ? iterableFrom(call, method) : promiseFrom(call, method);
 }
 
 /**
- * @param remedy for a decorator that doesn't have the option `returns`.
- * @throws LockArgumentError if the method doesn't return a promise.
+ * Calls the method of a decorator that doesn't have the option `returns`.
+ * @throws LockArgumentError if it doesn't return a promise.
  */
-export function promiseOf(call: () => unknown, method: string, remedy?: string): PromiseLike<unknown> {
+export function promiseOf(call: () => unknown, method: string): PromiseLike<unknown> {
+  return promiseFrom(
+    call,
+    method,
+    'make the method async, and await its work there, with lastValueFrom for an Observable',
+  );
+}
+
+function promiseFrom(call: () => unknown, method: string, remedy?: string): PromiseLike<unknown> {
   const result = call();
   if (isObservable(result) || !isThenable(result)) throw wrongKind(method, 'a promise', result, remedy);
   return result;

@@ -9,8 +9,6 @@ import { tickNow } from './cron-times.js';
 import { RECOVERY_OPTIONS, type TaskOptions } from '../../client/tasks/task-options.js';
 import { TaskMethod } from './task-method.js';
 
-const ONLY_PROMISES = 'make the method async, and await its work there, with lastValueFrom for an Observable';
-
 /** Options of a scheduled task. */
 export interface CronLockedOptions extends TaskOptions, Pick<LockedOptions, 'instance'> {}
 
@@ -54,7 +52,7 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
       hasClassDefaults: false,
       task,
       call: async (locks, call, _args, self, prototype) => {
-        const work = async (): Promise<unknown> => promiseOf(call, called, ONLY_PROMISES);
+        const work = async (): Promise<unknown> => promiseOf(call, called);
         // `super.method()` in an override is part of the run that the override has started.
         if (findTask()?.name === name && overrides(self, property, prototype)) return work();
         // A job can fire while it's being created. Its schedule is registered right after that.
