@@ -2,4 +2,5 @@
 export const RELEASES: readonly string[] = [
   '8073787178b15f018ffbeb8b8b145ad6751d4e3b',
   '8f68022541bad5fcf530867e358c36555c648894',
+  'abe6745556081f464897b1be02e715bd8ba415f3',
 ];
