@@ -5,10 +5,11 @@ import { adaptStore } from './compat/adapt-store.js';
 import { IoredisMockStore } from './compat/ioredis-mock.js';
 import { processWarnings, type LockLogger } from './shared/logger.js';
 import { numberFromText } from './shared/from-text.js';
-import { printable } from './shared/printable.js';
+import { resolveWarningActions, type LockWarningActions } from './shared/warning-option.js';
+import { Warnings } from './shared/warnings.js';
 import type { LockTelemetry } from './shared/telemetry.js';
 import type { LockClientDefaults, LockOptions } from './client/options/lock-options.js';
-import { refuseUnsupported, resolveClientSettings, secondsWarning } from './client/options/lock-settings.js';
+import { refuseUnsupported, resolveClientSettings, warnOfSeconds } from './client/options/lock-settings.js';
 import { LockArgumentError } from './shared/lock.errors.js';
 import { runOutsideContext } from './shared/async-context.js';
 import type { ClientSettings } from './engine/common/settings.js';
@@ -57,6 +58,13 @@ export interface LockClientOptions extends LockClientDefaults {
    */
   logger?: LockLogger;
   /**
+   * Turns warnings off, or into errors, by code: `{ SLOW_WAIT: 'off', TTL_TOO_SHORT: 'throw' }`. `'throw'` is short for
+   * `{ misuse: 'throw' }`: every mistake in your code or configuration fails the startup or the call with a
+   * LockWarningError. Warnings about the state of Redis never throw.
+   * @default 'warn'
+   */
+  warnings?: 'warn' | 'throw' | LockWarningActions;
+  /**
    * Passes metrics and traces to a monitoring system: `openTelemetry()` from `nestjs-redis-lock/otel`, or your own
    * {@link LockTelemetry}.
    * @default none
@@ -64,7 +72,7 @@ export interface LockClientOptions extends LockClientDefaults {
   telemetry?: LockTelemetry;
 }
 
-const OWN_OPTIONS = ['connection', 'nodes', 'credentials', 'store', 'logger', 'telemetry'];
+const OWN_OPTIONS = ['connection', 'nodes', 'credentials', 'store', 'logger', 'warnings', 'telemetry'];
 
 /** What an outer layer adds to a client. */
 interface Surroundings {
@@ -94,23 +102,22 @@ export function resolveParts(
   const settings = resolveClientSettings(options, owner, [...OWN_OPTIONS, ...extra]);
   const { store, telemetry } = options;
   checkMethods(options.logger, 'logger', ['warn'], owner);
-  const logger = unbreakable(options.logger ?? defaultLogger);
-  const warning = secondsWarning(options.ttl, owner);
-  if (warning) logger.warn(warning);
+  const warnings = new Warnings(options.logger ?? defaultLogger, resolveWarningActions(options.warnings, owner));
+  warnOfSeconds(warnings, options.ttl, owner);
   checkMethods(telemetry, 'telemetry', ['observe'], owner);
-  const { connection, nodes } = settings.enabled ? readServers(options, owner, logger) : options;
+  const { connection, nodes } = settings.enabled ? readServers(options, owner, warnings) : options;
   const { credentials } = options;
   if (credentials !== undefined && typeof credentials !== 'function') {
     // Without the value, which is likely to be a password.
     throw new LockArgumentError(`${owner}: option "credentials" must be a function that returns { password }.`, owner);
   }
   // From the options as given, because a copy would lose a getter of the password.
-  const logins = loginsOf([options.connection ?? options.nodes ?? []].flat(), credentials, logger);
+  const logins = loginsOf([options.connection ?? options.nodes ?? []].flat(), credentials, warnings);
   const standby =
     settings.enabled && settings.watchdog === 'thread'
-      ? new ClientStandby(() => sourceOf({ connection, nodes, credentials }, settings), logger, logins)
+      ? new ClientStandby(() => sourceOf({ connection, nodes, credentials }, settings), warnings, logins)
       : undefined;
-  const parts = { settings, logger, observers: { name, telemetry }, standby };
+  const parts = { settings, warnings, observers: { name, telemetry }, standby };
   if (!settings.enabled) return { ...parts, store: new PassThroughLockStore(), ownsStore: true };
   if ([connection, nodes, store].filter((each) => each !== undefined).length !== 1) {
     throw new LockArgumentError(`${owner}: set exactly one of "connection", "nodes" and "store".`, owner);
@@ -125,18 +132,19 @@ export function resolveParts(
       replicas && replicas.ack ? [numberFromText(replicas.ack)] : [],
     );
     const redis = runOutsideContext(
-      () => new RedisLockStore({ connection, login: logins[0], prefix, commandTimeoutMs, watchdog, logger, acks }),
+      () => new RedisLockStore({ connection, login: logins[0], prefix, commandTimeoutMs, watchdog, warnings, acks }),
     );
     return { ...parts, store: redis, ownsStore: true };
   }
   if (nodes !== undefined) {
     // Checked before any connection is opened.
     refuseUnsupported({ unsupported: REDLOCK_UNSUPPORTED }, settings.lock, owner);
-    const redlock = runOutsideContext(() => new RedlockLockStore({ ...settings, nodes, logins, logger }));
+    const redlock = runOutsideContext(() => new RedlockLockStore({ ...settings, nodes, logins, warnings }));
     return { ...parts, store: redlock, ownsStore: true };
   }
   if ((store === 'memory' || store instanceof MemoryLockStore) && process.env['NODE_ENV'] === 'production') {
-    logger.warn(
+    warnings.warn(
+      'MEMORY_STORE_IN_PRODUCTION',
       `${owner}: the in-memory store only locks within this process; other nodes are not excluded. Set ` +
         '"connection" if you run more than one process.',
     );
@@ -151,17 +159,20 @@ export function resolveParts(
 function readServers(
   { connection, nodes, prefix }: LockClientOptions,
   owner: string,
-  logger: LockLogger,
+  warnings: Warnings,
 ): LockClientOptions {
   const read = (source: RedisConnectionSource, option: string): RedisConnectionSource =>
-    readConnection(source, (what) => logger.warn(`${owner}: option "${option}": ${what}`));
+    readConnection(source, (what) =>
+      warnings.warn('CONNECTION_OPTION_IGNORED', `${owner}: option "${option}": ${what}`),
+    );
   const servers = {
     connection: connection && read(connection, 'connection'),
     nodes: Array.isArray(nodes) ? nodes.map((node, index) => read(node, `nodes[${index}]`)) : nodes,
   };
   const keyPrefix = prefix === undefined && [servers.connection, servers.nodes].flat().map(keyPrefixOf).find(Boolean);
   if (keyPrefix) {
-    logger.warn(
+    warnings.warn(
+      'KEY_PREFIX_IGNORED',
       `${owner}: locks ignore the ioredis keyPrefix ${inspect(keyPrefix)}, so other apps on this Redis share them. ` +
         `Set "prefix" to keep them apart, or to 'lock' to keep the keys that your running nodes use.`,
     );
@@ -196,30 +207,6 @@ function checkMethods(value: unknown, option: string, methods: readonly string[]
     `${owner}: option "${option}" must be an object with ${methods.join(', ')} (got ${inspect(value, { depth: 0 })}).`,
     owner,
   );
-}
-
-/** A logger that throws must not break a lock. */
-function unbreakable(logger: LockLogger): LockLogger {
-  const safely = (log: () => void): void => {
-    try {
-      log();
-    } catch {
-      // There's nowhere left to report this.
-    }
-  };
-  return {
-    warn: (message) => safely(() => logger.warn(inOneLine(message))),
-    debug: (message) => safely(() => logger.debug?.(printable(message))),
-  };
-}
-
-/** A key often comes from a request, and must not write lines of its own into the log. Those of a stack at the end stay. */
-function inOneLine(message: string): string {
-  if (!/(:\d+:\d+|<anonymous>|index \d+|native)\)?$/.test(message)) return printable(message);
-  return message
-    .split(/\n(?= +at )/)
-    .map(printable)
-    .join('\n');
 }
 
 function checkStore(store: unknown, owner: string): LockStore {

@@ -75,7 +75,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
       callbacks: options,
       acquire: async (signal) => this.engine.acquire(name, { ...settings, signal, internal: true }),
       backoff,
-      logger: this.logger,
+      warnings: this.warnings,
     });
   }
 

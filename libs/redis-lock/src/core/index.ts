@@ -31,6 +31,9 @@ export { LockClient } from '../client/lock-client.js';
 export { type LockedWork } from '../client/running/lock-runner.js';
 export type { LockEventEmitter, LockEvents } from '../engine/common/lock-events.js';
 export type { LockLogger } from '../shared/logger.js';
+export type { LockMisuseCode, LockWarningCode } from '../shared/warning-codes.js';
+export type { LockWarningActions } from '../shared/warning-option.js';
+export { LockWarningError, type LockWarning } from '../shared/warnings.js';
 export type {
   Acquired,
   AcquirePath,

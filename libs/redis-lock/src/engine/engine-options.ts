@@ -1,4 +1,4 @@
-import type { LockLogger } from '../shared/logger.js';
+import type { Warnings } from '../shared/warnings.js';
 import type { LockStore } from '../store/lock-store.js';
 import type { ClientSettings } from './common/settings.js';
 import type { Standby } from './holding/standby.js';
@@ -8,7 +8,7 @@ import type { Observers } from './observing/observe.js';
 export interface EngineOptions {
   readonly store: LockStore;
   readonly settings: ClientSettings;
-  readonly logger: LockLogger;
+  readonly warnings: Warnings;
   readonly observers: Observers;
   /** Renews leases while this thread is blocked. */
   readonly standby?: Standby | undefined;

@@ -1,5 +1,6 @@
 import { LockUnavailableError } from '../shared/lock.errors.js';
-import { isLogged, type LockLogger } from '../shared/logger.js';
+import { isLogged } from '../shared/logger.js';
+import type { Warnings } from '../shared/warnings.js';
 
 /** The most different warnings to log. A reason may name a key, so there could be any number of them. */
 const MOST_WARNINGS = 20;
@@ -8,12 +9,12 @@ const MOST_WARNINGS = 20;
 export class LastingProblems {
   private readonly logged: string[] = [];
 
-  constructor(private readonly logger: LockLogger) {}
+  constructor(private readonly warnings: Warnings) {}
 
   log(error: unknown): void {
     if (!(error instanceof LockUnavailableError) || error.retryable || isLogged(error)) return;
     if (this.logged.includes(error.what) || this.logged.length === MOST_WARNINGS) return;
     this.logged.push(error.what);
-    this.logger.warn(error.message);
+    this.warnings.warn('COMMAND_REFUSED', error.message);
   }
 }

@@ -55,7 +55,7 @@ export class LockEngine {
     private readonly options: EngineOptions,
     private readonly events: LockEventEmitter,
   ) {
-    const { store, settings, logger, observers, standby } = options;
+    const { store, settings, warnings, observers, standby } = options;
     const deadlines = new Deadlines();
     const inTime = answersInTime(deadlines, settings.commandTimeoutMs);
     const releases = new Releases({ store, settings, inTime });
@@ -73,11 +73,11 @@ export class LockEngine {
     const newMember = (): string => `${this.instance}#${++this.members}`;
     this.parts = { store, settings, deadlines, inTime, releases, inbox, newMember };
     this.queues = new KeyQueues(this.parts, settings.enabled);
-    this.lasting = new LastingProblems(logger);
+    this.lasting = new LastingProblems(warnings);
     this.health = new EngineHealth(store, inTime, () => this.keeper.lateness());
-    this.monitor = observe(observers, { store, deadlines, settings, logger, client: this.health });
+    this.monitor = observe(observers, { store, deadlines, settings, warnings, client: this.health });
     const openInbox = (): void => inbox.open();
-    this.keeper = new HoldKeeper({ ...this.parts, events, logger, monitor: this.monitor, openInbox, standby });
+    this.keeper = new HoldKeeper({ ...this.parts, events, warnings, monitor: this.monitor, openInbox, standby });
     this.reentry = new Reentry(this.keeper);
     const { queues, keeper, monitor, background } = this;
     const inside = { waiting: this.parts, queues, keeper, monitor };

@@ -3,6 +3,7 @@ import type { LockHandle } from '../engine/common/lock-handle.js';
 import { LockKey } from '../client/key/lock-key.js';
 import type { LockOptions } from '../client/options/lock-options.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
+import { Warnings } from '../shared/warnings.js';
 
 /**
  * Makes a key busy until you release the returned handle, as if another node held it. A caller with `wait: 0` gets
@@ -27,7 +28,7 @@ export async function makeBusy(
   const name = LockKey.of(key);
   // Another client on the same store, like that of another process. It logs no warnings.
   const observers = { name: 'makeBusy', telemetry: undefined };
-  const other = new LockClient({ ...locks.parts, observers, logger: { warn: () => undefined }, ownsStore: false });
+  const other = new LockClient({ ...locks.parts, observers, warnings: new Warnings(), ownsStore: false });
   const busy = await other.acquire(name, {
     ...kind,
     wait: 0,

@@ -1,6 +1,6 @@
 import type { Moment } from '../shared/clock.js';
 import { LINGER_MS } from '../shared/deadlines.js';
-import type { LockLogger } from '../shared/logger.js';
+import type { Notices } from '../shared/warnings.js';
 import { time } from '../shared/time.js';
 import type { Standby, StandIn, WatchedLease } from '../engine/holding/standby.js';
 import type { Login } from '../store/redis/ioredis/login.js';
@@ -19,7 +19,7 @@ export class ClientStandby implements Standby {
   /** @param sourceOf returns undefined if there is nothing that another thread could connect to. */
   constructor(
     private readonly sourceOf: () => ClientSource | undefined,
-    private readonly logger: LockLogger,
+    private readonly warnings: Notices,
     private readonly logins: readonly (Login | undefined)[] = [],
   ) {}
 
@@ -46,7 +46,8 @@ export class ClientStandby implements Standby {
     if (!this.joined) return;
     const { silentMs, renewals } = this.joined.thread.beat();
     if (silentMs < BLOCKED_MS || renewals === 0) return;
-    this.logger.warn(
+    this.warnings.warn(
+      'EVENT_LOOP_BLOCKED',
       `The event loop was blocked for about ${Math.round(silentMs / 1_000)} s. The watchdog thread renewed locks ` +
         'in the meantime, up to "maxBlocked" and "maxHold", but their signals could not fire.',
     );
@@ -63,7 +64,8 @@ export class ClientStandby implements Standby {
     if (this.isUseless) return;
     this.isUseless = true;
     this.joined = undefined;
-    this.logger.warn(
+    this.warnings.warn(
+      'WATCHDOG_UNAVAILABLE',
       'The watchdog thread is unavailable, so a blocked event loop can lose locks: ' +
         `${reason instanceof Error ? reason.message : String(reason)}`,
     );

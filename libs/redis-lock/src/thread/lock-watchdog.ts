@@ -42,7 +42,7 @@ look();
 function open(client: number, source: ClientSource, secrets: (Secret | undefined)[]): Client {
   const { connection, nodes, hasCredentials, maxBlockedMs, ...options } = source;
   // The owner has the same connections, and reports what is wrong with them.
-  const logger = { warn: (): void => undefined };
+  const warnings = { warn: (): void => undefined };
   const awaited: ((secret: Secret) => void)[] = [];
   const receive: Client['receive'] = (node, secret) => {
     secrets[node] = secret;
@@ -54,10 +54,10 @@ function open(client: number, source: ClientSource, secrets: (Secret | undefined
     if (secrets[node] || !hasCredentials) return secrets[node];
     return new Promise((resolve) => (awaited[node] = resolve));
   };
-  const logins = secrets.map((_, node) => new Login(async () => secretOf(node), logger));
+  const logins = secrets.map((_, node) => new Login(async () => secretOf(node), warnings));
   const store = connection
-    ? new RedisLockStore({ ...options, connection, login: logins[0], logger })
-    : new RedlockLockStore({ ...options, nodes: [...(nodes ?? [])], logins, logger });
+    ? new RedisLockStore({ ...options, connection, login: logins[0], warnings })
+    : new RedlockLockStore({ ...options, nodes: [...(nodes ?? [])], logins, warnings });
   return { store, maxBlockedMs, receive };
 }
 

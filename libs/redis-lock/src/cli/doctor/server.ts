@@ -26,7 +26,7 @@ export class Server {
   private readonly infos = new Map<string, Promise<string>>();
   private timing: Promise<Timing> | undefined;
   /** Knows the reason, as it does for the library's own connections. */
-  private readonly outage = new Outage({ logger: { warn: () => undefined }, begins: '', ends: '' });
+  private readonly outage = new Outage({ warnings: { warn: () => undefined }, begins: '', ends: '' });
   private readonly reachability: Reachability;
 
   private constructor(

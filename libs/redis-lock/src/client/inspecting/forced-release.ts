@@ -27,7 +27,7 @@ export interface ForcedHolder extends LockHolding {
  * @internal
  */
 export function reportForced(
-  { events, logger }: Pick<LockRunner, 'events' | 'logger'>,
+  { events, warnings }: Pick<LockRunner, 'events' | 'warnings'>,
   { text, template }: LockKey,
   by: string,
   reply: ForceReply,
@@ -36,7 +36,7 @@ export function reportForced(
   const { removed } = forced;
   const released = forced.released.map(({ member }) => member);
   if (released.length > 0 || removed.length > 0 || reply.reopened) {
-    logger.warn(forcedWarning(text, by, forced));
+    warnings.warn('FORCE_RELEASED', forcedWarning(text, by, forced));
     events.tell('forced', { key: text, template, by, released, removed });
   }
   return forced;

@@ -1,7 +1,7 @@
 import { onAbort } from '../../shared/on-abort.js';
 import { backoffDelay, type BackoffRange } from '../../shared/backoff.js';
 import type { Leadership } from './leadership.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import type { LockHandle } from '../../engine/common/lock-handle.js';
 import type { LockOptions } from '../options/lock-options.js';
 import { LockShutdownError } from '../../shared/lock.errors.js';
@@ -19,7 +19,7 @@ export interface ElectionParts {
   /** Waits for the lock until the signal aborts. */
   readonly acquire: (signal: AbortSignal) => Promise<LockHandle>;
   readonly backoff: BackoffRange;
-  readonly logger: LockLogger;
+  readonly warnings: Warnings;
 }
 
 /** The pauses after a failed `onElected`, which let another candidate go first. */
@@ -109,7 +109,7 @@ export class Election implements AsyncDisposable {
   }
 
   private async acquire(): Promise<LockHandle | undefined> {
-    const { acquire, backoff, logger } = this.parts;
+    const { acquire, backoff, warnings } = this.parts;
     try {
       const lock = await acquire(this.stopping.signal);
       this.refusals = 0;
@@ -118,7 +118,10 @@ export class Election implements AsyncDisposable {
       if (error instanceof LockShutdownError) this.stopping.abort();
       if (this.stopped) return undefined;
       if (this.refusals === 0)
-        logger.warn(`Election "${this.key}" cannot be won right now; still trying. ${String(error)}`);
+        warnings.warn(
+          'ELECTION_FAILED',
+          `Election "${this.key}" cannot be won right now; still trying. ${String(error)}`,
+        );
       await this.pause(backoffDelay(this.refusals++, backoff));
       return undefined;
     }
@@ -129,8 +132,12 @@ export class Election implements AsyncDisposable {
       await lock.release();
       return;
     }
-    const { key, callbacks, logger } = this.parts;
-    const term = new LeaderTerm({ lock, callbacks, warn: (what) => logger.warn(`Election "${key}": ${what}`) });
+    const { key, callbacks, warnings } = this.parts;
+    const term = new LeaderTerm({
+      lock,
+      callbacks,
+      warn: (code, what) => warnings.warn(code, `Election "${key}": ${what}`),
+    });
     this.term = term;
     term.begin();
     await term.over;

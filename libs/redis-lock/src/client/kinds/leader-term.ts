@@ -1,5 +1,6 @@
 import { Leadership } from './leadership.js';
 import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
+import type { Notices } from '../../shared/warnings.js';
 import type { LockLossReason, LockLostError } from '../../shared/lock.errors.js';
 import { findScope } from '../../engine/holding/scope.js';
 import { runOutsideContext } from '../../shared/async-context.js';
@@ -33,7 +34,7 @@ export interface ElectionCallbacks {
 export interface LeaderTermParts {
   readonly lock: LockHandle;
   readonly callbacks: ElectionCallbacks;
-  readonly warn: (message: string) => void;
+  readonly warn: Notices['warn'];
 }
 
 /** How long the callbacks may go on after the end of their term before the library logs a warning, in ms. */
@@ -80,6 +81,7 @@ export class LeaderTerm {
       time
         .setTimeout(() => {
           warn(
+            'LEADER_SLOW_TO_STOP',
             'this node cannot be re-elected until onElected and onRevoked have settled. Stop the work when its ' +
               'signal aborts',
           );
@@ -102,7 +104,7 @@ export class LeaderTerm {
     } catch (error) {
       if (name === 'onElected' && this.isAbort(error)) return true;
       const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      this.parts.warn(`${name} threw: ${what}`);
+      this.parts.warn('LEADER_CALLBACK_FAILED', `${name} threw: ${what}`);
       return false;
     }
   }

@@ -1,7 +1,7 @@
 import type { LockAnswers, LockStore } from '../../store/lock-store.js';
 import { fromStoredText, toStoredText, notStoredText } from './stored-text.js';
 import type { ResultSettings } from '../options/idempotent-options.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import type { LockHandle } from '../../engine/common/lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockKey } from '../key/lock-key.js';
@@ -15,7 +15,7 @@ import { time } from '../../shared/time.js';
 export interface StoredResultsParts {
   readonly store: LockStore;
   readonly settings: ClientSettings;
-  readonly logger: LockLogger;
+  readonly warnings: Warnings;
 }
 
 /** The pause between two attempts to store a result, in ms. */
@@ -82,7 +82,8 @@ export class StoredResults {
     const bytes = Buffer.byteLength(answer);
     if (bytes <= maxBytes) return this.write(lock, answer, keepMs);
     await this.write(lock, notStoredText('tooLarge'), keepMs);
-    this.parts.logger.warn(
+    this.parts.warnings.warn(
+      'RESULT_TOO_LARGE',
       `The result of the idempotent call "${lock.key}" is ${bytes} bytes, but "maxBytes" is ${maxBytes}. It was ` +
         'not stored, so later calls get LockAnswerNotKeptError.',
     );

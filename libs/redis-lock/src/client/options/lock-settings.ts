@@ -1,3 +1,4 @@
+import type { Warnings } from '../../shared/warnings.js';
 import type { ClientSettings, LockSettings } from '../../engine/common/settings.js';
 import { refuse, refuseNoObject, refuseUnknown, subjectOf } from '../../shared/refuse.js';
 import type { LockStore } from '../../store/lock-store.js';
@@ -114,9 +115,13 @@ export function refuseUnsupported(
   }
 }
 
-/** A warning if the ttl was probably meant in seconds. */
-export function secondsWarning(given: unknown, lock: string): string | undefined {
+/**
+ * Warns, once per client, if the ttl was probably meant in seconds.
+ * @throws LockWarningError
+ */
+export function warnOfSeconds(warnings: Warnings, given: unknown, lock: string): void {
   const ttl = typeof given === 'string' ? Number(given) : given;
-  if (typeof ttl !== 'number' || Number.isNaN(ttl) || ttl >= 1_000) return undefined;
-  return `${subjectOf(lock)}: ttl: ${ttl} means ${ttl} ms. If you meant seconds, write '${ttl}s'.`;
+  if (typeof ttl !== 'number' || Number.isNaN(ttl) || ttl >= 1_000) return;
+  const message = `${subjectOf(lock)}: ttl: ${ttl} means ${ttl} ms. If you meant seconds, write '${ttl}s'.`;
+  warnings.warn('TTL_TOO_SHORT', message, { once: 'client' });
 }

@@ -5,12 +5,12 @@ import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockSettings } from '../../engine/common/settings.js';
 import { LockArgumentError, LockLostError, LockShutdownError } from '../../shared/lock.errors.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import type { Holders, LockStore } from '../../store/lock-store.js';
 import { LockKey, type LockKeys } from '../key/lock-key.js';
 import { SeveralKeys } from './several-keys.js';
 import type { LockOptions } from '../options/lock-options.js';
-import { refuseUnsupported, resolveLockSettings, secondsWarning } from '../options/lock-settings.js';
+import { refuseUnsupported, resolveLockSettings, warnOfSeconds } from '../options/lock-settings.js';
 import { refusePermits } from '../options/permit-options.js';
 import { TaskNames } from './task-names.js';
 import { orNotObtained, type TryRunResult } from './try-run.js';
@@ -29,14 +29,13 @@ export class LockRunner {
   readonly events: LockEventEmitter;
 
   /** @internal */
-  readonly logger: LockLogger;
+  readonly warnings: Warnings;
 
   /** @internal */
   readonly engine: LockEngine;
   private readonly tryDefaults: LockSettings;
   /** @internal */
   readonly tasks: TaskNames;
-  private warnedOfSeconds = false;
   /** @internal */
   protected closing: Promise<void> | undefined;
 
@@ -45,11 +44,14 @@ export class LockRunner {
     /** @internal */
     readonly parts: LockClientParts,
   ) {
-    this.logger = parts.logger;
-    this.tasks = new TaskNames(parts.logger);
-    this.events = new LockEventEmitter(parts.logger);
+    this.warnings = parts.warnings;
+    this.tasks = new TaskNames(parts.warnings);
+    this.events = new LockEventEmitter(parts.warnings);
     this.engine = new LockEngine(parts, this.events);
     this.tryDefaults = { ...parts.settings.lock, waitMs: 0, optional: true };
+    this.warnings.emitTo((warning) => this.events.tell('warning', warning));
+    // If nobody listens by then, they're kept for Nest, whose providers start to listen later.
+    void Promise.resolve().then(() => this.events.listenerCount('warning') > 0 && this.warnings.emitEarly());
   }
 
   /**
@@ -126,16 +128,19 @@ export class LockRunner {
    * Releases a lock whose work has succeeded. It's the end of `run`, for work that isn't a function.
    * @internal
    * @throws LockLostError, which carries the result, if the lock was lost and `onLost` isn't `'warn'`.
+   * LockWarningError for a misuse that was found during the work.
    */
   async settle(
     lock: LockHandle,
     result?: unknown,
     onLost: LockOptions['onLost'] = this.parts.settings.lock.onLost,
   ): Promise<void> {
-    if (lock.releasesInBackground) return this.engine.background.start(lock);
-    if ((await lock.release()) !== 'lost' || onLost === 'warn') return;
-    const { key, reason = 'taken', fencingToken = lock.token, cause, by } = lock.lost ?? { key: lock.key };
-    throw new LockLostError(key, reason, fencingToken, { cause, by, result });
+    if (lock.releasesInBackground) await this.engine.background.start(lock);
+    else if ((await lock.release()) === 'lost' && onLost !== 'warn') {
+      const { key, reason = 'taken', fencingToken = lock.token, cause, by } = lock.lost ?? { key: lock.key };
+      throw new LockLostError(key, reason, fencingToken, { cause, by, result });
+    }
+    if (lock.misuse) throw lock.misuse;
   }
 
   /**
@@ -161,10 +166,7 @@ export class LockRunner {
   /** @internal */
   protected check(settings: LockSettings, ttl: LockOptions['ttl'], name: string): void {
     refuseUnsupported(this.parts.store, settings, name);
-    const warning = this.warnedOfSeconds ? undefined : secondsWarning(ttl, name);
-    if (!warning) return;
-    this.warnedOfSeconds = true;
-    this.logger.warn(warning);
+    warnOfSeconds(this.warnings, ttl, name);
   }
 
   /**

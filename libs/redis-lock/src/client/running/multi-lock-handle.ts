@@ -52,6 +52,10 @@ export class MultiLockHandle extends LockHandle {
     return this.loss;
   }
 
+  override get misuse(): Error | undefined {
+    return this.handles.find(({ misuse }) => misuse)?.misuse;
+  }
+
   override inScope<T>(work: () => T): T {
     return this.handles.reduce((inner, handle) => () => handle.inScope(inner), work)();
   }

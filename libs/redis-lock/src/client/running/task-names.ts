@@ -1,4 +1,4 @@
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { TryRunResult } from './try-run.js';
 import { Lanes } from './lanes.js';
@@ -26,7 +26,17 @@ export class TaskNames {
     if (!this.find(text)) this.latest.delete(text);
   });
 
-  constructor(private readonly logger: LockLogger) {}
+  constructor(private readonly warnings: Warnings) {}
+
+  /**
+   * Call it before {@link add}.
+   * @throws LockWarningError
+   */
+  warnIfTaken(key: LockKey, task: string, isReplaceable: boolean): void {
+    const other = this.latest.get(key.text);
+    if (!other || (other.isReplaceable && isReplaceable)) return;
+    this.warnings.warn('DUPLICATE_TASK', duplicateWarning(key, other.task, task));
+  }
 
   /**
    * Adds a task. Nobody tells us when a job is deleted, so a task created at runtime is taken to replace the previous
@@ -35,17 +45,16 @@ export class TaskNames {
    * @returns what a replaceable task calls before each run.
    */
   add(key: LockKey, runnable: Runnable, task: string, isReplaceable = false): () => void {
-    const other = this.latest.get(key.text);
     const own: Named = { runnable: new WeakRef(runnable), task, isReplaceable };
     this.latest.set(key.text, own);
     this.dropped.register(runnable, key.text);
-    if (other && !(other.isReplaceable && isReplaceable)) this.warn(key, other, own);
     let hasWarned = false;
     return () => {
       const latest = this.latest.get(key.text);
       if (hasWarned || latest === own || !latest?.isReplaceable) return;
       hasWarned = true;
-      this.warn(key, own, latest);
+      // Never thrown: a timer makes this call, and wouldn't handle its rejection.
+      this.warnings.report('DUPLICATE_TASK', duplicateWarning(key, task, latest.task));
     };
   }
 
@@ -53,11 +62,11 @@ export class TaskNames {
   find(key: string): Runnable | undefined {
     return this.latest.get(key)?.runnable.deref();
   }
+}
 
-  private warn({ text }: LockKey, first: Named, second: Named): void {
-    this.logger.warn(
-      `Two scheduled tasks share the lock "${text}": ${first.task} and ${second.task}. When one runs, the other ` +
-        'is skipped. Give each a unique name.',
-    );
-  }
+function duplicateWarning({ text }: LockKey, first: string, second: string): string {
+  return (
+    `Two scheduled tasks share the lock "${text}": ${first} and ${second}. When one runs, the other is skipped. ` +
+    'Give each a unique name.'
+  );
 }

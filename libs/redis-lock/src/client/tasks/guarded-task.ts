@@ -65,15 +65,17 @@ export function guardTask<Args extends unknown[], Result>(
   const findJob = (): CronJobLike | undefined =>
     locks.tasks.find(task.key.text) === registered ? (jobFrom(job) ?? firedBy ?? locks.tasks.findJob?.(name)) : firedBy;
   const source = { called: where, job: findJob, work: (): unknown => Reflect.apply(work, findJob(), []) };
+  const tooLong = task.warnOfSkippedTicks(locks.warnings, where, periodMs);
+  if (tooLong) throw tooLong;
   const registered: RegisteredTask = new RegisteredTask(locks, task, source, true);
-  task.warnOfSkippedTicks(locks.logger, where, periodMs);
   let isKnown = false;
   let hasWarned = false;
 
   return async function (this: unknown, ...args: Args): Promise<Result | undefined> {
     if (task.recovery && !hasWarned && !findJob()) {
       hasWarned = true;
-      locks.logger.warn(
+      locks.warnings.warn(
+        'TASK_JOB_UNKNOWN',
         `${where} can't recover after a restart, because it doesn't know its CronJob. Set the option "job".`,
       );
     }
@@ -82,7 +84,8 @@ export function guardTask<Args extends unknown[], Result>(
     if (isCronTime(caller?.cronTime)) firedBy = caller;
     const time = caller?.cronTime ?? (task.recovery || job ? findJob()?.cronTime : undefined);
     if (isCronTime(time)) {
-      if (!isKnown) task.warnOfSkippedTicks(locks.logger, where, shortestPeriod(time));
+      // Never thrown: a timer makes this call, and wouldn't handle its rejection.
+      if (!isKnown) task.warnOfSkippedTicks(locks.warnings, where, shortestPeriod(time));
       isKnown = true;
       tick = tickOf(time, now().wall);
     }

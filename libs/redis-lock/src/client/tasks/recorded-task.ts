@@ -216,7 +216,7 @@ export class RecordedTask {
   }
 
   private log(error: unknown): void {
-    this.locks.logger.warn(`${this.source.called} failed: ${inspect(error)}`);
+    this.locks.warnings.warn('TASK_FAILED', `${this.source.called} failed: ${inspect(error)}`);
   }
 }
 

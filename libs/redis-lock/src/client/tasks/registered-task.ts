@@ -1,3 +1,4 @@
+import { warnOfSeconds } from '../options/lock-settings.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { orNotObtained, type TryRunResult } from '../running/try-run.js';
 import { RecordedTask, type TaskSource } from './recorded-task.js';
@@ -9,13 +10,16 @@ export class RegisteredTask {
   private readonly recorded: RecordedTask | undefined;
   private readonly warnIfReplaced: () => void;
 
-  /** @throws LockArgumentError if the store doesn't support the task's options. */
+  /** @throws LockArgumentError if the store doesn't support the task's options, LockWarningError. */
   constructor(
     private readonly locks: LockRunner,
     private readonly task: ScheduledTask,
     private readonly source: TaskSource,
     isReplaceable = false,
   ) {
+    // Before any timer starts, and not at a tick, where nobody would handle the error.
+    warnOfSeconds(locks.warnings, task.options.ttl, task.key.text);
+    locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
     const recovery = locks.parts.settings.enabled ? task.recovery : undefined;
     this.recorded = recovery && new RecordedTask(locks, task, recovery, source);
     this.warnIfReplaced = locks.tasks.add(task.key, this, source.called, isReplaceable);

@@ -1,6 +1,6 @@
 import { NO_TICK, TICK_WINDOW_MS, type ScheduledCall } from './tick.js';
 import type { Duration } from '../../shared/duration.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import { asCall } from '../../engine/common/lock-handle.js';
 import { LockKey } from '../key/lock-key.js';
 import type { LockOptions } from '../options/lock-options.js';
@@ -166,10 +166,12 @@ export class ScheduledTask {
   /**
    * Warns if `minHold` is longer than the shortest time between two ticks, because then ticks are skipped.
    * @param shortestPeriodMs undefined: nobody knows it, and there is nothing to warn of.
+   * @returns the error to throw if the warning is set to `'throw'`.
    */
-  warnOfSkippedTicks(logger: LockLogger, task: string, shortestPeriodMs: number | undefined): void {
-    if (shortestPeriodMs === undefined || this.minHoldMs <= shortestPeriodMs) return;
-    logger.warn(
+  warnOfSkippedTicks(warnings: Warnings, task: string, shortestPeriodMs: number | undefined): Error | undefined {
+    if (shortestPeriodMs === undefined || this.minHoldMs <= shortestPeriodMs) return undefined;
+    return warnings.report(
+      'MIN_HOLD_TOO_LONG',
       `${task}: "minHold" is ${this.minHoldMs} ms, and the next tick comes after ${shortestPeriodMs} ms: ` +
         'some ticks will be skipped. Make "minHold" shorter than the period, or remove it.',
     );
@@ -182,10 +184,10 @@ export class ScheduledTask {
 
   /** Reports that an error kept this node from running the task. Rethrows one that is no reason to skip. */
   skip(locks: LockRunner, task: string, error: unknown, tick?: number): undefined {
-    const { logger } = locks;
+    const { warnings } = locks;
     if (!isLockError(error) || !isReasonToSkip(error)) throw error;
     if (error.code === 'LOCK_UNAVAILABLE') {
-      logger.warn(`${task} was skipped, because Redis is unavailable. ${error.message}`);
+      warnings.warn('TASK_SKIPPED', `${task} was skipped, because Redis is unavailable. ${error.message}`);
     }
     return this.skipped(locks, error.code, error.code === 'LOCK_BUSY' ? tick : undefined);
   }

@@ -9,6 +9,8 @@ export type TaskProblem =
   | (Attempt & { readonly kind: 'abandoned' })
   | (Attempt & { readonly kind: 'exhausted'; readonly cause: unknown });
 
+const CODES = { missed: 'TASK_MISSED', abandoned: 'TASK_ABANDONED', exhausted: 'TASK_EXHAUSTED' } as const;
+
 /**
  * Reports a problem as an event, a log line and a metric.
  * @param called names the task in messages: `Jobs.report`.
@@ -20,7 +22,7 @@ export function reportProblem(
   problem: TaskProblem,
 ): void {
   const { kind, ...details } = problem;
-  locks.logger.warn(`${called} ${describe(problem)}`);
+  locks.warnings.warn(CODES[kind], `${called} ${describe(problem)}`);
   locks.engine.monitor.taskProblem({ template, kind, count: problem.kind === 'missed' ? problem.count : 1 });
   locks.events.tell(kind, { key: text, template, ...details });
 }

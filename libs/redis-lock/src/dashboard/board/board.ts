@@ -46,7 +46,6 @@ export class Board {
   private shown = new Shown();
   private ticking: NodeJS.Timeout | undefined;
   private readonly activity: ActivityView;
-  private hasFailed = false;
 
   /** @param reporter of this process, if it has one. */
   constructor(
@@ -117,8 +116,9 @@ export class Board {
       for (const [viewer, seat] of this.viewers) this.tell(viewer, seat, news);
     } catch (error) {
       // Locks are more important than a page that shows them.
-      if (!this.hasFailed) this.client.logger.warn(`The lock dashboard failed to refresh: ${inspect(error)}`);
-      this.hasFailed = true;
+      this.client.warnings.warn('DASHBOARD_FAILED', `The lock dashboard failed to refresh: ${inspect(error)}`, {
+        once: 'refresh',
+      });
     }
   }
 

@@ -1,4 +1,10 @@
-import { Inject, Injectable, Logger, type BeforeApplicationShutdown, type OnModuleInit } from '@nestjs/common';
+import {
+  Inject,
+  Injectable,
+  type BeforeApplicationShutdown,
+  type OnApplicationBootstrap,
+  type OnModuleInit,
+} from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
 import type { LockClient } from '../../client/lock-client.js';
 import { forRootOf, getLockServiceToken } from '../../nest/service/lock-service-token.js';
@@ -15,7 +21,7 @@ const reporters = new WeakMap<LockClient, Reporter>();
 
 /** One page, for as long as the application runs. */
 @Injectable()
-export class LockDashboard implements OnModuleInit, BeforeApplicationShutdown {
+export class LockDashboard implements OnModuleInit, OnApplicationBootstrap, BeforeApplicationShutdown {
   pages!: PageServer;
 
   constructor(
@@ -24,14 +30,19 @@ export class LockDashboard implements OnModuleInit, BeforeApplicationShutdown {
   ) {}
 
   onModuleInit(): void {
-    const { instance, actions = false, guards = [], path } = this.options;
+    const { instance, actions = false } = this.options;
     const client = this.serviceOf(instance);
     const reporter = reporters.get(client) ?? new Reporter(client);
     reporters.set(client, reporter);
     this.pages = new PageServer({ client, reporter, instance: instance ?? 'default', actions });
+  }
+
+  onApplicationBootstrap(): void {
+    const { instance, actions = false, guards = [], path } = this.options;
     if (guards.length > 0) return;
     const what = actions ? 'see and force-release all locks' : 'see all locks';
-    new Logger('RedisLock').warn(
+    this.serviceOf(instance).warnings.warn(
+      'DASHBOARD_UNGUARDED',
       `LockDashboardModule: anyone who can reach "/${path}" can ${what}. Set "guards" to restrict access.`,
     );
   }

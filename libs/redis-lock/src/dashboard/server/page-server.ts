@@ -104,7 +104,7 @@ export class PageServer {
     if (error instanceof RefusedRequest) return error;
     if (isLockError(error))
       return { status: error.code === 'LOCK_ARGUMENT' ? 400 : error.httpStatus, message: error.message };
-    this.options.client.logger.warn(`The lock dashboard failed: ${inspect(error)}`);
+    this.options.client.warnings.warn('DASHBOARD_FAILED', `The lock dashboard failed: ${inspect(error)}`);
     return { status: 500, message: 'The request failed. See the server log.' };
   }
 

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { LockErrorCode, LockLossReason } from '../../shared/lock.errors.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { LockWarning, Warnings } from '../../shared/warnings.js';
 
 interface LockEvent {
   readonly key: string;
@@ -60,6 +60,8 @@ export interface LockEvents {
   renewalFailed: [LockEvent & { readonly fencingToken: number; readonly remainingMs: number; readonly cause: unknown }];
   /** A lock without `maxHold` has been held for a minute. The work takes long, or never returns. */
   heldLong: [LockEvent & { readonly fencingToken: number; readonly heldMs: number }];
+  /** A warning was logged. Those about the options are emitted a moment later, once you can be listening. */
+  warning: [LockWarning];
 }
 
 /**
@@ -67,7 +69,8 @@ export interface LockEvents {
  * called.
  */
 export class LockEventEmitter extends EventEmitter<LockEvents> {
-  constructor(private readonly logger: LockLogger) {
+  /** @internal */
+  constructor(private readonly warnings: Warnings) {
     super();
   }
 
@@ -84,9 +87,10 @@ export class LockEventEmitter extends EventEmitter<LockEvents> {
   }
 
   private complain(name: string, error: unknown): void {
-    this.logger.warn(
-      `A listener for the lock event "${name}" threw: ` +
-        `${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
-    );
+    const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const message = `A listener for the lock event "${name}" threw: ${what}`;
+    // Emitting it would call the same listener again.
+    if (name === 'warning') this.warnings.log('LISTENER_FAILED', message);
+    else this.warnings.warn('LISTENER_FAILED', message);
   }
 }

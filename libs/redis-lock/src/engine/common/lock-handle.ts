@@ -91,6 +91,13 @@ export abstract class LockHandle implements AsyncDisposable {
    */
   abstract inScope<T>(work: () => T): T;
 
+  /**
+   * The error of a warning that is set to `'throw'`. The call that holds this lock fails with it after its release,
+   * unless it has an error of its own.
+   * @internal
+   */
+  abstract get misuse(): Error | undefined;
+
   /** @internal */
   abstract markAsCall(caller: Caller | undefined): void;
 

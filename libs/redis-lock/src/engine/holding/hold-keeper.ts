@@ -2,7 +2,7 @@ import { isInContext, runOutsideContext } from '../../shared/async-context.js';
 import { elapsedUntil, now, type Moment } from '../../shared/clock.js';
 import { LinkedList } from '../../shared/linked-list.js';
 import type { LockLostError } from '../../shared/lock.errors.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import type { LockEventEmitter, LockEvents } from '../common/lock-events.js';
 import type { ReleaseOutcome } from '../common/lock-handle.js';
 import type { EngineParts } from '../common/parts.js';
@@ -27,7 +27,7 @@ export interface Waiter extends Asked {
 
 export interface HoldKeeperParts extends EngineParts {
   readonly events: LockEventEmitter;
-  readonly logger: LockLogger;
+  readonly warnings: Warnings;
   readonly monitor: Monitor;
   /** Opens the client's inbox, unless that has already happened. */
   readonly openInbox: () => void;
@@ -45,7 +45,7 @@ export class HoldKeeper implements HoldOwner {
 
   constructor(private readonly parts: HoldKeeperParts) {
     this.watchdog = new Watchdog(parts.store, parts.monitor, parts.openInbox, parts.standby);
-    this.overlaps = new OverlapWarnings(parts.logger);
+    this.overlaps = new OverlapWarnings(parts.warnings);
     this.commands = new LeaseCommands(parts, this.watchdog);
   }
 
@@ -132,7 +132,7 @@ export class HoldKeeper implements HoldOwner {
     this.ended(hold);
     if (isLast) lease.whenEnded?.();
     const { heldMs } = hold;
-    this.parts.logger.warn(`${error.message} It was held for ${Math.round(heldMs)} ms.`);
+    this.parts.warnings.warn('LOCK_LOST', `${error.message} It was held for ${Math.round(heldMs)} ms.`);
     this.parts.monitor.lost(key);
     hold.report?.ended({ outcome: 'lost', heldMs, loss: error });
     this.tell('lost', hold, { heldMs, reason: error.reason, cause: error.cause });

@@ -16,6 +16,10 @@ export class LockScope {
   caller: Caller | undefined;
   /** Whether it has ended while a nested call went on. */
   isOutlived = false;
+  /** The latest scope that entered the hold through this one. */
+  nested: LockScope | undefined;
+  /** See LockHandle.misuse. */
+  misuse: Error | undefined;
   /** The innermost transaction that it was entered in. */
   transaction: { readonly isOpen: boolean; keep(scope: LockScope): void } | undefined;
 
@@ -23,7 +27,9 @@ export class LockScope {
     readonly hold: Hold,
     /** The scope through which this one entered the hold. */
     readonly through: LockScope | undefined,
-  ) {}
+  ) {
+    if (through) through.nested = this;
+  }
 
   /** Calls that enter the hold from within this scope take turns here. */
   get inner(): Mutex {

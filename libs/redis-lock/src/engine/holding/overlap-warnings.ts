@@ -1,33 +1,46 @@
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import { labelOf } from '../common/key-name.js';
 import type { LockScope } from './lock-scope.js';
 
-/** Sites without a name are told apart by their keys, of which there may be any number. */
-const MAX_SITES = 200;
-
-/** Warns, once for each site, of nested calls that can run beside the call whose lock they have re-entered. */
+/**
+ * Warns, once for each site, of nested calls that can run beside the call whose lock they have re-entered. If that's to
+ * throw, the outer call fails: nobody may be waiting for the nested one.
+ */
 export class OverlapWarnings {
-  private readonly sites = new Set<string>();
-
-  constructor(private readonly logger: LockLogger) {}
+  constructor(private readonly warnings: Warnings) {}
 
   /** Call it when a scope has ended. */
   check(scope: LockScope): void {
     // When an Observable is unsubscribed from, nested ones end right after it, in the same step.
-    if (scope.hasNestedCall) void Promise.resolve().then(() => (scope.isOutlived = true));
-    const { through: parent, caller, hold } = scope;
-    if (!parent || !(parent.isOutlived || caller?.isListener?.())) return;
+    if (scope.hasNestedCall) void Promise.resolve().then(() => this.onOutlived(scope));
+    const { through: parent, caller } = scope;
+    if (parent && (parent.isOutlived || caller?.isListener?.())) this.report(scope, parent);
+  }
+
+  private onOutlived(scope: LockScope): void {
+    scope.isOutlived = true;
+    // When the nested call ends, it's too late to fail this one.
+    if (scope.nested?.running && this.warnings.throws('NESTED_CALL_NOT_AWAITED')) this.report(scope.nested, scope);
+  }
+
+  private report({ caller, hold }: LockScope, parent: LockScope): void {
     const inner = caller?.name ?? 'a nested call';
     const outer = parent.caller?.name ?? 'its caller';
-    const site = `${inner} ${outer} ${caller || parent.caller ? '' : labelOf(hold.key)}`;
-    if (this.sites.has(site) || this.sites.size >= MAX_SITES) return;
-    this.sites.add(site);
-    this.logger.warn(
-      parent.isOutlived
-        ? `Lock "${hold.key.text}": ${inner} was still running when ${outer} ended, so both were inside the lock at once. ` +
-            'Await the call, start it with locks.detached(), or give it "reentrant: false".'
-        : `Lock "${hold.key.text}": the event listener ${inner} re-entered the lock of ${outer}, so both can run at once. ` +
+    const once = `${inner} ${outer} ${caller || parent.caller ? '' : labelOf(hold.key)}`;
+    const error = parent.isOutlived
+      ? this.warnings.report(
+          'NESTED_CALL_NOT_AWAITED',
+          `Lock "${hold.key.text}": ${inner} was still running when ${outer} ended, so both were inside the lock at once. ` +
+            'Await the call, start it with locks.detached(), or give it "reentrant: false".',
+          { once },
+        )
+      : this.warnings.report(
+          'LISTENER_REENTERED',
+          `Lock "${hold.key.text}": the event listener ${inner} re-entered the lock of ${outer}, so both can run at once. ` +
             'Give the listener "reentrant: false", or "reentrant: true" if the event is always awaited.',
-    );
+          { once },
+        );
+    // A timer calls a scheduled task, and wouldn't handle its rejection.
+    if (error && (parent.through || !hold.settings.internal)) parent.misuse ??= error;
   }
 }

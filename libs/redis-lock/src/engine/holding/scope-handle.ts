@@ -59,6 +59,10 @@ export class ScopeHandle extends LockHandle {
     return this.scope.hold.checkLoss();
   }
 
+  override get misuse(): Error | undefined {
+    return this.scope.misuse;
+  }
+
   override inScope<T>(work: () => T): T {
     const { hold, through } = this.scope;
     // A nested call belongs to what is around it.

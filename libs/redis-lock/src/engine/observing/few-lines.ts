@@ -1,4 +1,5 @@
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
+import type { NoticeCode } from '../../shared/warning-codes.js';
 import { time } from '../../shared/time.js';
 
 /** How long one line per template has to do, in ms. */
@@ -11,7 +12,10 @@ const MOST_TEMPLATES = 500;
 export class FewLines {
   private readonly logged = new Map<string, { at: number; more: number }>();
 
-  constructor(private readonly logger: LockLogger) {}
+  constructor(
+    private readonly warnings: Warnings,
+    private readonly code: NoticeCode,
+  ) {}
 
   /** @param line what to log, given what to say about those that weren't logged. */
   log(template: string, line: (more: string) => string): void {
@@ -23,7 +27,8 @@ export class FewLines {
     if (this.logged.size >= MOST_TEMPLATES) this.logged.clear();
     this.logged.set(template, { at: time.now(), more: 0 });
     const { more = 0 } = last ?? {};
-    this.logger.warn(
+    this.warnings.warn(
+      this.code,
       line(more === 0 ? '' : ` There ${more === 1 ? 'was' : 'were'} ${more} more since the last warning.`),
     );
   }

@@ -1,9 +1,9 @@
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import type { AcquireTelemetry, ClientTelemetry, HoldTelemetry } from '../../shared/telemetry.js';
 
 /** Logs the life of every lock, for the option `debug`. */
-export function lifeLog(logger: LockLogger): ClientTelemetry {
-  const log = (key: string, what: string): void => logger.debug?.(`Lock "${key}" ${what}`);
+export function lifeLog(warnings: Warnings): ClientTelemetry {
+  const log = (key: string, what: string): void => warnings.debug(`Lock "${key}" ${what}`);
   const hold = (key: string): HoldTelemetry => ({
     renewalFailed: (cause) => log(key, `wasn't renewed, retrying: ${String(cause)}`),
     ended: ({ outcome, heldMs }) => log(key, `${ENDS[outcome]} after ${inMs(heldMs)}`),

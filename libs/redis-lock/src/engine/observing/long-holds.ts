@@ -1,4 +1,4 @@
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import { labelOf, type KeyName } from '../common/key-name.js';
 import { FewLines } from './few-lines.js';
 
@@ -6,8 +6,8 @@ import { FewLines } from './few-lines.js';
 export class LongHolds {
   private readonly lines: FewLines;
 
-  constructor(logger: LockLogger) {
-    this.lines = new FewLines(logger);
+  constructor(warnings: Warnings) {
+    this.lines = new FewLines(warnings, 'LONG_HOLD');
   }
 
   log(key: KeyName, heldMs: number): void {

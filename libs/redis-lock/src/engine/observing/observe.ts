@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import type { Deadlines } from '../../shared/deadlines.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import type { LockTelemetry, ObservedClient } from '../../shared/telemetry.js';
 import type { LockStore } from '../../store/lock-store.js';
 import type { ClientSettings } from '../common/settings.js';
@@ -23,7 +23,7 @@ interface Parts {
   readonly store: LockStore;
   readonly deadlines: Deadlines;
   readonly settings: ClientSettings;
-  readonly logger: LockLogger;
+  readonly warnings: Warnings;
   /** What telemetry may ask the client. */
   readonly client: Omit<ObservedClient, 'name'>;
 }
@@ -31,11 +31,12 @@ interface Parts {
 /** Creates the monitor of a client, and connects it to everyone who listens. */
 export function observe(
   { name, telemetry }: Observers,
-  { store, deadlines, settings, logger, client }: Parts,
+  { store, deadlines, settings, warnings, client }: Parts,
 ): Monitor {
-  const complain = onceIn(logger);
+  const complain = (error: unknown): void =>
+    warnings.warn('TELEMETRY_FAILED', `Lock telemetry threw: ${inspect(error)}`, { once: 'client' });
   const audience = new Audience(name, complain);
-  if (settings.debug) audience.join(lifeLog(logger));
+  if (settings.debug) audience.join(lifeLog(warnings));
   if (telemetry) {
     const [problems, renewalLag] = [() => client.problems(), () => client.renewalLag()];
     audience.join(telemetry.observe({ name, problems, renewalLag }));
@@ -43,8 +44,8 @@ export function observe(
   const monitor = new Monitor({
     audience,
     traces: new HolderTraces(store, deadlines),
-    slowWaits: new SlowWaits(settings.slowWaitMs, logger),
-    longHolds: new LongHolds(logger),
+    slowWaits: new SlowWaits(settings.slowWaitMs, warnings),
+    longHolds: new LongHolds(warnings),
     complain,
   });
   store.observe?.({
@@ -54,13 +55,4 @@ export function observe(
     answered: (command) => monitor.answered(command),
   });
   return monitor;
-}
-
-/** Logs the first error of a telemetry. */
-function onceIn(logger: LockLogger): (error: unknown) => void {
-  let isLogged = false;
-  return (error) => {
-    if (!isLogged) logger.warn(`Lock telemetry threw: ${inspect(error)}`);
-    isLogged = true;
-  };
 }

@@ -1,4 +1,4 @@
-import type { LockLogger } from '../../shared/logger.js';
+import type { Warnings } from '../../shared/warnings.js';
 import { FewLines } from './few-lines.js';
 
 /** A caller that has waited for a lock. */
@@ -19,9 +19,9 @@ export class SlowWaits {
   /** @param slowMs see the option `slowWait`. */
   constructor(
     private readonly slowMs: number,
-    logger: LockLogger,
+    warnings: Warnings,
   ) {
-    this.lines = new FewLines(logger);
+    this.lines = new FewLines(warnings, 'SLOW_WAIT');
   }
 
   isSlow(waitedMs: number): boolean {

@@ -7,6 +7,8 @@ import type { LockHandle } from '../../engine/common/lock-handle.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { LockBusyError, LockTimeoutError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
+import type { LockWarningCode } from '../../shared/warning-codes.js';
+import { LockWarningError } from '../../shared/warnings.js';
 import { rawResponse, whileConnected } from '../handlers/locked-handler.interceptor.js';
 import type { LockService } from '../service/lock.service.js';
 import { refusal } from './idempotency-key.js';
@@ -28,7 +30,8 @@ export interface ExchangeParts {
   readonly next: CallHandler;
   /** The interceptors around the handler. They close it when they stop waiting, as after a timeout. */
   readonly outside: Pick<Subscriber<unknown>, 'closed'>;
-  readonly warn: (message: string) => void;
+  /** @throws LockWarningError */
+  readonly warn: (code: LockWarningCode, message: string) => void;
 }
 
 /** Leaves the idempotent call without storing anything. */
@@ -59,7 +62,13 @@ export class IdempotentExchange {
       };
       this.answer(passOn).then(resolve, (error: Error) => {
         if (!isPassedOn) reject(error);
-        else this.parts.warn(`the response was sent, but a retry may run the handler again. ${String(error)}`);
+        // A misuse is in the log already, and has kept nothing from being stored.
+        else if (!(error instanceof LockWarningError)) {
+          this.parts.warn(
+            'RESULT_NOT_RECORDED',
+            `the response was sent, but a retry may run the handler again. ${String(error)}`,
+          );
+        }
       });
     });
   }
@@ -120,7 +129,8 @@ export class IdempotentExchange {
         stored.noResult === 'tooLarge'
           ? `It needs more than ${maxBytes} bytes: raise "maxBytes", or respond with an id`
           : 'It failed or was cut off after the handler had succeeded; only a plain-data result can be replayed then';
-      warn(`the response wasn't stored, so retries get a 409. ${why}.`);
+      const code = stored.noResult === 'tooLarge' ? 'RESULT_TOO_LARGE' : 'RESPONSE_INCOMPLETE';
+      warn(code, `the response wasn't stored, so retries get a 409. ${why}.`);
     }
     return stored;
   }
@@ -136,6 +146,7 @@ export class IdempotentExchange {
     if (outside.closed || this.raw.headersSent) return undefined;
     if (identity.isPartial || (!isKnown && (content !== '' || stored.content === null))) {
       warn(
+        'BODY_NOT_COMPARED',
         "replayed a response although the request bodies couldn't be fully compared. If an interceptor reads the " +
           'body, put its @UseInterceptors above @IdempotentHandler.',
       );

@@ -10,6 +10,7 @@ import { from, Observable, of, tap } from 'rxjs';
 import type { IdempotentOptions } from '../../client/options/idempotent-options.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
+import type { LockWarningCode } from '../../shared/warning-codes.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import { placeOf } from '../locked/decorated-method.js';
@@ -45,7 +46,7 @@ export function idempotentHandlerInterceptor(
       const { options: asked, inNamespace } = inClass(context.getClass());
       const keys = namesOfKey(given).map((name) => inNamespace(keyOf(request, name)) as LockKey);
       const locks = refuseEmptyMock(this.locks, where);
-      const warn = (message: string): void => locks.logger.warn(`${where}: ${message}`);
+      const warn = (code: LockWarningCode, message: string): void => locks.warnings.warn(code, `${where}: ${message}`);
       return new Observable((outside) => {
         if (results.has(request)) return of(results.get(request)).subscribe(outside);
         const exchange = new IdempotentExchange({ locks, keys, options: asked, context, next, outside, warn });

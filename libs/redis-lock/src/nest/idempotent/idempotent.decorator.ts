@@ -55,10 +55,12 @@ export function Idempotent<Args extends unknown[] = never>(
         where,
       );
     }
-    const keyOf = compileMethodKey(key as MethodKey, original, where);
+    const doubts: string[] = [];
+    const keyOf = compileMethodKey(key as MethodKey, original, where, doubts);
     const inClass = withClassDefaults(checked);
     lockMethod(method, {
       key,
+      doubts,
       options: checked,
       instance,
       hasClassDefaults: true,

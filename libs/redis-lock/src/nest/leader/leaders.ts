@@ -1,4 +1,3 @@
-import type { OnApplicationBootstrap } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import type { ElectionCallbacks } from '../../client/kinds/leader-term.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
@@ -9,7 +8,7 @@ import { refuseEmptyMock } from '../service/mocked-service.js';
 import { candidacyOf, type Candidacy } from './leader.decorator.js';
 
 /** Starts the elections of an instance's `@Leader` providers. The service ends them when it shuts down. */
-export class Leaders implements OnApplicationBootstrap {
+export class Leaders {
   constructor(
     private readonly modules: ModulesContainer,
     private readonly locks: LockService,
@@ -17,7 +16,7 @@ export class Leaders implements OnApplicationBootstrap {
     private readonly instance: string | undefined,
   ) {}
 
-  onApplicationBootstrap(): void {
+  start(): void {
     // A provider with an alias is listed twice.
     for (const [provider, { key, options }] of new Map(this.candidates())) {
       refuseEmptyMock(this.locks, `${provider.constructor.name}.onElected`).elect(key, {

@@ -145,11 +145,16 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
       'when',
     ]);
     const { onBusy = 'throw', returns, instance, when, ...lockOptions } = checked;
-    const keyOf = blameRequest(compileMethodKey(key as MethodKey, original, where), () => descriptor.value as object);
+    const doubts: string[] = [];
+    const keyOf = blameRequest(
+      compileMethodKey(key as MethodKey, original, where, doubts),
+      () => descriptor.value as object,
+    );
     const kind = returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), returns);
     const inClass = withClassDefaults(lockOptions);
     lockMethod(method, {
       key,
+      doubts,
       options: checked,
       instance,
       hasClassDefaults: true,

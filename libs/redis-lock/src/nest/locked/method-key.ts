@@ -1,6 +1,5 @@
 import { inspect } from 'node:util';
 import 'reflect-metadata';
-import { Logger } from '@nestjs/common';
 import { METHOD_METADATA } from '@nestjs/common/constants.js';
 import { LockKey, type LockKeys } from '../../client/key/lock-key.js';
 import { KeyTemplate } from '../../client/key/key-template.js';
@@ -19,15 +18,17 @@ export type MethodKey<Args extends unknown[] = never[]> =
 /**
  * Compiles the key of a method into a function that returns the key of each call. Templates are checked here, when the
  * class is defined; their values are checked at each call.
+ * @param doubts collects warnings about renamed parameters, because no client exists yet to log them.
  * @throws LockArgumentError if a template is malformed, or names a parameter that doesn't exist.
  */
 export function compileMethodKey(
   key: MethodKey,
   method: Method,
   where: string,
+  doubts: string[] = [],
 ): (args: readonly unknown[]) => LockKeys {
   if (typeof key === 'function') return (args) => callKeyFunction(key, args, where);
-  if (typeof key === 'string') return compileTemplate(key, method, where);
+  if (typeof key === 'string') return compileTemplate(key, method, where, doubts);
   if (!Array.isArray(key)) {
     throw new LockArgumentError(
       `${where}: the key must be a template, an array of templates or a function of the arguments.`,
@@ -35,21 +36,26 @@ export function compileMethodKey(
     );
   }
   const keys = (key as readonly (string | LockKey)[]).map((each) =>
-    each instanceof LockKey ? () => each : compileTemplate(each, method, where),
+    each instanceof LockKey ? () => each : compileTemplate(each, method, where, doubts),
   );
   if (keys.length === 0)
     throw new LockArgumentError(`${where}: the array of keys is empty. Pass at least one key.`, where);
   return (args) => keys.map((keyOf) => keyOf(args));
 }
 
-function compileTemplate(key: string, method: Method, where: string): (args: readonly unknown[]) => LockKey {
+function compileTemplate(
+  key: string,
+  method: Method,
+  where: string,
+  doubts: string[],
+): (args: readonly unknown[]) => LockKey {
   if (typeof key !== 'string')
     throw new LockArgumentError(`${where}: each key must be a template or a lockKey\`…\`.`, where);
   const template = KeyTemplate.parse(key, where);
   const parameters = parametersOf(method);
   const isOpen = parameters?.at(-1)?.rest === true || readsArguments(method);
   const roots = new Map(
-    template.placeholders.map(({ root }) => [root, rootReader(root, parameters, isOpen, key, where)]),
+    template.placeholders.map(({ root }) => [root, rootReader(root, parameters, isOpen, key, where, doubts)]),
   );
   return (args) => template.fill((root) => roots.get(root)?.(args));
 }
@@ -123,6 +129,7 @@ function rootReader(
   isOpen: boolean,
   template: string,
   where: string,
+  doubts: string[],
 ): (args: readonly unknown[]) => unknown {
   if (/^\d+$/.test(root)) {
     const index = Number(root);
@@ -149,7 +156,7 @@ function rootReader(
     );
   }
   if (mayHaveMoved(root, parameters ?? [])) {
-    new Logger('RedisLock').warn(
+    doubts.push(
       `${where}: <${root}> of "${template}" may name the wrong argument, because a bundler seems to have renamed ` +
         'the parameters. Use their positions, as <0>.',
     );

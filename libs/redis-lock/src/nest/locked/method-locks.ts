@@ -11,6 +11,8 @@ export interface MethodLock {
   readonly decorator: string;
   /** A template, several templates, or a function. */
   readonly key: unknown;
+  /** Warnings about its key from when the class was defined. The module reports them at startup. */
+  readonly doubts?: readonly string[];
   readonly options: object;
   /** What follows the template of `key` in the template of its locks. */
   readonly suffix?: string;

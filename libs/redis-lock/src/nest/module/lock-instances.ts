@@ -4,24 +4,55 @@ import { LockService } from '../service/lock.service.js';
 /** The lock services of one application. */
 export class LockInstances {
   private readonly names = new Map<LockService, string | undefined>();
+  private readonly lastSteps: (() => void)[] = [];
   private starting = 0;
+  private hasFailed = false;
 
-  /** Adds a service, unless a test has replaced it with a mock. Logs a warning if it duplicates another one. */
-  add(locks: unknown, name: string | undefined): void {
-    if (!(locks instanceof LockService) || this.names.has(locks)) return;
-    const { prefix } = locks.parts.settings;
-    if ([...this.names].some(([other, its]) => its === name && other.parts.settings.prefix === prefix)) {
-      locks.logger.warn(
-        `${forRootOf(name)} is imported more than once. On the same Redis, a nested call from one module into another can wait for its own lock. ` +
-          'Import it once, in the root module, or give each import its own "name".',
-      );
-    }
+  /** Adds a service, unless a test has replaced it with a mock. */
+  async add(locks: unknown, name: string | undefined): Promise<void> {
+    if (!(locks instanceof LockService)) return;
     this.names.set(locks, name);
+    if (this.hasFailed) await locks.close();
+  }
+
+  /** Runs a step of the startup. If it throws, all services close, because Nest then calls no shutdown hook. */
+  async start<T>(step: () => T): Promise<T> {
+    try {
+      return step();
+    } catch (error) {
+      this.hasFailed = true;
+      await Promise.allSettled([...this.names.keys()].map(async (locks) => locks.close()));
+      throw error;
+    }
+  }
+
+  /** Runs a step of the startup after the hooks of all other modules. */
+  startLast(step: () => void): void {
+    this.lastSteps.push(step);
+  }
+
+  /** Warns if a service duplicates an earlier one. */
+  warnOfDuplicate(locks: LockService): void {
+    if (!this.names.has(locks)) return;
+    const name = this.names.get(locks);
+    const prefixOf = (service: LockService): string => service.parts.settings.prefix;
+    const [first] =
+      [...this.names].find(
+        ([other, its]) => its === name && (other === locks || prefixOf(other) === prefixOf(locks)),
+      ) ?? [];
+    if (first === locks) return;
+    locks.warnings.warn(
+      'DUPLICATE_MODULE',
+      `${forRootOf(name)} is imported more than once. On the same Redis, a nested call from one module into another can wait for its own lock. ` +
+        'Import it once, in the root module, or give each import its own "name".',
+      { once: 'import' },
+    );
   }
 
   /** Counts the modules that have been initialized, but not yet bootstrapped. */
-  countStarting(change: 1 | -1): void {
+  async countStarting(change: 1 | -1): Promise<void> {
     this.starting += change;
+    if (this.starting === 0) for (const step of this.lastSteps.splice(0)) await this.start(step);
     for (const { tasks } of this.names.keys()) tasks.isStarting = this.starting > 0;
   }
 

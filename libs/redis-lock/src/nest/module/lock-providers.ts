@@ -2,14 +2,13 @@ import type { DynamicModule, Provider } from '@nestjs/common';
 import { APP_INTERCEPTOR, ModulesContainer } from '@nestjs/core';
 import { LockHttpInterceptor } from '../http/lock-http.interceptor.js';
 import { HTTP_ANSWERS, resolveHttp } from '../http/http-answers.js';
-import { decoratedLocks, LockReport } from './lock-report.js';
+import { decoratedLocks } from './lock-report.js';
 import { checkInstanceName, getLockServiceToken } from '../service/lock-service-token.js';
 import { LockService } from '../service/lock.service.js';
-import { ScheduledTasks } from '../schedule/scheduled-tasks.js';
 import type { RedisLockModuleOptions } from '../service/module-options.js';
 import { LockInstances } from './lock-instances.js';
 import { RedisLockLastModule } from './shutdown.modules.js';
-import { Leaders } from '../leader/leaders.js';
+import { LockStartup } from './lock-startup.js';
 
 /**
  * Adds the providers of an instance to a module.
@@ -26,30 +25,18 @@ export function withLockProviders(
     {
       provide: token,
       // Injecting HTTP_ANSWERS validates it first: if it's invalid, the app must fail before anything connects.
-      inject: [optionsToken, ModulesContainer, ...(name === undefined ? [HTTP_ANSWERS] : [])],
-      useFactory: (options: RedisLockModuleOptions, modules: ModulesContainer) =>
-        new LockService(options, name, decoratedLocks(modules, name)),
-    },
-    {
-      provide: LockReport,
-      inject: [ModulesContainer, token],
-      useFactory: (modules: ModulesContainer, locks: LockService) => new LockReport(modules, name, locks),
-    },
-    {
-      provide: ScheduledTasks,
-      inject: [ModulesContainer, token],
-      useFactory: (modules: ModulesContainer, locks: LockService) => new ScheduledTasks(modules, locks, name),
-    },
-    {
-      provide: Leaders,
-      inject: [ModulesContainer, token],
-      useFactory: (modules: ModulesContainer, locks: LockService) => new Leaders(modules, locks, name),
+      inject: [optionsToken, ModulesContainer, LockInstances, ...(name === undefined ? [HTTP_ANSWERS] : [])],
+      useFactory: async (options: RedisLockModuleOptions, modules: ModulesContainer, instances: LockInstances) =>
+        instances.start(() => new LockService(options, name, decoratedLocks(modules, name))),
     },
     {
       // A provider of its own, so that it also sees a service that a test has put in place of ours.
-      provide: 'REDIS_LOCK_REGISTRATION',
-      inject: [LockInstances, token],
-      useFactory: (instances: LockInstances, locks: unknown) => instances.add(locks, name),
+      provide: LockStartup,
+      inject: [ModulesContainer, LockInstances, token],
+      useFactory: async (modules: ModulesContainer, instances: LockInstances, locks: LockService) => {
+        await instances.add(locks, name);
+        return new LockStartup(modules, instances, locks, name);
+      },
     },
     { provide: APP_INTERCEPTOR, useClass: LockHttpInterceptor },
   ];

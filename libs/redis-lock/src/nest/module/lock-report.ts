@@ -1,4 +1,4 @@
-import { Logger, type OnApplicationBootstrap } from '@nestjs/common';
+import { Logger } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { lockDefaultsOf } from '../locked/lock-defaults.decorator.js';
 import { methodName, placeOf } from '../locked/decorated-method.js';
@@ -8,6 +8,7 @@ import { classesIn } from '../service/classes-in.js';
 import type { LockService } from '../service/lock.service.js';
 import { callerWithoutInterceptors } from '../locked/without-interceptors.js';
 import { sharedResultWarnings } from '../idempotent/shared-results.js';
+import { isMock } from '../service/mocked-service.js';
 import { isScheduled } from '../schedule/schedule.js';
 
 /** The decorators that work through an interceptor. */
@@ -17,7 +18,7 @@ const INTERCEPTORS = ['@LockedHandler', '@IdempotentHandler'];
  * Logs at startup, at debug level, which methods are locked, with their keys and options, and tells the telemetry. Logs a warning for methods
  * that Nest calls without the interceptor that would lock them, and for tasks without a schedule.
  */
-export class LockReport implements OnApplicationBootstrap {
+export class LockReport {
   private readonly logger = new Logger('RedisLock');
 
   constructor(
@@ -27,16 +28,22 @@ export class LockReport implements OnApplicationBootstrap {
     private readonly locks: LockService,
   ) {}
 
-  onApplicationBootstrap(): void {
-    for (const warning of sharedResultWarnings(classesIn(this.modules), this.instance)) this.logger.warn(warning);
+  /** @throws LockWarningError */
+  start(): void {
+    if (isMock(this.locks)) return;
+    const { warnings } = this.locks;
+    for (const warning of sharedResultWarnings(classesIn(this.modules), this.instance))
+      warnings.warn('DUPLICATE_IDEMPOTENT_KEY', warning);
     for (const type of classesIn(this.modules)) {
       for (const [name, locks] of methodLocksOf(type)) {
         const own = locks.filter(({ instance }) => instance === this.instance);
         for (const lock of own) {
+          for (const doubt of lock.doubts ?? []) warnings.warn('PARAMETER_RENAMED', doubt, { once: doubt });
           const isTask = lock.task !== undefined;
           const options: LockOptions = lock.options;
           if (isTask && !options.minHold && !isScheduled(type.prototype as object, name)) {
-            this.logger.warn(
+            warnings.warn(
+              'TASK_NOT_SCHEDULED',
               `${placeOf(lock.decorator, type, name)}: the method has no @Cron, @Interval or @Timeout, so several nodes can run it ` +
                 'for the same tick. Move @CronLocked to the scheduled method, or set "minHold".',
             );
@@ -50,7 +57,8 @@ export class LockReport implements OnApplicationBootstrap {
         const caller = callerWithoutInterceptors(type, name);
         for (const { decorator } of caller === undefined ? [] : own) {
           if (!INTERCEPTORS.includes(decorator)) continue;
-          this.logger.warn(
+          warnings.warn(
+            'HANDLER_NOT_INTERCEPTED',
             `${placeOf(decorator, type, name)} does nothing: ${caller} calls it without interceptors. ` +
               `Use ${decorator.replace('Handler', '')}.`,
           );

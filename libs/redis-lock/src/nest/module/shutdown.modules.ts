@@ -19,12 +19,12 @@ import { IS_NEST_10 } from '../../compat/nest-10.js';
 abstract class OutermostModule implements OnModuleInit, OnApplicationBootstrap {
   protected abstract readonly instances: LockInstances;
 
-  onModuleInit(): void {
-    this.instances.countStarting(1);
+  async onModuleInit(): Promise<void> {
+    await this.instances.countStarting(1);
   }
 
-  onApplicationBootstrap(): void {
-    this.instances.countStarting(-1);
+  async onApplicationBootstrap(): Promise<void> {
+    await this.instances.countStarting(-1);
   }
 }
 

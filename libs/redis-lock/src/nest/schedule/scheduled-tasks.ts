@@ -1,4 +1,4 @@
-import type { OnApplicationBootstrap, OnApplicationShutdown, Type } from '@nestjs/common';
+import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { methodName } from '../locked/decorated-method.js';
 import { methodLocksOf } from '../locked/method-locks.js';
@@ -8,16 +8,12 @@ import type { ScheduledTask } from '../../client/tasks/scheduled-task.js';
 import { CronTimes, cronTimesOf } from './cron-times.js';
 import { classesIn, providersIn } from '../service/classes-in.js';
 import type { LockService } from '../service/lock.service.js';
-import { time } from '../../shared/time.js';
 import { needsCron } from '../../client/tasks/task-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { isMock } from '../service/mocked-service.js';
 import { TaskMethod } from './task-method.js';
 import type { CronJobLike } from '../../client/tasks/task-watch.js';
 import { injectedService } from '../locked/locked-method.js';
-
-/** How long to wait for the jobs of @nestjs/schedule after the application has started, in ms. */
-const JOBS_WITHIN_MS = 10_000;
 
 interface Task {
   readonly task: ScheduledTask;
@@ -32,9 +28,8 @@ interface Task {
  * Lets the locks of an instance know when its scheduled tasks are due. Logs a warning at startup if a task's name or
  * `minHold` looks like a mistake.
  */
-export class ScheduledTasks implements OnApplicationBootstrap, OnApplicationShutdown {
+export class ScheduledTasks {
   private readonly times: CronTimes;
-  private timer: NodeJS.Timeout | undefined;
 
   constructor(
     private readonly modules: ModulesContainer,
@@ -46,19 +41,25 @@ export class ScheduledTasks implements OnApplicationBootstrap, OnApplicationShut
     cronTimesOf.set(locks, this.times);
   }
 
-  onApplicationBootstrap(): void {
+  /** @throws LockArgumentError */
+  start(): void {
     if (isMock(this.locks)) return;
     this.locks.tasks.findJob = (name): CronJobLike | undefined => this.times.jobNamed(name);
-    const tasks = [...this.tasks()];
-    for (const task of tasks) this.register(task);
-    for (const { task, method, schedule } of tasks)
-      task.warnOfSkippedTicks(this.locks.logger, method, schedule.intervalMs);
-    const ofCron = tasks.filter(({ schedule }) => schedule.cron !== undefined);
-    if (ofCron.length > 0) this.whenJobsAreThere(() => this.checkPeriods(ofCron), 1);
+    for (const task of this.tasks()) this.register(task);
   }
 
-  onApplicationShutdown(): void {
-    time.clearTimeout(this.timer);
+  /**
+   * Call it once @nestjs/schedule has created its jobs.
+   * @throws LockWarningError
+   */
+  checkPeriods(): void {
+    if (isMock(this.locks)) return;
+    for (const { task, method, schedule } of this.tasks()) {
+      const time = schedule.cron && this.times.of(schedule.cron);
+      const periods = [schedule.intervalMs, time && shortestPeriod(time)];
+      const tooLong = periods.map((ms) => task.warnOfSkippedTicks(this.locks.warnings, method, ms)).find(Boolean);
+      if (tooLong) throw tooLong;
+    }
   }
 
   private register({ task, method, schedule: { cron }, type, name }: Task): void {
@@ -92,20 +93,6 @@ export class ScheduledTasks implements OnApplicationBootstrap, OnApplicationShut
           yield { task, method: methodName(type, name), schedule, type, name };
         }
       }
-    }
-  }
-
-  /** Which of the two modules starts first depends on the order of their imports. */
-  private whenJobsAreThere(then: () => void, waitMs: number): void {
-    if (this.times.areKnown) return then();
-    if (waitMs > JOBS_WITHIN_MS) return;
-    this.timer = time.setTimeout(() => this.whenJobsAreThere(then, waitMs * 2), waitMs).unref();
-  }
-
-  private checkPeriods(tasks: readonly Task[]): void {
-    for (const { task, method, schedule } of tasks) {
-      const time = schedule.cron && this.times.of(schedule.cron);
-      task.warnOfSkippedTicks(this.locks.logger, method, time && shortestPeriod(time));
     }
   }
 }

@@ -42,14 +42,16 @@ export class LockService
   }
 
   /**
-   * Logs a warning if nothing listens for SIGTERM. Nest calls this, for an application without a server before
+   * Emits the warnings about the options, and warns if nothing listens for SIGTERM. Nest calls this, for an application without a server before
    * anybody could call `enableShutdownHooks()`.
    */
   onApplicationBootstrap(): void {
+    this.warnings.emitEarly();
     if (process.env['NODE_ENV'] === 'test') return;
     time.setImmediate(() => {
-      if (process.listenerCount('SIGTERM') > 0) return;
-      this.logger.warn(
+      if (process.listenerCount('SIGTERM') > 0 || this.closing) return;
+      this.warnings.warn(
+        'SHUTDOWN_HOOKS_OFF',
         'Shutdown hooks are off, so locks stay held after SIGTERM until they expire. Call app.enableShutdownHooks().',
       );
     });

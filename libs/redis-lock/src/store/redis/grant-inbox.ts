@@ -1,5 +1,5 @@
 import { unescape } from 'node:querystring';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Notices } from '../../shared/warnings.js';
 import { BEFORE_PERMITS, FORCED, REMOVED } from '../layout.js';
 import type { GrantInbox, GrantListener } from '../lock-store.js';
 import type { Servers } from './connection/servers.js';
@@ -10,7 +10,7 @@ export interface RedisGrantInboxOptions {
   readonly prefix: string;
   readonly instance: string;
   readonly commandTimeoutMs: number;
-  readonly logger: LockLogger;
+  readonly warnings: Notices;
   readonly servers: Servers;
   readonly listener: GrantListener;
 }
@@ -51,7 +51,8 @@ export class RedisGrantInbox implements GrantInbox {
 
   private refuse(error: Error): void {
     this.usable = false;
-    this.options.logger.warn(
+    this.options.warnings.warn(
+      'PUBSUB_REFUSED',
       `Redis refuses pub/sub (${error.message.trim()}), so waiters fall back to polling. Grant SUBSCRIBE, ` +
         `PUBLISH and the channels "${inboxPrefix(this.options.prefix)}*" to this user.`,
     );

@@ -1,6 +1,6 @@
 import { now, type Moment } from '../../shared/clock.js';
 import type { LockProblem } from '../../shared/health.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Notices } from '../../shared/warnings.js';
 import type {
   AcquireCommand,
   AcquireReply,
@@ -62,7 +62,7 @@ export interface RedisLockStoreOptions {
   readonly login?: Login | undefined;
   readonly prefix: string;
   readonly commandTimeoutMs: number;
-  readonly logger: LockLogger;
+  readonly warnings: Notices;
   /** How many replicas locks will wait for, as far as is known. If set, we check at the start whether they can. */
   readonly acks?: readonly Ack[];
   /** The client's option of that name. */
@@ -104,9 +104,9 @@ export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsu
 
   /** @throws LockArgumentError if `connection` is invalid. */
   constructor(private readonly options: RedisLockStoreOptions) {
-    const { connection, commandTimeoutMs, logger, acks = [] } = options;
+    const { connection, commandTimeoutMs, warnings, acks = [] } = options;
     const scripts = [...SCRIPTS, ...SHARE_SCRIPTS, ...ANSWER_SCRIPTS, ...TRACE_SCRIPTS, ...ADMIN_SCRIPTS];
-    const shared = { commands: this.commands, commandTimeoutMs, logger, common: onceEach(logger), scripts, acks };
+    const shared = { commands: this.commands, commandTimeoutMs, warnings, common: onceEach(warnings), scripts, acks };
     this.fence = tokenCounterKey(options.prefix);
     const batching = { script: batchScript, fence: this.fence, mayBlock: options.watchdog === 'thread' };
     this.servers = isCluster(connection)
@@ -188,9 +188,9 @@ export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsu
   }
 
   grants(instance: string, listener: GrantListener): GrantInbox {
-    const { prefix, commandTimeoutMs, logger } = this.options;
+    const { prefix, commandTimeoutMs, warnings } = this.options;
     const { servers } = this;
-    const inbox = new RedisGrantInbox({ prefix, instance, commandTimeoutMs, logger, servers, listener });
+    const inbox = new RedisGrantInbox({ prefix, instance, commandTimeoutMs, warnings, servers, listener });
     this.opened.add(inbox);
     return inbox;
   }

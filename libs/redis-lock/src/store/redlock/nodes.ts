@@ -1,5 +1,5 @@
 import { Deadlines } from '../../shared/deadlines.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Notices } from '../../shared/warnings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ScriptText } from '../redis/capabilities/adapt-script.js';
 import type { ObservedCommands } from '../redis/server/observed-commands.js';
@@ -17,7 +17,7 @@ export interface NodesOptions {
   /** How long one node may take to answer, in ms. */
   readonly timeoutMs: number;
   readonly commandTimeoutMs: number;
-  readonly logger: LockLogger;
+  readonly warnings: Notices;
   readonly scripts: readonly ScriptText[];
   readonly batching: Batching;
   readonly commands: ObservedCommands;
@@ -32,20 +32,22 @@ export class Nodes {
   readonly missed = new MissedReleases();
 
   /** @throws LockArgumentError if a source is invalid. */
-  constructor({ sources, logins, timeoutMs, commandTimeoutMs, logger, scripts, batching, commands }: NodesOptions) {
+  constructor({ sources, logins, timeoutMs, commandTimeoutMs, warnings, scripts, batching, commands }: NodesOptions) {
     this.timeoutMs = timeoutMs;
     this.majority = Math.floor(sources.length / 2) + 1;
-    const common = onceEach(logger);
+    const common = onceEach(warnings);
     const opened: RedisConnection[] = [];
     this.all = opened;
     try {
       for (const [index, source] of sources.entries()) {
-        const named = { warn: (message: string) => logger.warn(`Node ${index + 1} of ${sources.length}: ${message}`) };
+        const named: Notices = {
+          warn: (code, message) => warnings.warn(code, `Node ${index + 1} of ${sources.length}: ${message}`),
+        };
         const node: RedisConnection = new RedisConnection({
           source,
           login: logins?.[index],
           commandTimeoutMs,
-          logger: named,
+          warnings: named,
           common,
           scripts,
           batching,

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import type { LockProblem } from '../../shared/health.js';
-import type { LockLogger } from '../../shared/logger.js';
+import type { Notices } from '../../shared/warnings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type {
   AcquireCommand,
@@ -60,7 +60,7 @@ export interface RedlockStoreOptions {
   readonly fencing: boolean;
   /** The client's option of that name. */
   readonly watchdog?: 'main' | 'thread';
-  readonly logger: LockLogger;
+  readonly warnings: Notices;
 }
 
 type Keys = readonly [lock: string, queue: string, fence: string];
@@ -99,7 +99,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
 
   /** @throws LockArgumentError unless `nodes` is an odd number of different servers, at least 3. */
   constructor(private readonly options: RedlockStoreOptions) {
-    const { prefix, nodeTimeoutMs, commandTimeoutMs, fencing, logger } = options;
+    const { prefix, nodeTimeoutMs, commandTimeoutMs, fencing, warnings } = options;
     const sources = checkNodes(options.nodes);
     this.fence = tokenCounterKey(prefix);
     const nodes = new Nodes({
@@ -107,7 +107,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       logins: options.logins,
       timeoutMs: nodeTimeoutMs,
       commandTimeoutMs,
-      logger,
+      warnings,
       scripts: SCRIPTS,
       batching: {
         script: batchScript,
@@ -171,9 +171,9 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   }
 
   grants(instance: string, listener: GrantListener): GrantInbox {
-    const { prefix, commandTimeoutMs, logger } = this.options;
+    const { prefix, commandTimeoutMs, warnings } = this.options;
     const { nodes } = this.parts;
-    const inbox = new WakeInbox({ prefix, instance, commandTimeoutMs, logger, nodes, listener });
+    const inbox = new WakeInbox({ prefix, instance, commandTimeoutMs, warnings, nodes, listener });
     this.opened.add(inbox);
     return inbox;
   }

@@ -38,8 +38,8 @@ export class WakeInbox implements GrantInbox {
       opened: () => this.nodeOpened(),
       refused: () => undefined,
     };
-    const logger = onceEach(options.logger);
-    this.inboxes = options.nodes.all.map((servers) => new RedisGrantInbox({ ...options, logger, servers, listener }));
+    const warnings = onceEach(options.warnings);
+    this.inboxes = options.nodes.all.map((servers) => new RedisGrantInbox({ ...options, warnings, servers, listener }));
   }
 
   get generation(): number {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { toUnavailable } from '../errors/redis-errors.js';
 import { digestOf, type Script } from '../scripts/script.js';
 import { adaptScript, type ScriptText } from './adapt-script.js';
@@ -15,7 +15,7 @@ export interface ScriptAdapterOptions {
   readonly scripts: readonly ScriptText[];
   readonly call: Probed['call'];
   /** Logs each message once. */
-  readonly logger: LockLogger;
+  readonly warnings: Notices;
 }
 
 const SHARDED =
@@ -93,7 +93,7 @@ export class ScriptAdapter {
   }
 
   private adopt(found: Capabilities): void {
-    const { scripts, ownSlot, logger } = this.options;
+    const { scripts, ownSlot, warnings } = this.options;
     if (!isDeepStrictEqual(found, this.capabilities)) {
       this.capabilities = found;
       this.adapted = new WeakMap();
@@ -102,8 +102,8 @@ export class ScriptAdapter {
       const { lua } = adaptScript(script, found);
       if (lua !== script.lua) this.send('SCRIPT', 'LOAD', lua);
     }
-    if (found.perSlot && !ownSlot) logger.warn(SHARDED);
-    if (found.relays) logger.warn(RELAYS);
+    if (found.perSlot && !ownSlot) warnings.warn('SHARDED_ENDPOINT', SHARDED);
+    if (found.relays) warnings.warn('SCRIPTS_CANNOT_PUBLISH', RELAYS);
   }
 
   /** For commands that only make locks faster. */

@@ -1,4 +1,5 @@
 import type { Cluster, Redis } from 'ioredis';
+import type { Notices } from '../../../shared/warnings.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { Outage } from '../server/outage.js';
@@ -51,9 +52,9 @@ export class ClusterConnection implements Servers {
 
   /** @throws LockArgumentError if the source is invalid. */
   constructor(private readonly options: ClusterConnectionOptions) {
-    const { source, commandTimeoutMs, logger } = options;
+    const { source, commandTimeoutMs, warnings } = options;
     this.outage = new Outage({
-      logger,
+      warnings,
       begins: 'The Cluster is unreachable, so locks cannot be acquired until it is back',
       ends: 'The Cluster is back.',
     });
@@ -176,11 +177,11 @@ export class ClusterConnection implements Servers {
   private connectionTo(address: string): RedisConnection {
     const known = this.nodes.get(address);
     if (known) return known;
-    const logger = {
-      warn: (message: string) => this.options.logger.warn(`Cluster node ${address}: ${message}`),
+    const warnings: Notices = {
+      warn: (code, message) => this.options.warnings.warn(code, `Cluster node ${address}: ${message}`),
     };
     const onBroken = (): void => this.refresh();
-    const options = { ...this.options, source: this.optionsOf(address), logger, isOneOfMany: true, onBroken };
+    const options = { ...this.options, source: this.optionsOf(address), warnings, isOneOfMany: true, onBroken };
     const ownSlot = (): number => oneSlotEach(this.cluster.slots).get(address) ?? 0;
     const node = runOutsideContext(() => new RedisConnection({ ...options, ownSlot }));
     this.nodes.set(address, node);

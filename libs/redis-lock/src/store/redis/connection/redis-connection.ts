@@ -175,7 +175,7 @@ export class RedisConnection {
 
   /** The connections on which this server's locks wait for its replicas. */
   get replicaPool(): ReplicaPool<RedisConnection> {
-    const { onBroken: _, ...options } = { ...this.options, logger: MUTE, common: MUTE };
+    const { onBroken: _, ...options } = { ...this.options, warnings: MUTE, common: MUTE };
     this.pool ??= new ReplicaPool(
       () => runOutsideContext(() => new RedisConnection(options)),
       this.options.common ?? MUTE,

@@ -1,4 +1,4 @@
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 
 const UNCOUNTED =
   'This Redis does not report how many replicas it has, so a quorum counts as one replica. If it has more than ' +
@@ -24,7 +24,7 @@ export class ReplicaPool<Connection extends PooledConnection> {
 
   constructor(
     private readonly connect: () => Connection,
-    private readonly logger: LockLogger,
+    private readonly warnings: Notices,
   ) {}
 
   async use<T>(work: (connection: Connection) => Promise<T>): Promise<T> {
@@ -41,7 +41,7 @@ export class ReplicaPool<Connection extends PooledConnection> {
   /** How many replicas form a majority together with the master, of those seen so far. */
   async quorum(connection: Connection, name: string): Promise<number> {
     const connected = (await connection.replicas(name))?.connected;
-    if (connected === undefined) this.logger.warn(UNCOUNTED);
+    if (connected === undefined) this.warnings.warn('REPLICA_COUNT_UNKNOWN', UNCOUNTED);
     else this.mostReplicas = Math.max(this.mostReplicas, connected);
     return quorumOf(this.mostReplicas);
   }

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import type { ClusterOptions, RedisOptions } from 'ioredis';
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { Login, type Secret } from './login.js';
 import { isClient, isCluster, type RedisConnectionSource } from './redis-options.js';
 
@@ -32,11 +32,11 @@ const EARLIEST_MS = 1e11;
 export function loginsOf(
   sources: readonly RedisConnectionSource[],
   credentials: RedisCredentialsProvider | undefined,
-  logger: LockLogger,
+  warnings: Notices,
 ): (Login | undefined)[] {
   return sources.map((source, node) => {
     const ask = credentials ? async (): Promise<Secret> => call(credentials, node) : follow(source);
-    return ask && new Login(ask, logger);
+    return ask && new Login(ask, warnings);
   });
 }
 

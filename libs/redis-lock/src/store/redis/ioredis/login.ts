@@ -1,5 +1,5 @@
 import { runOutsideContext } from '../../../shared/async-context.js';
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { time } from '../../../shared/time.js';
 
 /** A user and a password that were checked. `expiresAt` is in ms since 1970. */
@@ -41,7 +41,7 @@ export class Login {
   /** @param source returns undefined while the connection's own options apply. Its errors must be fit for a log. */
   constructor(
     private readonly source: () => Promise<Secret | undefined>,
-    private readonly logger: LockLogger,
+    private readonly warnings: Notices,
   ) {}
 
   /** The newest secret, unless it has expired. */
@@ -84,7 +84,10 @@ export class Login {
   /** Warns that a renewal failed, once for as long as the reason stays. Call it without an error after one worked. */
   report(error?: Error): void {
     if (error && error.message !== this.warned) {
-      this.logger.warn(`The credentials for Redis could not be renewed, so the old ones stay in use: ${error.message}`);
+      this.warnings.warn(
+        'CREDENTIALS_NOT_RENEWED',
+        `The credentials for Redis could not be renewed, so the old ones stay in use: ${error.message}`,
+      );
     }
     this.warned = error?.message;
   }

@@ -1,5 +1,5 @@
 import { SentinelConnector, type AbstractConnector, type Redis, type SentinelAddress } from 'ioredis';
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { AskedSentinel, type SentinelError } from './asked-sentinel.js';
 import { hidePassword } from './hide-password.js';
@@ -102,12 +102,12 @@ export class AttentiveSentinelConnector extends Base {
 }
 
 /** Warns of {@link SENTINEL_AWAY} once for each Sentinel, because ioredis tries them again and again. */
-export function onceEachSentinel(logger: LockLogger): (away: SentinelError) => void {
+export function onceEachSentinel(warnings: Notices): (away: SentinelError) => void {
   const told = new Set<string>();
   return ({ at, message }) => {
     if (told.has(at)) return;
     told.add(at);
-    logger.warn(`A Sentinel is not responding, so the others are used: ${message}`);
+    warnings.warn('SENTINEL_UNREACHABLE', `A Sentinel is not responding, so the others are used: ${message}`);
   };
 }
 

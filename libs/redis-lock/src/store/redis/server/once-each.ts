@@ -1,13 +1,13 @@
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 
 /** Logs each message once: all nodes of a service report the same cause, and again at each connection. */
-export function onceEach(logger: LockLogger): LockLogger {
+export function onceEach(warnings: Notices): Notices {
   const said = new Set<string>();
   return {
-    warn: (message) => {
+    warn: (code, message) => {
       if (said.has(message)) return;
       said.add(message);
-      logger.warn(message);
+      warnings.warn(code, message);
     },
   };
 }

@@ -1,12 +1,12 @@
 import type { Redis } from 'ioredis';
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { withRemedy } from '../errors/redis-errors.js';
 import { RefusalProbe } from '../errors/refusal-probe.js';
 import { explainProtocolError } from '../errors/protocol-errors.js';
 
 export interface OutageOptions {
-  readonly logger: LockLogger;
+  readonly warnings: Notices;
   /** What is out of reach, and what that means. The reason is appended. */
   readonly begins: string;
   readonly ends: string;
@@ -27,13 +27,13 @@ export class Outage {
     this.reason = reason;
     if (this.told || this.stopped) return;
     this.told = true;
-    this.options.logger.warn(`${this.options.begins}: ${withRemedy(reason)}`);
+    this.options.warnings.warn('REDIS_UNREACHABLE', `${this.options.begins}: ${withRemedy(reason)}`);
   }
 
   over(): void {
     this.probe?.stop();
     this.probe = undefined;
-    if (this.told) this.options.logger.warn(this.options.ends);
+    if (this.told) this.options.warnings.warn('REDIS_RECOVERED', this.options.ends);
     this.told = false;
     this.reason = undefined;
   }

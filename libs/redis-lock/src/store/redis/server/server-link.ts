@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis';
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { ScriptAdapter, type ScriptAdapterOptions } from '../capabilities/script-adapter.js';
@@ -31,9 +31,9 @@ export interface ServerLinkOptions extends Pick<ScriptAdapterOptions, 'prefix' |
   /** Set if the password may change. */
   readonly login?: Login | undefined;
   readonly commandTimeoutMs: number;
-  readonly logger: LockLogger;
-  /** For what is true of all servers of a service, and logged once. @default `logger` */
-  readonly common?: LockLogger;
+  readonly warnings: Notices;
+  /** For what is true of all servers of a service, and logged once. @default `warnings` */
+  readonly common?: Notices;
   /** Loaded each time we connect. */
   readonly scripts: ScriptAdapterOptions['scripts'];
   readonly commands?: ObservedCommands;
@@ -56,7 +56,7 @@ export class ServerLink {
   generation = 0;
   /** Why this server must not keep locks although it answers. */
   unfit: string | undefined;
-  private readonly own: LockLogger;
+  private readonly own: Notices;
   private readonly outage: Outage;
   private readonly reachability: Reachability;
   /** Resolves to true when the connection is ready, or to false if it is closed before. */
@@ -68,21 +68,21 @@ export class ServerLink {
 
   /** @throws LockArgumentError if the source is invalid. */
   constructor(private readonly options: ServerLinkOptions) {
-    const { source, commandTimeoutMs, logger, isOneOfMany } = options;
+    const { source, commandTimeoutMs, warnings, isOneOfMany } = options;
     this.ready = this.whenPrepared();
-    this.own = onceEach(logger);
+    this.own = onceEach(warnings);
     const until = isOneOfMany ? '' : ', so locks cannot be acquired until it is back';
-    this.outage = new Outage({ logger, begins: `Redis is unreachable${until}`, ends: 'Redis is back.' });
+    this.outage = new Outage({ warnings, begins: `Redis is unreachable${until}`, ends: 'Redis is back.' });
     this.redis = openRedis(source, commandTimeoutMs, true, options.login);
     this.reachability = new Reachability(this.redis, this.outage);
     this.adapter = new ScriptAdapter({
       ...options,
-      logger: options.common ?? this.own,
+      warnings: options.common ?? this.own,
       call: (command, ...args) => this.inTime(this.redis.call(command, ...args), 2 * commandTimeoutMs),
     });
     this.redis.on('connecting', () => (this.unfit = undefined));
     this.redis.on('error', (error) => isAboutDatabase(error) && (this.unfit = wrongDatabase(error)));
-    this.redis.on(SENTINEL_AWAY, onceEachSentinel(logger));
+    this.redis.on(SENTINEL_AWAY, onceEachSentinel(warnings));
     this.redis.on('ready', () => void this.prepare());
     this.redis.on('close', () => this.onClose());
     this.redis.on('end', () => this.onEnd());
@@ -153,7 +153,8 @@ export class ServerLink {
     this.becomeReady(true);
     this.options.onReady?.();
     const { acks = [], common = this.own } = this.options;
-    if (this.unfit) this.own.warn(`${this.unfit}. This server cannot grant locks until that is fixed.`);
+    if (this.unfit)
+      this.own.warn('SERVER_UNUSABLE', `${this.unfit}. This server cannot grant locks until that is fixed.`);
     warnOf(greeting, acks, this.own, common);
   }
 

@@ -1,4 +1,4 @@
-import type { LockLogger } from '../../../shared/logger.js';
+import type { Notices } from '../../../shared/warnings.js';
 import type { Ack, Greeting } from './greeting.js';
 import { evictionPolicyOf, ignoresMinReplicas } from './server-info.js';
 
@@ -13,32 +13,31 @@ export const NO_INFO =
  * @param own logs what is set at this server
  * @param common logs what is true of the whole service
  */
-export function warnOf(
-  { info, noInfo, noWait }: Greeting,
-  acks: readonly Ack[],
-  own: LockLogger,
-  common: LockLogger,
-): void {
+export function warnOf({ info, noInfo, noWait }: Greeting, acks: readonly Ack[], own: Notices, common: Notices): void {
   const policy = evictionPolicyOf(info);
   if (policy) {
     own.warn(
+      'EVICTION_ENABLED',
       `This Redis has maxmemory-policy ${policy}: when its memory is full it evicts locks. Set it to noeviction. ` +
         'If your service does not allow that, keep the memory from filling up.',
     );
   }
   if (info !== '' && !/^maxmemory_policy:\S/m.test(info)) {
     common.warn(
+      'EVICTION_UNKNOWN',
       'This Redis does not report its maxmemory-policy, so it may evict locks when its memory is full. Turn off ' +
         "eviction in your provider's settings, or keep memory from filling up.",
     );
   }
   if (noInfo) {
     common.warn(
+      'EVICTION_UNKNOWN',
       `This Redis has no INFO (${noInfo.message.trim()}), so its eviction policy cannot be checked. Make sure ` +
         'that its maxmemory-policy is noeviction.',
     );
     if (acks.includes('quorum')) {
       common.warn(
+        'QUORUM_UNKNOWN',
         `Without INFO the quorum size is unknown, so every lock with "ack: 'quorum'" will be refused. Grant it ` +
           'to this user, or set "ack" to a number.',
       );
@@ -46,12 +45,14 @@ export function warnOf(
   }
   if (ignoresMinReplicas(info)) {
     own.warn(
+      'MIN_REPLICAS_IGNORED',
       'This Redis ignores min-replicas-to-write in scripts, so it grants locks even when it is cut off from its ' +
         'replicas. Upgrade to 6.2.7 or later, or use the option "replicas".',
     );
   }
   if (noWait) {
     common.warn(
+      'WAIT_UNAVAILABLE',
       `This Redis has no WAIT (${noWait.message.trim()}), so every lock with "replicas" will be refused. Grant ` +
         'it to this user, or remove "replicas" if your provider does not support it.',
     );

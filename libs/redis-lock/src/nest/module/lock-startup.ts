@@ -1,0 +1,34 @@
+import type { OnApplicationBootstrap } from '@nestjs/common';
+import type { ModulesContainer } from '@nestjs/core';
+import { Leaders } from '../leader/leaders.js';
+import { ScheduledTasks } from '../schedule/scheduled-tasks.js';
+import type { LockService } from '../service/lock.service.js';
+import type { LockInstances } from './lock-instances.js';
+import { LockReport } from './lock-report.js';
+
+/** Checks and starts what the decorators of one instance declare. If that fails, so does the application's startup. */
+export class LockStartup implements OnApplicationBootstrap {
+  private readonly tasks: ScheduledTasks;
+
+  constructor(
+    private readonly modules: ModulesContainer,
+    private readonly instances: LockInstances,
+    private readonly locks: LockService,
+    /** The name of the instance. */
+    private readonly name: string | undefined,
+  ) {
+    this.tasks = new ScheduledTasks(modules, locks, name);
+  }
+
+  async onApplicationBootstrap(): Promise<void> {
+    const { modules, instances, locks, name, tasks } = this;
+    // Whether @nestjs/schedule has its jobs by now depends on the order of the imports.
+    instances.startLast(() => tasks.checkPeriods());
+    await instances.start(() => {
+      instances.warnOfDuplicate(locks);
+      new LockReport(modules, name, locks).start();
+      tasks.start();
+      new Leaders(modules, locks, name).start();
+    });
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * Every warning of the library, by code. A `misuse` means that the app's code or configuration is wrong, and the option
+ * `warnings` can make it throw. A `notice` never throws: it reports what happened at runtime, or no call is there to fail.
+ */
+export const WARNING_CODES = {
+  // Configuration
+  CONNECTION_OPTION_IGNORED: 'misuse',
+  KEY_PREFIX_IGNORED: 'misuse',
+  MEMORY_STORE_IN_PRODUCTION: 'misuse',
+  TTL_TOO_SHORT: 'misuse',
+  DUPLICATE_MODULE: 'misuse',
+  SHUTDOWN_HOOKS_OFF: 'notice',
+
+  // Decorators and nested calls
+  PARAMETER_RENAMED: 'misuse',
+  HANDLER_NOT_INTERCEPTED: 'misuse',
+  LISTENER_REENTERED: 'misuse',
+  NESTED_CALL_NOT_AWAITED: 'misuse',
+
+  // Transactions
+  RELEASED_BEFORE_COMMIT: 'misuse',
+  STALE_SNAPSHOT: 'misuse',
+  RECORDED_BEFORE_COMMIT: 'misuse',
+  POOL_EXHAUSTED: 'notice',
+
+  // Idempotent calls
+  DUPLICATE_IDEMPOTENT_KEY: 'misuse',
+  BODY_NOT_COMPARED: 'misuse',
+  RESULT_TOO_LARGE: 'notice',
+  RESPONSE_INCOMPLETE: 'notice',
+  RESULT_NOT_RECORDED: 'notice',
+
+  // Scheduled tasks and elections
+  DUPLICATE_TASK: 'misuse',
+  TASK_NOT_SCHEDULED: 'misuse',
+  MIN_HOLD_TOO_LONG: 'misuse',
+  TASK_JOB_UNKNOWN: 'notice',
+  TASK_SKIPPED: 'notice',
+  TASK_MISSED: 'notice',
+  TASK_ABANDONED: 'notice',
+  TASK_EXHAUSTED: 'notice',
+  TASK_FAILED: 'notice',
+  ELECTION_FAILED: 'notice',
+  LEADER_CALLBACK_FAILED: 'notice',
+  LEADER_SLOW_TO_STOP: 'notice',
+
+  // Locks at runtime
+  LOCK_LOST: 'notice',
+  FORCE_RELEASED: 'notice',
+  SLOW_WAIT: 'notice',
+  LONG_HOLD: 'notice',
+  EVENT_LOOP_BLOCKED: 'notice',
+  WATCHDOG_UNAVAILABLE: 'notice',
+
+  // The state of Redis
+  REDIS_UNREACHABLE: 'notice',
+  REDIS_RECOVERED: 'notice',
+  SENTINEL_UNREACHABLE: 'notice',
+  CREDENTIALS_NOT_RENEWED: 'notice',
+  SERVER_UNUSABLE: 'notice',
+  COMMAND_REFUSED: 'notice',
+  EVICTION_ENABLED: 'notice',
+  EVICTION_UNKNOWN: 'notice',
+  MIN_REPLICAS_IGNORED: 'notice',
+  REPLICA_COUNT_UNKNOWN: 'notice',
+  QUORUM_UNKNOWN: 'notice',
+  WAIT_UNAVAILABLE: 'notice',
+  PUBSUB_REFUSED: 'notice',
+  SHARDED_ENDPOINT: 'notice',
+  SCRIPTS_CANNOT_PUBLISH: 'notice',
+
+  // Monitoring
+  LISTENER_FAILED: 'notice',
+  TELEMETRY_FAILED: 'notice',
+  DASHBOARD_UNGUARDED: 'notice',
+  DASHBOARD_FAILED: 'notice',
+} as const satisfies Record<string, 'misuse' | 'notice'>;
+
+/** Stable warning codes, safe to switch on, to search logs for and to count. */
+export type LockWarningCode = keyof typeof WARNING_CODES;
+
+/** The codes that can be set to `'throw'`. */
+export type LockMisuseCode = {
+  [Code in LockWarningCode]: (typeof WARNING_CODES)[Code] extends 'misuse' ? Code : never;
+}[LockWarningCode];
+
+/** The codes that never throw. */
+export type NoticeCode = Exclude<LockWarningCode, LockMisuseCode>;

@@ -1,0 +1,119 @@
+import { LockArgumentError } from './lock.errors.js';
+import type { LockLogger } from './logger.js';
+import { printable } from './printable.js';
+import { WARNING_CODES, type LockWarningCode, type NoticeCode } from './warning-codes.js';
+import type { LockWarningActions } from './warning-option.js';
+
+/** What the `warning` event carries. */
+export interface LockWarning {
+  readonly code: LockWarningCode;
+  /** The log line without its code. The wording may change in any release. */
+  readonly message: string;
+}
+
+/** A warning that the option `warnings` has set to `'throw'`. */
+export class LockWarningError extends LockArgumentError {
+  constructor(
+    /** The code of the warning. */
+    readonly warning: LockWarningCode,
+    message: string,
+  ) {
+    super(`[${warning}] ${message}`, warning);
+  }
+}
+
+/** Takes the warnings that never throw. It's all that a store needs. */
+export interface Notices {
+  warn(code: NoticeCode, message: string): void;
+}
+
+export interface WarnOptions {
+  /** Logs and emits only the first warning with this code and string. Each one still makes its error. */
+  readonly once?: string;
+}
+
+/** How many `once` strings are remembered per code; further ones aren't logged. They may contain keys. */
+const MAX_ONCE = 200;
+
+/** The way out for all warnings of one client: the log, the `warning` event, and an error where the app wants one. */
+export class Warnings implements Notices {
+  private readonly seen = new Map<LockWarningCode, Set<string>>();
+  /** Those from the client's construction, when nobody can be listening yet. */
+  private readonly early: LockWarning[] = [];
+  private emit = (warning: LockWarning): void => void this.early.push(warning);
+
+  /** Without a logger, it logs nothing. */
+  constructor(
+    private readonly logger?: LockLogger,
+    private readonly actions: LockWarningActions = {},
+  ) {}
+
+  /**
+   * Logs and emits a warning.
+   * @throws LockWarningError if its code is set to `'throw'`.
+   */
+  warn(code: LockWarningCode, message: string, options?: WarnOptions): void {
+    const error = this.report(code, message, options);
+    if (error) throw error;
+  }
+
+  /** Like {@link warn}, but returns the error, for places that must not throw. */
+  report(code: LockWarningCode, message: string, { once }: WarnOptions = {}): Error | undefined {
+    if (this.actions[code] === 'off') return undefined;
+    if (once === undefined || this.isFirst(code, once)) {
+      this.log(code, message);
+      this.emit({ code, message: inOneLine(message) });
+    }
+    return this.throws(code) ? new LockWarningError(code, message) : undefined;
+  }
+
+  /** Whether a code is set to `'throw'`. */
+  throws(code: LockWarningCode): boolean {
+    return WARNING_CODES[code] === 'misuse' && (this.actions[code] ?? this.actions.misuse) === 'throw';
+  }
+
+  /** Logs a warning without emitting it. */
+  log(code: LockWarningCode, message: string): void {
+    if (this.actions[code] !== 'off') safely(() => this.logger?.warn(`[${code}] ${inOneLine(message)}`));
+  }
+
+  /** Logs a line about the life of a lock. */
+  debug(message: string): void {
+    safely(() => this.logger?.debug?.(printable(message)));
+  }
+
+  /** Sets where warnings are emitted from now on. Earlier ones wait for {@link emitEarly}. */
+  emitTo(emit: (warning: LockWarning) => void): void {
+    this.emit = emit;
+  }
+
+  /** Emits the warnings from the client's construction, unless that has already happened. */
+  emitEarly(): void {
+    for (const warning of this.early.splice(0)) this.emit(warning);
+  }
+
+  private isFirst(code: LockWarningCode, once: string): boolean {
+    const seen = this.seen.get(code) ?? new Set<string>();
+    if (seen.has(once) || seen.size >= MAX_ONCE) return false;
+    this.seen.set(code, seen.add(once));
+    return true;
+  }
+}
+
+/** A logger that throws must not break a lock. */
+function safely(log: () => void): void {
+  try {
+    log();
+  } catch {
+    // There's nowhere left to report this.
+  }
+}
+
+/** A key often comes from a request, and must not write lines of its own into the log. Those of a stack at the end stay. */
+function inOneLine(message: string): string {
+  if (!/(:\d+:\d+|<anonymous>|index \d+|native)\)?$/.test(message)) return printable(message);
+  return message
+    .split(/\n(?= +at )/)
+    .map(printable)
+    .join('\n');
+}
