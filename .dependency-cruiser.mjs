@@ -6,7 +6,7 @@
  */
 export const ROOMS = {
   nest: ['module', 'leader', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'service', 'http'],
-  client: ['tasks', 'kinds', 'inspecting', 'running', 'options', 'key'],
+  client: ['transactions', 'tasks', 'kinds', 'inspecting', 'running', 'options', 'key'],
   thread: [],
   engine: ['waiting', 'holding', 'observing', 'common'],
   store: ['redlock', 'redis', 'memory', 'pass-through', 'port'],

@@ -15,7 +15,8 @@ export type { LockDetails, LockHolding, LockWaiter } from '../client/inspecting/
 export type { LockPage } from '../client/inspecting/lock-page.js';
 export type { ForceReleaseOptions, ListOptions } from '../client/options/admin-options.js';
 export { currentLock } from '../client/current-lock.js';
-export { holdLocks } from '../client/hold-locks.js';
+export { holdLocks } from '../client/transactions/hold-locks.js';
+export { holdLocksUntilCommit } from '../client/transactions/hold-locks-until-commit.js';
 export type { Duration } from '../shared/duration.js';
 export { Election, type ElectionOptions } from '../client/kinds/election.js';
 export type { GuardOptions } from '../client/tasks/guarded-task.js';

@@ -10,7 +10,7 @@ import { Releases } from './common/releases.js';
 import { withRetries } from './common/retries.js';
 import type { Hold } from './holding/hold.js';
 import { HoldKeeper } from './holding/hold-keeper.js';
-import { holdsAround, isInsideLockOf, openTransactions } from './holding/scope.js';
+import { holdsAround, isInsideLockOf, presumedTransactions } from './holding/scope.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import { joinLease, type HandedOffLock } from './holding/joining.js';
 import { labelOf, type KeyName } from './common/key-name.js';
@@ -30,8 +30,8 @@ import { LastingProblems } from './lasting-problems.js';
 import { time } from '../shared/time.js';
 import { Shutdown } from './shutdown.js';
 import type { LockScope } from './holding/lock-scope.js';
-import { modeOf } from './common/shares.js';
-import { enlist } from './holding/transaction.js';
+import { Enlistment, guardsRows } from './holding/enlistment.js';
+import { PoolWaiters } from './pool-waiters.js';
 import { BackgroundReleases } from './holding/background-releases.js';
 
 /** Lets callers into locks: into one that they're already inside of, or into one of their own. */
@@ -50,6 +50,7 @@ export class LockEngine {
   readonly shutdown: Shutdown;
   readonly background = new BackgroundReleases();
   private readonly lasting: LastingProblems;
+  private readonly poolWaiters: PoolWaiters;
 
   constructor(
     private readonly options: EngineOptions,
@@ -82,7 +83,8 @@ export class LockEngine {
     const { queues, keeper, monitor, background } = this;
     const inside = { waiting: this.parts, queues, keeper, monitor };
     const refused = (asked: Asked, error: LockError, waitedMs: number): unknown => this.refused(asked, error, waitedMs);
-    this.requests = new Requests({ ...inside, refused });
+    this.poolWaiters = new PoolWaiters(warnings);
+    this.requests = new Requests({ ...inside, refused, poolWaiters: this.poolWaiters });
     this.lone = new LoneCallers({ ...inside, enqueue: (lone) => this.requests.enqueueLone(lone) });
     this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests, lone: this.lone });
   }
@@ -125,7 +127,7 @@ export class LockEngine {
     const isNested = isInsideLockOf(this.keeper);
     const never = this.refusalBeforeQueueing(key, settings, isNested);
     if (never) return Promise.reject(quiet ? never : this.refused({ key, settings }, never, 0));
-    const isAlone = !isNested && !quiet && openTransactions().length === 0;
+    const isAlone = !isNested && !quiet && presumedTransactions().length === 0;
     const handle = (isAlone && this.lone.acquire(key, settings)) || this.request(key, settings, isNested, quiet);
     this.startStandby(settings);
     return handle;
@@ -142,23 +144,27 @@ export class LockEngine {
     this.requests.add(request);
     const scope = isNested && this.options.settings.enabled ? this.reentry.scopeFor(key, settings) : undefined;
     const handle = scope ? this.enterAgain(request, scope) : this.requests.enqueue(request);
-    const isKept = openTransactions().length > 0 && this.options.settings.enabled && !settings.silent;
-    // A semaphore limits concurrency and guards no rows.
-    return isKept && modeOf(settings.share) !== 'semaphore' ? this.inTransaction(request, handle) : handle;
+    return this.isInTransaction(settings) ? this.inTransaction(request, handle) : handle;
+  }
+
+  private isInTransaction(settings: LockSettings): boolean {
+    return presumedTransactions().length > 0 && this.options.settings.enabled && guardsRows(settings);
   }
 
   /** Ties a lock to the caller's transaction. If a parallel call there has it first, the caller re-enters it. */
   private async inTransaction(request: LockRequest, acquiring: Promise<ScopeHandle>): Promise<ScopeHandle> {
     const { key, settings, quiet } = request;
-    const transactions = openTransactions();
+    const transactions = presumedTransactions();
+    this.poolWaiters.add(request, transactions);
     if (settings.reentrant) for (const { waiters } of transactions) waiters.add(request);
     try {
       const handle = await acquiring;
-      enlist(handle.scope, settings, transactions);
+      Enlistment.of(handle.scope).enter(settings);
       return handle;
     } catch (error) {
       if (!request.isRestarted) throw error;
     } finally {
+      this.poolWaiters.delete(request);
       for (const { waiters } of transactions) waiters.delete(request);
     }
     const waitMs = settings.waitMs && Math.max(1, request.remainingMs);
@@ -176,7 +182,7 @@ export class LockEngine {
     try {
       const lease = await joinLease(this.parts, handed, settings);
       const handle = this.keeper.keep({ ...asked, report, started }, lease, fencingToken, now());
-      enlist(handle.scope, settings, openTransactions());
+      if (this.isInTransaction(settings)) Enlistment.of(handle.scope).enter(settings);
       return handle;
     } catch (error) {
       throw isLockError(error) ? this.refused({ ...asked, report }, error, elapsedSince(started)) : error;

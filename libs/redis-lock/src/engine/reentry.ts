@@ -1,12 +1,11 @@
 import { LockArgumentError, LockBusyError, type LockError } from '../shared/lock.errors.js';
-import type { LockHolder } from '../shared/holder-text.js';
 import type { Hold } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { Mutex } from './holding/mutex.js';
 import { findScopeToEnter } from './holding/scope.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import type { KeyName } from './common/key-name.js';
-import { timedOut, tooMany, unanswered } from './refusals.js';
+import { keptByTransaction, timedOut, tooMany, unanswered } from './refusals.js';
 import type { LockSettings } from './common/settings.js';
 import { covers, deadlockReason } from './common/shares.js';
 import type { LockRequest } from './waiting/request.js';
@@ -44,7 +43,7 @@ export class Reentry {
     request.throwIfOver();
     const { hold, inner } = around;
     hold.throwIfLost();
-    await this.takeTurn(inner, hold.lease.holder, request);
+    await this.takeTurn(inner, hold, request);
     if (!around.running) {
       inner.leave();
       return undefined;
@@ -83,12 +82,20 @@ export class Reentry {
   }
 
   /** Waits for a turn among the parallel calls in one scope. */
-  private async takeTurn(turns: Mutex, holder: LockHolder, request: LockRequest): Promise<void> {
+  private async takeTurn(turns: Mutex, hold: Hold, request: LockRequest): Promise<void> {
     const { key, settings } = request;
+    const { holder } = hold.lease;
     if (turns.busy && settings.waitMs === 0) throw new LockBusyError(key.text, undefined, holder);
     if (turns.busy && turns.waiting >= settings.maxWaiters) throw tooMany(key, turns.waiting, settings, holder);
     const late = (waitedMs: number): LockError =>
-      timedOut(request, request.around?.() ?? [], waitedMs, holder, Math.max(1, turns.waiting));
+      timedOut(
+        request,
+        request.around?.() ?? [],
+        waitedMs,
+        holder,
+        Math.max(1, turns.waiting),
+        keptByTransaction(hold),
+      );
     await turns.enter(request, late);
   }
 }

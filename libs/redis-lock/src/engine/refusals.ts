@@ -1,9 +1,10 @@
 import { LockBusyError, LockTimeoutError, LockUnavailableError, type LockError } from '../shared/lock.errors.js';
-import { HOLDS_IT_ITSELF, type LockHolder } from '../shared/holder-text.js';
+import { HOLDS_IT_ITSELF, type LockHolder, type TimeoutCause } from '../shared/holder-text.js';
 import type { HeldReply } from '../store/lock-store.js';
 import type { Hold } from './holding/hold.js';
 import type { KeyName } from './common/key-name.js';
 import type { LockSettings } from './common/settings.js';
+import type { PoolWaiters } from './pool-waiters.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { LockRequest } from './waiting/request.js';
 
@@ -53,11 +54,22 @@ export function refusalOf(
 }
 
 /** The error for a caller whose deadline passed while it was queued. */
-export function lateIn(queue: KeyQueue, request: LockRequest, waitedMs: number): LockError {
+export function lateIn(queue: KeyQueue, request: LockRequest, waitedMs: number, pool: PoolWaiters): LockError {
   const unreachable = queue.unreachableFor(request);
   const holder = queue.holderFor(request);
   if (!holder || unreachable) return unanswered(request.key.text, waitedMs, unreachable?.cause);
-  return timedOut(request, request.around?.() ?? [], waitedMs, holder, queue.waitingFor(request));
+  const cause = pool.explain(request.key);
+  const likeliest = cause?.isCertain ? cause : (keptByTransaction(queue.hold) ?? cause);
+  return timedOut(request, request.around?.() ?? [], waitedMs, holder, queue.waitingFor(request), likeliest);
+}
+
+/** Points a caller to a transaction that it may be part of, without the library knowing. */
+export function keptByTransaction(hold: Hold | undefined): TimeoutCause | undefined {
+  if (!hold?.isKeptWithoutCallback) return undefined;
+  const text =
+    'A transaction that this process started by hand keeps the lock until it ends. If this call is part of that ' +
+    'transaction, wrap the transaction in holdLocks().';
+  return { text, isCertain: false };
 }
 
 /** What a caller was waiting for. */
@@ -75,13 +87,14 @@ export function timedOut(
   waitedMs: number,
   holder: LockHolder | undefined,
   waiting: number,
+  likelyCause?: TimeoutCause,
 ): LockTimeoutError {
   // A caller that may re-enter its own lock is waiting for a parallel call there, not for itself.
   const holds = around.filter((hold) => !settings.reentrant || hold.key.text !== key.text);
   const holding = holds.map((hold) => hold.key.text);
   const areOfOneKind = [settings, ...holds.map((hold) => hold.settings)].every((each) => !each.share && !each.internal);
   const together = areOfOneKind ? [...new Set([...holding, ...keys.map(({ text }) => text)])] : [];
-  return new LockTimeoutError(key.text, waitedMs, holder, waiting, holding, together);
+  return new LockTimeoutError(key.text, waitedMs, holder, waiting, holding, together, likelyCause);
 }
 
 export function unanswered(key: string, waitedMs: number, cause?: unknown): LockUnavailableError {

@@ -5,6 +5,7 @@ import type { Lease } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import type { Asked, Monitor } from './observing/monitor.js';
+import type { PoolWaiters } from './pool-waiters.js';
 import { lateIn, refusalOf, whyNotQueue } from './refusals.js';
 import type { Contender, ContenderParts } from './waiting/contender.js';
 import type { KeyQueue } from './waiting/key-queue.js';
@@ -17,6 +18,7 @@ interface Parts {
   readonly queues: KeyQueues;
   readonly keeper: HoldKeeper;
   readonly monitor: Monitor;
+  readonly poolWaiters: PoolWaiters;
   /** Reports an acquisition that ended without a lock. */
   readonly refused: (asked: Asked, error: LockError, waitedMs: number) => void;
 }
@@ -99,7 +101,7 @@ export class Requests implements Iterable<LockRequest> {
         queue.remove(request);
         fail(error);
       },
-      late: (waitedMs) => lateIn(queue, request, waitedMs),
+      late: (waitedMs) => lateIn(queue, request, waitedMs, this.parts.poolWaiters),
     };
   }
 

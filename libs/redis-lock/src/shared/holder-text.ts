@@ -30,10 +30,24 @@ export function describeHolder(holder: LockHolder | undefined): string | undefin
 export const HOLDS_IT_ITSELF =
   'The caller already holds this lock. Set "reentrant: true", or do the inner work without a lock.';
 
+/** Why a caller timed out, and what to do about it. */
+export interface TimeoutCause {
+  readonly text: string;
+  /** If so, the usual advice would mislead. */
+  readonly isCertain: boolean;
+}
+
 /** The remedy for a caller that timed out. */
-export function remedyOf(key: string, holding: readonly string[], together: readonly string[]): string {
+export function remedyOf(
+  key: string,
+  holding: readonly string[],
+  together: readonly string[],
+  cause?: TimeoutCause,
+): string {
   if (holding.includes(key)) return HOLDS_IT_ITSELF;
-  const first = holding.length === 0 ? 'Raise' : `${describeHolding(holding, together)} Or raise`;
+  if (cause?.isCertain) return cause.text;
+  const hints = [holding.length > 0 && describeHolding(holding, together), cause?.text].filter(Boolean);
+  const first = hints.length === 0 ? 'Raise' : `${hints.join(' ')} Or raise`;
   return `${first} "wait", shorten the work under the lock, or make the key narrower.`;
 }
 

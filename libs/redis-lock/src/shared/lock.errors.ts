@@ -1,6 +1,6 @@
 import type { ErrorStatus } from './error-status.js';
 import { LOSS, type LockLossReason } from './loss.js';
-import { describeHolder, remedyOf, type LockHolder } from './holder-text.js';
+import { describeHolder, remedyOf, type LockHolder, type TimeoutCause } from './holder-text.js';
 import { printable } from './printable.js';
 
 export type { LockLossReason };
@@ -85,12 +85,14 @@ export class LockTimeoutError extends LockError {
     readonly holding: readonly string[] = [],
     /** The keys that a single call could lock together instead; empty if they aren't the same kind of lock. */
     together: readonly string[] = [...holding, key],
+    /** @internal */
+    readonly likelyCause?: TimeoutCause,
   ) {
     const who = describeHolder(holder);
     super(
       `Lock "${key}" was not acquired within ${Math.round(waitedMs)} ms${who === undefined ? '' : `: ${who}`}; ` +
         `${waiting} ${waiting === 1 ? 'caller is waiting' : 'callers are waiting'} for it. ` +
-        `${remedyOf(key, holding, together)}`,
+        `${remedyOf(key, holding, together, likelyCause)}`,
       key,
     );
   }

@@ -8,7 +8,10 @@ import type { LockKey } from '../key/lock-key.js';
 import type { ClientSettings } from '../../engine/common/settings.js';
 import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
-import { findScope } from '../../engine/holding/scope.js';
+import { isRolledBack, recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
+import type { Hold } from '../../engine/holding/hold.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { findScope, findScopeToEnter } from '../../engine/holding/scope.js';
 import type { LockEngine } from '../../engine/lock-engine.js';
 import { time } from '../../shared/time.js';
 
@@ -25,6 +28,8 @@ const RETRY_MS = 50;
 export class StoredResults {
   /** The locks under which idempotent calls are working right now. */
   private readonly working = new WeakSet<LockHandle>();
+  /** The results that wait for a commit, which later calls in the same transaction already get. */
+  private readonly uncommitted = new WeakMap<Hold, { readonly scope: LockScope; readonly answer: string }>();
 
   constructor(
     private readonly parts: StoredResultsParts,
@@ -51,7 +56,7 @@ export class StoredResults {
    * @throws LockUnavailableError, LockAnswerNotKeptError
    */
   async find({ text }: LockKey): Promise<{ readonly value: unknown } | undefined> {
-    const answer = await this.ask(text, (answers) => answers.read(text));
+    const answer = this.findUncommitted(text) ?? (await this.ask(text, (answers) => answers.read(text)));
     return answer === undefined ? undefined : { value: fromStoredText(answer, text) };
   }
 
@@ -64,6 +69,7 @@ export class StoredResults {
     this.working.add(lock);
     try {
       const value = await work(lock);
+      workReturned(lock.scope);
       await this.keep(lock, value, settings);
       return value;
     } finally {
@@ -76,17 +82,36 @@ export class StoredResults {
     try {
       answer = toStoredText(value);
     } catch (cause) {
-      await this.write(lock, notStoredText('notJson'), keepMs);
+      await this.record(lock, notStoredText('notJson'), keepMs);
       throw new LockAnswerNotKeptError(lock.key, 'notJson', { cause, result: value });
     }
     const bytes = Buffer.byteLength(answer);
-    if (bytes <= maxBytes) return this.write(lock, answer, keepMs);
-    await this.write(lock, notStoredText('tooLarge'), keepMs);
+    if (bytes <= maxBytes) return this.record(lock, answer, keepMs);
+    await this.record(lock, notStoredText('tooLarge'), keepMs);
     this.parts.warnings.warn(
       'RESULT_TOO_LARGE',
       `The result of the idempotent call "${lock.key}" is ${bytes} bytes, but "maxBytes" is ${maxBytes}. It was ` +
         'not stored, so later calls get LockAnswerNotKeptError.',
     );
+  }
+
+  private async record(lock: ScopeHandle, answer: string, keepMs: number): Promise<void> {
+    const { hold, scope } = lock;
+    const result = { scope, answer };
+    this.uncommitted.set(hold, result);
+    await recordAfterCommit(scope, async (isCommitted) => {
+      try {
+        if (isCommitted) await this.write(lock, answer, keepMs);
+      } finally {
+        if (this.uncommitted.get(hold) === result) this.uncommitted.delete(hold);
+      }
+    });
+  }
+
+  private findUncommitted(key: string): string | undefined {
+    const own = findScopeToEnter(key, ({ hold }) => hold.key.text === key && this.uncommitted.has(hold));
+    const result = own && this.uncommitted.get(own.hold);
+    return result && !isRolledBack(result.scope) ? result.answer : undefined;
   }
 
   /**

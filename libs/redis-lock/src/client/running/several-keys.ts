@@ -4,7 +4,7 @@ import { elapsedSince, now } from '../../shared/clock.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockSettings } from '../../engine/common/settings.js';
 import { isLockError, LockBusyError, LockTimeoutError, type LockError } from '../../shared/lock.errors.js';
-import type { LockHolder } from '../../shared/holder-text.js';
+import type { LockHolder, TimeoutCause } from '../../shared/holder-text.js';
 import { MultiLockHandle } from './multi-lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { mayPass } from '../../engine/common/retries.js';
@@ -140,13 +140,19 @@ export class SeveralKeys {
     const key = this.keys.find(({ text }) => text === error.key) ?? this.keys[0];
     if (!key) return error;
     // The error only knows how long the caller waited for that key.
-    const whole = error instanceof LockTimeoutError ? this.timedOut(key, error.holder, error.waiting) : error;
+    const whole =
+      error instanceof LockTimeoutError ? this.timedOut(key, error.holder, error.waiting, error.likelyCause) : error;
     return this.engine.refused({ key, settings: this.settings }, whole, this.waitedMs);
   }
 
-  private timedOut(key: LockKey, holder: LockHolder | undefined, waiting: number): LockTimeoutError {
+  private timedOut(
+    key: LockKey,
+    holder: LockHolder | undefined,
+    waiting: number,
+    cause?: TimeoutCause,
+  ): LockTimeoutError {
     const { settings, keys, waitedMs } = this;
-    return timedOut({ key, settings, keys }, this.engine.holdsAround(), waitedMs, holder, waiting);
+    return timedOut({ key, settings, keys }, this.engine.holdsAround(), waitedMs, holder, waiting, cause);
   }
 }
 

@@ -5,7 +5,7 @@ import { time } from '../../shared/time.js';
 import type { LockState } from '../../store/lock-store.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import { isReasonToSkip, TICK_SETTINGS, type ScheduledTask } from './scheduled-task.js';
+import { isReasonToSkip, TICK_SETTINGS, type Failure, type ScheduledTask } from './scheduled-task.js';
 import { TaskLedger } from './task-ledger.js';
 import type { Recovery } from './task-options.js';
 import { planTask, withoutRunning, type LocalView, type Plan } from './task-plan.js';
@@ -168,23 +168,18 @@ export class RecordedTask {
 
   private async finish<T>({ lock, record, attempt }: Started, work: () => T | PromiseLike<T>): Promise<T> {
     const { locks, task, ledger, source } = this;
-    const recorded = async (): Promise<T> => {
-      let result: T;
-      try {
-        lock.assertHeld();
-        result = await work();
-      } catch (cause) {
-        const isLast = attempt && attempt.attempt >= this.recovery.attempts;
-        if (isLast && !lock.lost) {
-          reportProblem(locks, task.key, source.called, { kind: 'exhausted', ...attempt, cause });
-        }
-        await ledger.end(lock, record, isLast ? 'exhausted' : 'failed').catch((error: unknown) => this.log(error));
-        throw cause;
-      }
-      await ledger.end(lock, record, 'succeeded');
-      return result;
+    const end = async (failure: Failure | undefined): Promise<void> => {
+      if (!failure) return ledger.end(lock, record, 'succeeded');
+      const isLast = attempt && attempt.attempt >= this.recovery.attempts;
+      if (isLast && !lock.lost)
+        reportProblem(locks, task.key, source.called, { kind: 'exhausted', ...attempt, ...failure });
+      await ledger.end(lock, record, isLast ? 'exhausted' : 'failed').catch((error: unknown) => this.log(error));
     };
-    return task.complete(locks, lock, source.called, recorded, attempt).finally(() => this.watch.hurry());
+    const whileHeld = (): T | PromiseLike<T> => {
+      lock.assertHeld();
+      return work();
+    };
+    return task.complete(locks, lock, source.called, whileHeld, attempt, end).finally(() => this.watch.hurry());
   }
 
   /** A tick's lock rests, with the token 0, once a node has started it. That is all that a node without a record leaves. */

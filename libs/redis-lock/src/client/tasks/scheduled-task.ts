@@ -8,6 +8,7 @@ import { DEFAULT_SETTINGS, resolveLockSettings } from '../options/lock-settings.
 import { mayPass } from '../../engine/common/retries.js';
 import { type LockSettings } from '../../engine/common/settings.js';
 import { isLockError, LockShutdownError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
+import { recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
@@ -35,6 +36,11 @@ export const TICK_SETTINGS = {
   reentrant: false,
   silent: true,
 } satisfies Partial<LockSettings>;
+
+/** Why a run has failed. */
+export interface Failure {
+  readonly cause: unknown;
+}
 
 /**
  * A task that's due on every node and runs on one. Each tick has its own lock, which is named after the tick's nominal
@@ -139,28 +145,53 @@ export class ScheduledTask {
     return locks.acquireTask(this.key, { ...this.options, wait, ...(!call && { reentrant: false }) }, rest, retryMs);
   }
 
-  /** Does the work of a run that this node has, reports how it ended, and releases the lock. */
+  /**
+   * Does the work of a run that this node has, reports how it ended, and releases the lock.
+   * @param record stores the outcome. In a transaction that holds the lock, that's known only once it has ended.
+   */
   async complete<T>(
     locks: LockRunner,
     lock: ScopeHandle,
     task: string,
     work: () => T | PromiseLike<T>,
     run?: Omit<CurrentTask, 'name'>,
+    record?: (failure: Failure | undefined) => Promise<void>,
   ): Promise<T> {
     runsByLock.set(lock, { name: this.name, tick: run?.tick, attempt: run?.attempt ?? 1 });
-    return locks.complete(asCall(lock, { name: task }), async () => this.run(locks, work), this.options.onLost);
+    return locks.complete(
+      asCall(lock, { name: task }),
+      async () => this.run(locks, lock, work, record),
+      this.options.onLost,
+    );
   }
 
-  private async run<T>(locks: LockRunner, work: () => T | PromiseLike<T>): Promise<T> {
-    const { template } = this.key;
+  private async run<T>(
+    locks: LockRunner,
+    { scope }: ScopeHandle,
+    work: () => T | PromiseLike<T>,
+    record?: (failure: Failure | undefined) => Promise<void>,
+  ): Promise<T> {
+    const end = async (failure?: Failure): Promise<void> => {
+      let outcome: 'run' | 'failed' = 'failed';
+      try {
+        await record?.(failure);
+        if (!failure) outcome = 'run';
+      } finally {
+        locks.engine.monitor.taskDue({ template: this.key.template, outcome });
+      }
+    };
+    let result: T;
     try {
-      const result = await work();
-      locks.engine.monitor.taskDue({ template, outcome: 'run' });
-      return result;
-    } catch (error) {
-      locks.engine.monitor.taskDue({ template, outcome: 'failed' });
-      throw error;
+      result = await work();
+      workReturned(scope);
+    } catch (cause) {
+      await end({ cause });
+      throw cause;
     }
+    await recordAfterCommit(scope, async (isCommitted) =>
+      end(isCommitted ? undefined : { cause: new Error('The transaction of the run was rolled back.') }),
+    );
+    return result;
   }
 
   /**

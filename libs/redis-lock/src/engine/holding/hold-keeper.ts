@@ -8,6 +8,7 @@ import type { ReleaseOutcome } from '../common/lock-handle.js';
 import type { EngineParts } from '../common/parts.js';
 import type { Asked, Monitor } from '../observing/monitor.js';
 import type { ForcedNotice } from '../../store/lock-store.js';
+import { Enlistment } from './enlistment.js';
 import { Hold, type HoldOwner, type Lease, type Successors } from './hold.js';
 import type { Lateness } from './lateness.js';
 import { LeaseCommands } from './lease-commands.js';
@@ -37,6 +38,8 @@ export interface HoldKeeperParts extends EngineParts {
 /** Keeps the locks that this process holds, from their grant until they're released or lost. */
 export class HoldKeeper implements HoldOwner {
   readonly holds = new LinkedList<Hold>();
+  readonly warnings: Warnings;
+  readonly isEnabled: boolean;
   private readonly watchdog: Watchdog;
   private readonly overlaps: OverlapWarnings;
   readonly commands: LeaseCommands;
@@ -44,6 +47,8 @@ export class HoldKeeper implements HoldOwner {
   onEnded: (() => void) | undefined;
 
   constructor(private readonly parts: HoldKeeperParts) {
+    this.warnings = parts.warnings;
+    this.isEnabled = parts.settings.enabled;
     this.watchdog = new Watchdog(parts.store, parts.monitor, parts.openInbox, parts.standby);
     this.overlaps = new OverlapWarnings(parts.warnings);
     this.commands = new LeaseCommands(parts, this.watchdog);
@@ -62,7 +67,7 @@ export class HoldKeeper implements HoldOwner {
     hold.successors = successors;
     hold.link = this.holds.add(hold);
     if (wasHandedOver) this.watchdog.handedOver(lease);
-    else if (this.parts.settings.enabled) this.watchdog.watch(lease, hold);
+    else if (this.isEnabled) this.watchdog.watch(lease, hold);
     this.tell('acquired', hold, { waitedMs });
     return this.open(hold);
   }
@@ -81,10 +86,7 @@ export class HoldKeeper implements HoldOwner {
     scope.running = false;
     this.overlaps.check(scope);
     hold.entries--;
-    if (scope.passesToTransaction) {
-      scope.passTo(this.open(hold, scope.through).scope);
-      return Promise.resolve('kept');
-    }
+    if (Enlistment.find(scope)?.end(() => this.open(hold, scope.through).scope)) return Promise.resolve('kept');
     scope.through?.inner.leave();
     if (hold.entries > 0) return Promise.resolve(hold.checkLoss() ? 'lost' : 'released');
     return this.release(hold);
@@ -132,7 +134,7 @@ export class HoldKeeper implements HoldOwner {
     this.ended(hold);
     if (isLast) lease.whenEnded?.();
     const { heldMs } = hold;
-    this.parts.warnings.warn('LOCK_LOST', `${error.message} It was held for ${Math.round(heldMs)} ms.`);
+    this.warnings.warn('LOCK_LOST', `${error.message} It was held for ${Math.round(heldMs)} ms.`);
     this.parts.monitor.lost(key);
     hold.report?.ended({ outcome: 'lost', heldMs, loss: error });
     this.tell('lost', hold, { heldMs, reason: error.reason, cause: error.cause });

@@ -2,6 +2,7 @@ import { beginOf, driftOf, elapsedSince, elapsedUntil, laterBy, now, type Moment
 import type { LockHolder } from '../../shared/holder-text.js';
 import type { Link } from '../../shared/linked-list.js';
 import { LockLostError, type LockLossReason } from '../../shared/lock.errors.js';
+import type { Warnings } from '../../shared/warnings.js';
 import type { KeyName } from '../common/key-name.js';
 import type { ReleaseOutcome } from '../common/lock-handle.js';
 import type { QueuedSuccessor } from '../common/releases.js';
@@ -201,6 +202,9 @@ export class LeaseGroup {
 
 /** Keeps the holds of a client, and hears what happens to them. */
 export interface HoldOwner {
+  readonly warnings: Warnings;
+  /** False if the client lets everything through without a lock. */
+  readonly isEnabled: boolean;
   /** The hold has just been lost. */
   onLost(hold: Hold, error: LockLostError): void;
   /** A renewal failed or wasn't answered, and is tried again. Called once until one succeeds. */
@@ -219,6 +223,8 @@ export class Hold {
   entries = 0;
   /** Whether it ends with a call. If not, somebody keeps its handle. */
   isCall = false;
+  /** Whether a transaction keeps it that its own calls may fail to find, because it has no callback. */
+  isKeptWithoutCallback = false;
   minHoldMs: number;
   /** How long the key stays closed after its release for others to join, in ms. */
   keepMs = 0;

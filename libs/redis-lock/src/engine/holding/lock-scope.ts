@@ -2,6 +2,7 @@ import type { Caller } from '../common/caller.js';
 import type { LockHandle } from '../common/lock-handle.js';
 import type { Hold } from './hold.js';
 import { Mutex } from './mutex.js';
+import { nextStep } from './steps.js';
 
 /**
  * One entry into a hold. Scopes nest like the calls: a call inside a running scope enters the same hold, and parallel
@@ -13,6 +14,8 @@ export class LockScope {
   handle!: LockHandle;
   /** The handle of all locks that were acquired together with this one. */
   together: LockHandle | undefined;
+  /** Whether it ends with a call. If not, somebody keeps its handle. */
+  isCall = false;
   caller: Caller | undefined;
   /** Whether it has ended while a nested call went on. */
   isOutlived = false;
@@ -20,8 +23,7 @@ export class LockScope {
   nested: LockScope | undefined;
   /** See LockHandle.misuse. */
   misuse: Error | undefined;
-  /** The innermost transaction that it was entered in. */
-  transaction: { readonly isOpen: boolean; keep(scope: LockScope): void } | undefined;
+  enteredAt = nextStep();
 
   constructor(
     readonly hold: Hold,
@@ -40,17 +42,10 @@ export class LockScope {
     return this.turns?.busy ?? false;
   }
 
-  /** Whether its transaction has to keep the lock when it ends. A parent in the same transaction sees to that itself. */
-  get passesToTransaction(): boolean {
-    const { transaction, through, hold } = this;
-    return transaction?.isOpen === true && through?.transaction !== transaction && !hold.checkLoss();
-  }
-
-  /** Gives its transaction another scope in its place. Nested calls that still run keep their turn. */
+  /** Lets another scope take its place. Nested calls that still run keep their turn. */
   passTo(successor: LockScope): void {
     successor.turns = this.inner;
     successor.caller = this.caller;
-    successor.transaction = this.transaction;
-    this.transaction?.keep(successor);
+    successor.enteredAt = this.enteredAt;
   }
 }

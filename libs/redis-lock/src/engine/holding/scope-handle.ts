@@ -1,5 +1,6 @@
 import { LockArgumentError, type LockLostError } from '../../shared/lock.errors.js';
 import { LockHandle, type ReleaseOutcome, type SerializeOptions } from '../common/lock-handle.js';
+import { Enlistment } from './enlistment.js';
 import type { Hold } from './hold.js';
 import type { LeaseCommands } from './lease-commands.js';
 import { runInScope } from './scope.js';
@@ -71,6 +72,7 @@ export class ScopeHandle extends LockHandle {
   }
 
   override markAsCall(caller: Caller | undefined): void {
+    this.scope.isCall = true;
     this.scope.caller ??= caller;
     if (!this.scope.through) this.hold.isCall = true;
   }
@@ -83,7 +85,7 @@ export class ScopeHandle extends LockHandle {
   /** Releases a lock under which no work was done, so `minHold` doesn't apply and no transaction keeps it. */
   releaseUnused(): Promise<ReleaseOutcome> {
     const { hold } = this.scope;
-    this.scope.transaction = undefined;
+    Enlistment.cancel(this.scope);
     if (hold.entries === 1) hold.minHoldMs = 0;
     return this.release();
   }

@@ -1,17 +1,19 @@
 import { asyncContext } from '../../shared/async-context.js';
 import type { Hold, HoldOwner } from './hold.js';
 import type { LockScope } from './lock-scope.js';
+import { currentMarks, withMark, type Mark } from './marks.js';
 import type { Transaction } from './transaction.js';
 
 /** A scope around the running code, and what was around that when the scope was entered. */
 interface Frame {
-  /** Undefined where a transaction begins. */
+  /** Undefined where a transaction begins or a mark is added. */
   readonly scope: LockScope | undefined;
   readonly outer: Frame | undefined;
   readonly transactions: readonly Transaction[];
+  readonly marks: readonly Mark[];
 }
 
-const NONE: readonly Transaction[] = [];
+const NONE: readonly never[] = [];
 
 function innermostFrame(): Frame | undefined {
   return asyncContext.getStore() as Frame | undefined;
@@ -32,10 +34,19 @@ export function findScope(matches: (scope: LockScope) => boolean): LockScope | u
   return undefined;
 }
 
+/** The running scopes around the caller, innermost first. */
+export function runningScopes(): readonly LockScope[] {
+  let frame = runningFrame();
+  if (!frame) return NONE;
+  const scopes: LockScope[] = [];
+  for (; frame; frame = frame.outer) if (frame.scope?.running) scopes.push(frame.scope);
+  return scopes;
+}
+
 /** Like {@link findScope}, but also finds the scopes on a key that the caller's transactions keep. */
 export function findScopeToEnter(key: string, matches: (scope: LockScope) => boolean): LockScope | undefined {
   let found = findScope(matches);
-  for (const transaction of openTransactions()) {
+  for (const transaction of presumedTransactions()) {
     // A kept scope still has the turn in its parent, so nobody could enter there.
     const turns = found?.inner;
     found =
@@ -44,10 +55,22 @@ export function findScopeToEnter(key: string, matches: (scope: LockScope) => boo
   return found;
 }
 
-/** The transactions around the caller, outermost first. */
-export function openTransactions(): readonly Transaction[] {
-  const all = innermostFrame()?.transactions ?? NONE;
+/** The transactions in whose callbacks the caller runs, outermost first. */
+export function openTransactions(frame = innermostFrame()): readonly Transaction[] {
+  const all = frame?.transactions ?? NONE;
   return all.length === 0 ? NONE : all.filter(({ isOpen }) => isOpen);
+}
+
+/** The marks that lead to the caller's transactions. */
+export function openMarks(frame = innermostFrame()): readonly Mark[] {
+  return frame && frame.marks.length > 0 ? currentMarks(frame.marks) : NONE;
+}
+
+/** Like {@link openTransactions}, with those that the caller seems to have started by hand. */
+export function presumedTransactions(frame = innermostFrame()): readonly Transaction[] {
+  const [around, marks] = [openTransactions(frame), openMarks(frame)];
+  if (marks.length === 0) return around;
+  return [...new Set([...around, ...marks.flatMap(({ transaction }) => transaction ?? [])])];
 }
 
 /**
@@ -61,7 +84,7 @@ export function holdsAround(owner: HoldOwner): () => readonly Hold[] {
     for (let frame = innermost; frame; frame = frame.outer) {
       if (frame.scope?.running) holds.unshift(frame.scope.hold);
     }
-    for (const transaction of innermost?.transactions ?? NONE) {
+    for (const transaction of innermost ? presumedTransactions(innermost) : NONE) {
       for (const { hold } of transaction.scopes()) holds.push(hold);
     }
     return [...new Set(holds)].filter((hold) => hold.owner === owner && !hold.checkLoss());
@@ -70,7 +93,7 @@ export function holdsAround(owner: HoldOwner): () => readonly Hold[] {
 
 /** Whether the caller runs inside a lock of this owner. */
 export function isInsideLockOf(owner: HoldOwner): boolean {
-  for (const transaction of openTransactions()) {
+  for (const transaction of presumedTransactions()) {
     for (const { hold } of transaction.scopes()) if (hold.owner === owner) return true;
   }
   return findScope((scope) => scope.hold.owner === owner) !== undefined;
@@ -78,11 +101,21 @@ export function isInsideLockOf(owner: HoldOwner): boolean {
 
 /** Runs work inside a scope, in addition to the scopes already around the caller. */
 export function runInScope<T>(scope: LockScope, work: () => T): T {
-  return asyncContext.run({ scope, outer: runningFrame(), transactions: openTransactions() }, work);
+  return asyncContext.run(nextFrame(scope), work);
 }
 
 /** Runs work inside a transaction, and inside the scopes already around the caller. */
 export function runInTransaction<T>(transaction: Transaction, work: () => T): T {
-  const transactions = [...openTransactions(), transaction];
-  return asyncContext.run({ scope: undefined, outer: runningFrame(), transactions }, work);
+  return asyncContext.run({ ...nextFrame(), transactions: [...openTransactions(), transaction] }, work);
+}
+
+/** Adds a mark to the context of the caller, for the rest of its work. */
+export function leaveMark(mark: Mark): void {
+  const frame = nextFrame();
+  asyncContext.enterWith({ ...frame, marks: withMark(frame.marks, mark) });
+}
+
+function nextFrame(scope?: LockScope): Frame {
+  const frame = innermostFrame();
+  return { scope, outer: runningFrame(), transactions: openTransactions(frame), marks: frame?.marks ?? NONE };
 }

@@ -1,6 +1,6 @@
-import type { LockScope } from './lock-scope.js';
-import type { LockSettings } from '../common/settings.js';
 import type { Hold } from './hold.js';
+import type { LockScope } from './lock-scope.js';
+import { nextStep } from './steps.js';
 
 /** A caller that waits for a lock inside a transaction. */
 interface Waiter {
@@ -9,14 +9,54 @@ interface Waiter {
   restart(): void;
 }
 
-/** Keeps the locks that calls inside a database transaction have finished with, until it ends. */
+/** A database whose statements the library sees. */
+export interface Database {
+  /** How many connections it can have, if that is known. */
+  readonly poolSize: number | undefined;
+}
+
+export interface TransactionOptions {
+  /** Whether it keeps the locks that calls inside it have finished with. If not, it's only watched. */
+  readonly holdsLocks: boolean;
+  readonly database?: Database;
+  /** Whether it may be only a savepoint, which the transaction around it can still roll back. */
+  readonly mayBeSavepoint?: boolean;
+}
+
+/** A database transaction, and the locks and records that wait for its end. */
 export class Transaction {
+  readonly holdsLocks: boolean;
+  readonly database: Database | undefined;
+  readonly mayBeSavepoint: boolean;
+  readonly beganAt = nextStep();
+  /** When it committed or rolled back. */
+  settledAt = Infinity;
+  /** Whether it can still keep a lock. It does so a little longer than it's unsettled. */
   isOpen = true;
+  /** Whether a lock was tied to it by the code that started it; see `Mark`. */
+  isStarterKnown = false;
   /** They would wait forever for a lock that this transaction keeps. */
   readonly waiters = new Set<Waiter>();
+  /** The running scopes that were acquired inside it. */
+  readonly entered = new Set<LockScope>();
   /** The locks whose loss must prevent the commit. */
   readonly needed = new Set<Hold>();
+  /** A warning that is set to `'throw'`. It prevents the commit. */
+  misuse: Error | undefined;
   private readonly byKey = new Map<string, LockScope[]>();
+  private readonly rollbacks: { readonly from: number; readonly to: number }[] = [];
+  private readonly records: (() => Promise<void>)[] = [];
+  private ending: Promise<void> | undefined;
+
+  constructor({ holdsLocks, database, mayBeSavepoint = false }: TransactionOptions) {
+    this.holdsLocks = holdsLocks;
+    this.database = database;
+    this.mayBeSavepoint = mayBeSavepoint;
+  }
+
+  get isSettled(): boolean {
+    return this.settledAt !== Infinity;
+  }
 
   /** Takes over a scope, through which later calls re-enter the lock. */
   keep(scope: LockScope): void {
@@ -33,27 +73,54 @@ export class Transaction {
     for (const scopes of this.byKey.values()) yield* scopes;
   }
 
-  /** @throws LockLostError if a lock that it needs was lost. If the store doesn't answer, the clock decides. */
+  /** Runs a step once the transaction has settled, before its locks end. The step must not reject. */
+  whenSettled(record: () => Promise<void>): void {
+    this.records.push(record);
+  }
+
+  /** Like {@link assertMayCommit}, but asks the store first. If it doesn't answer, the clock decides. */
   async verify(): Promise<void> {
     const asked = [...this.scopes()].filter(({ hold }) => this.needed.has(hold));
     // A lease is never shortened, so this only asks.
     await Promise.allSettled(asked.map(async ({ handle }) => handle.extend(1)));
-    for (const hold of this.needed) hold.throwIfLost();
+    this.assertMayCommit();
   }
 
-  /** Releases its locks, or passes them to the transaction around it, whose writes they may guard too. */
-  async end(outer: Transaction | undefined): Promise<void> {
+  /** @throws LockLostError if a lock that it needs was lost, or its {@link misuse}. */
+  assertMayCommit(): void {
+    for (const hold of this.needed) hold.throwIfLost();
+    if (this.misuse) throw this.misuse;
+  }
+
+  /** The database has undone everything since a step. */
+  rolledBackTo(from: number): void {
+    this.rollbacks.push({ from, to: nextStep() });
+  }
+
+  hasRolledBack(step: number): boolean {
+    return this.rollbacks.some(({ from, to }) => from < step && step < to);
+  }
+
+  /** Notes the outcome. Only the first call counts. */
+  settle(isCommitted: boolean): void {
+    if (this.isSettled) return;
+    if (!isCommitted) this.rolledBackTo(this.beganAt);
+    this.settledAt = nextStep();
+  }
+
+  /** Stores what waited for the outcome, then lets go of its locks. Without a commit so far, it counts as rolled back. */
+  end(): Promise<void> {
+    this.settle(false);
+    return (this.ending ??= this.finish());
+  }
+
+  private async finish(): Promise<void> {
+    if (this.records.length > 0) await Promise.all(this.records.splice(0).map(async (record) => record()));
     const scopes = [...this.scopes()];
     this.isOpen = false;
     this.byKey.clear();
     this.needed.clear();
-    for (const scope of scopes) scope.transaction = outer;
+    this.entered.clear();
     await Promise.all(scopes.map(async ({ handle }) => handle.release()));
   }
-}
-
-/** Ties a lock that a caller has just entered to the transactions around that caller, outermost first. */
-export function enlist(scope: LockScope, { onLost }: LockSettings, transactions: readonly Transaction[]): void {
-  scope.transaction = transactions.at(-1);
-  if (onLost === 'throw') for (const { needed } of transactions) needed.add(scope.hold);
 }

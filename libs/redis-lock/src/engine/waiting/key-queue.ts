@@ -65,6 +65,11 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     return exclusive?.holder ?? this.contenderOf(request)?.heldReply ?? newest?.holder;
   }
 
+  /** The hold of the caller in this process that has the key alone. */
+  get hold(): Hold | undefined {
+    return this.admission.exclusive?.hold;
+  }
+
   /** How many callers wait for the key, as far as this process knows: those here, and the members of others. */
   waitingFor(request: LockRequest): number {
     const queued = this.contenderOf(request)?.heldReply?.queued ?? 0;

@@ -3,7 +3,7 @@ import type { CallHandler, ExecutionContext } from '@nestjs/common';
 import { lastValueFrom, type Subscriber } from 'rxjs';
 import type { LockKey } from '../../client/key/lock-key.js';
 import { DEFAULT_MAX_BYTES, type IdempotentOptions } from '../../client/options/idempotent-options.js';
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { LockBusyError, LockTimeoutError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
@@ -17,12 +17,15 @@ import { identify, type IdempotentRequest, type RequestIdentity } from './reques
 import { GRACE_MS, ResponseRecorder } from './response-recorder.js';
 import type { HttpResponse } from './response-writes.js';
 import { ownHeaders, snapshotOf, toStoredResponse, type StoredResponse } from './stored-response.js';
+import { isRolledBack, workReturned } from '../../engine/holding/after-commit.js';
 import { findScope } from '../../engine/holding/scope.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 
 /** What one request to an idempotent handler needs. */
 export interface ExchangeParts {
   readonly locks: LockService;
+  /** `Orders.create`, for warnings. */
+  readonly name: string;
   /** One for each name of the client's key. */
   readonly keys: readonly LockKey[];
   readonly options: Omit<IdempotentOptions, 'signal'>;
@@ -44,6 +47,8 @@ export class IdempotentExchange {
   private readonly routeStatus: number;
   /** Set if this request runs the handler. */
   private recorder: ResponseRecorder | undefined;
+  private scope: LockScope | undefined;
+  private answered: Promise<unknown> | undefined;
   private value: unknown;
 
   constructor(private readonly parts: ExchangeParts) {
@@ -60,7 +65,8 @@ export class IdempotentExchange {
         isPassedOn = true;
         resolve(this.value);
       };
-      this.answer(passOn).then(resolve, (error: Error) => {
+      this.answered = this.answer(passOn);
+      this.answered.then(resolve, (error: Error) => {
         if (!isPassedOn) reject(error);
         // A misuse is in the log already, and has kept nothing from being stored.
         else if (!(error instanceof LockWarningError)) {
@@ -73,13 +79,27 @@ export class IdempotentExchange {
     });
   }
 
+  /** Whether a rollback has undone what the handler did. */
+  get isRolledBack(): boolean {
+    return this.scope !== undefined && isRolledBack(this.scope);
+  }
+
+  /** Stops waiting for a response to work that was rolled back. Resolves once the lock is free for another attempt. */
+  async abandon(): Promise<void> {
+    this.recorder?.finish('unfinished');
+    await Promise.allSettled([this.answered]);
+  }
+
   private async answer(passOn: () => void): Promise<unknown> {
-    const { locks, keys, options, context } = this.parts;
+    const { locks, name, keys, options, context } = this.parts;
     const identity = await identify(context.switchToHttp().getRequest<IdempotentRequest>());
     const once = async ([key, ...others]: readonly LockKey[], signal: AbortSignal): Promise<StoredResponse> =>
       locks.idempotent(
         key as LockKey,
-        async (lock) => (others.length > 0 ? once(others, signal) : this.work(lock, identity, passOn)),
+        async (lock) => {
+          asCall(lock, { name });
+          return others.length > 0 ? once(others, signal) : this.work(lock, identity, passOn);
+        },
         { ...options, signal },
       );
     try {
@@ -101,6 +121,7 @@ export class IdempotentExchange {
     const { maxBytes = DEFAULT_MAX_BYTES } = options;
     const before = response.getHeaders();
     const ownScope = (): LockScope | undefined => findScope(({ handle }) => handle === lock);
+    this.scope = ownScope();
     this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined);
     const body: unknown = (this.value = await lastValueFrom(next.handle(), { defaultValue: undefined }));
     this.recorder.isHandled = true;
@@ -110,6 +131,7 @@ export class IdempotentExchange {
     const isOvertaken = isTimeout || (outside.closed && raw.headersSent);
     const status = isOvertaken && response.statusCode === sentStatus ? this.routeStatus : response.statusCode;
     if (status >= 400 || (body instanceof Response && body.status >= 400)) throw new NotToBeKept();
+    if (this.scope) workReturned(this.scope);
     const headers = isOvertaken ? {} : ownHeaders(response.getHeaders(), before);
     const snapshot = raw.headersSent && !isOvertaken ? undefined : snapshotOf({ status, headers, body });
 
@@ -118,8 +140,10 @@ export class IdempotentExchange {
     const willRespond = !lock.lost && !outside.closed;
     if (willRespond) passOn();
     // A fixed lease must not end before anything is stored.
-    const limitMs = ownScope()?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
+    const limitMs = this.scope?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
     const recording = willRespond ? await this.recorder.recorded(limitMs) : 'unfinished';
+    // An interceptor around this one commits only now, before the response.
+    if (this.isRolledBack) throw new NotToBeKept();
     // The handler may have stopped reading the body halfway, and its response mustn't wait for the rest forever.
     const content = await withTimeout(identity.content(), GRACE_MS, Error).catch(() => undefined);
     const request = { fingerprint: identity.fingerprint, content: content ?? null };

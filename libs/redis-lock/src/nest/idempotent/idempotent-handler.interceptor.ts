@@ -13,7 +13,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
 import { InjectLockService } from '../service/lock-service-token.js';
-import { placeOf } from '../locked/decorated-method.js';
+import { methodName, placeOf } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
 import { KEY_HEADER, namesOfKey } from './idempotency-key.js';
 import { IdempotentExchange } from './idempotent-exchange.js';
@@ -29,7 +29,7 @@ export function idempotentHandlerInterceptor(
 ): Type<NestInterceptor> {
   const inClass = withClassDefaults(options);
   // An interceptor that retries after the handler has succeeded must not meet the lock of its own request.
-  const results = new WeakMap<object, unknown>();
+  const results = new WeakMap<object, { readonly exchange: IdempotentExchange; readonly value: unknown }>();
 
   @Injectable()
   class IdempotentHandlerInterceptor implements NestInterceptor {
@@ -44,14 +44,16 @@ export function idempotentHandlerInterceptor(
       const given = request.headers[KEY_HEADER];
       if (given === undefined && !isRequired) return next.handle();
       const { options: asked, inNamespace } = inClass(context.getClass());
-      const keys = namesOfKey(given).map((name) => inNamespace(keyOf(request, name)) as LockKey);
+      const keys = namesOfKey(given).map((each) => inNamespace(keyOf(request, each)) as LockKey);
+      const name = methodName(context.getClass(), context.getHandler().name);
       const locks = refuseEmptyMock(this.locks, where);
       const warn = (code: LockWarningCode, message: string): void => locks.warnings.warn(code, `${where}: ${message}`);
       return new Observable((outside) => {
-        if (results.has(request)) return of(results.get(request)).subscribe(outside);
-        const exchange = new IdempotentExchange({ locks, keys, options: asked, context, next, outside, warn });
-        return from(exchange.run())
-          .pipe(tap((value) => results.set(request, value)))
+        const earlier = results.get(request);
+        if (earlier && !earlier.exchange.isRolledBack) return of(earlier.value).subscribe(outside);
+        const exchange = new IdempotentExchange({ locks, name, keys, options: asked, context, next, outside, warn });
+        return from(earlier ? earlier.exchange.abandon().then(async () => exchange.run()) : exchange.run())
+          .pipe(tap((value) => results.set(request, { exchange, value })))
           .subscribe(outside);
       });
     }

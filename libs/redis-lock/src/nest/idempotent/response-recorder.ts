@@ -112,7 +112,8 @@ export class ResponseRecorder {
     else this.finish({ status, headers, bytes: Buffer.concat(this.chunks) });
   }
 
-  private finish(recording: Recording): void {
+  /** Ends the wait for the response. */
+  finish(recording: Recording): void {
     this.recording ??= recording;
     this.onRecorded?.(this.recording);
   }

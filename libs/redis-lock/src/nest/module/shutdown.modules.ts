@@ -9,6 +9,7 @@ import {
 } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { now } from '../../shared/clock.js';
+import { watchDataSources, watchDataSourcesEarly } from './data-sources.js';
 import { LockInstances } from './lock-instances.js';
 import { IS_NEST_10 } from '../../compat/nest-10.js';
 
@@ -17,9 +18,12 @@ import { IS_NEST_10 } from '../../compat/nest-10.js';
 
 /** At startup too, the hooks of the two modules enclose all others. Which comes last depends on Nest's version. */
 abstract class OutermostModule implements OnModuleInit, OnApplicationBootstrap {
+  protected abstract readonly modules: ModulesContainer;
   protected abstract readonly instances: LockInstances;
 
   async onModuleInit(): Promise<void> {
+    // Other hooks may use a data source, or create one.
+    watchDataSources(this.modules);
     await this.instances.countStarting(1);
   }
 
@@ -32,7 +36,7 @@ abstract class OutermostModule implements OnModuleInit, OnApplicationBootstrap {
 @Module({ providers: [LockInstances], exports: [LockInstances] })
 export class RedisLockFirstModule extends OutermostModule implements OnModuleDestroy, OnApplicationShutdown {
   constructor(
-    @Inject(ModulesContainer) modules: ModulesContainer,
+    @Inject(ModulesContainer) protected readonly modules: ModulesContainer,
     @Inject(LockInstances) protected readonly instances: LockInstances,
   ) {
     super();
@@ -53,11 +57,12 @@ export class RedisLockFirstModule extends OutermostModule implements OnModuleDes
 @Module({ imports: [RedisLockFirstModule], exports: [RedisLockFirstModule] })
 export class RedisLockLastModule extends OutermostModule implements BeforeApplicationShutdown, OnApplicationShutdown {
   constructor(
-    @Inject(ModulesContainer) modules: ModulesContainer,
+    @Inject(ModulesContainer) protected readonly modules: ModulesContainer,
     @Inject(LockInstances) protected readonly instances: LockInstances,
   ) {
     super();
     setDistance(modules, RedisLockLastModule, Infinity);
+    watchDataSourcesEarly(modules);
   }
 
   /** Waits for what the first wait left out, while the servers can still send its results. */

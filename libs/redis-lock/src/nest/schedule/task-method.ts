@@ -1,8 +1,10 @@
-import { currentTask, findTask, type CurrentTask } from '../../client/tasks/current-task.js';
+import { currentTask, findTask, runsByLock, type CurrentTask } from '../../client/tasks/current-task.js';
 import { RegisteredTask } from '../../client/tasks/registered-task.js';
 import type { ScheduledTask } from '../../client/tasks/scheduled-task.js';
 import type { TaskSource } from '../../client/tasks/recorded-task.js';
 import type { ScheduledCall } from '../../client/tasks/tick.js';
+import { markReturn } from '../../engine/holding/after-commit.js';
+import { findScope } from '../../engine/holding/scope.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockService } from '../service/lock.service.js';
 
@@ -43,7 +45,11 @@ export class TaskMethod {
   async call(call: ScheduledCall, work: () => Promise<unknown>): Promise<unknown> {
     const run = findTask();
     if (!run || !this.started.has(run) || this.started.get(run)) return this.registered.call(call, work);
-    const result = Promise.resolve().then(work);
+    const scope = findScope(({ handle }) => runsByLock.get(handle) === run);
+    // A transaction decorator above this one commits later, and one above that may swallow its failure.
+    const result = Promise.resolve()
+      .then(work)
+      .finally(() => scope && markReturn(scope));
     this.started.set(run, result);
     return result;
   }

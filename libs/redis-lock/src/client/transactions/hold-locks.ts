@@ -1,11 +1,13 @@
-import { openTransactions, runInTransaction } from '../engine/holding/scope.js';
-import { Transaction } from '../engine/holding/transaction.js';
-import { LockArgumentError } from '../shared/lock.errors.js';
+import { runInTransaction } from '../../engine/holding/scope.js';
+import { Transaction } from '../../engine/holding/transaction.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
 
 /**
  * Holds every lock that's acquired inside `work` until `work` has settled. Wrap it around a database transaction, and
  * the next caller gets the lock only after the commit or rollback. A second call inside `work` re-enters the lock.
  * Nested in another `holdLocks`, it leaves its locks to that one. Permits of semaphores aren't held.
+ *
+ * Idempotent results and the success of tasks are stored once `work` has returned. If it throws, they aren't.
  * @param work gets a function to await right before the commit. That function asks Redis, and throws LockLostError if
  * a lock was lost, unless its `onLost` is `'warn'`. A later loss is logged and emitted as `lost`.
  * @throws the work's error, unchanged. LockArgumentError if `work` isn't a function.
@@ -21,12 +23,21 @@ import { LockArgumentError } from '../shared/lock.errors.js';
  */
 export async function holdLocks<T>(work: (verify: () => Promise<void>) => T | PromiseLike<T>): Promise<T> {
   if (typeof work !== 'function') throw new LockArgumentError('holdLocks: the work must be a function.', 'holdLocks');
-  const transaction = new Transaction();
-  const verify = async (): Promise<void> => transaction.verify();
+  const transaction = new Transaction({ holdsLocks: true, mayBeSavepoint: true });
+  return runTransaction(transaction, () => work(async () => transaction.verify()));
+}
+
+/**
+ * Runs work that commits a transaction if it returns, and rolls it back if it throws.
+ * @internal
+ */
+export async function runTransaction<T>(transaction: Transaction, work: () => T | PromiseLike<T>): Promise<T> {
   try {
     // Resolved inside, because some ORMs return a thenable that only starts then.
-    return await runInTransaction(transaction, async () => work(verify));
+    const result = await runInTransaction(transaction, async () => work());
+    transaction.settle(true);
+    return result;
   } finally {
-    await transaction.end(openTransactions().at(-1));
+    await transaction.end();
   }
 }

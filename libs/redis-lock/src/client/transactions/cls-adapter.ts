@@ -1,0 +1,62 @@
+import { openTransactions } from '../../engine/holding/scope.js';
+import { nextStep } from '../../engine/holding/steps.js';
+import { Transaction } from '../../engine/holding/transaction.js';
+import { runTransaction } from './hold-locks.js';
+
+type Work = (...args: unknown[]) => unknown;
+type Wrap = (options: unknown, work: Work, ...rest: unknown[]) => unknown;
+
+/** What an adapter of `@nestjs-cls/transactional` makes of a connection. */
+interface AdapterOptions {
+  readonly wrapWithTransaction: Wrap;
+  readonly wrapWithNestedTransaction?: Wrap;
+}
+
+export interface ClsAdapterLike {
+  optionsFactory: (...args: unknown[]) => AdapterOptions;
+}
+
+const prepared = new WeakSet<ClsAdapterLike>();
+
+/** See `holdLocksUntilCommit`. */
+export function holdLocksWith(adapter: ClsAdapterLike): void {
+  if (prepared.has(adapter)) return;
+  prepared.add(adapter);
+  const create = adapter.optionsFactory.bind(adapter);
+  adapter.optionsFactory = (...args: unknown[]): AdapterOptions => holding(create(...args));
+}
+
+function holding(adapter: AdapterOptions): AdapterOptions {
+  const own = new WeakSet<Transaction>();
+  const wrapWithTransaction: Wrap = async (options, work, ...rest) => {
+    const transaction = new Transaction({ holdsLocks: true });
+    own.add(transaction);
+    return runTransaction(transaction, () =>
+      adapter.wrapWithTransaction(options, verified(work, transaction), ...rest),
+    );
+  };
+  const wrapWithNestedTransaction: Wrap = async (...args) => {
+    const savepoint = nextStep();
+    try {
+      return await adapter.wrapWithNestedTransaction?.(...args);
+    } catch (error) {
+      const transaction = openTransactions().findLast((each) => own.has(each));
+      transaction?.rolledBackTo(savepoint);
+      throw error;
+    }
+  };
+  return { ...adapter, wrapWithTransaction, ...(adapter.wrapWithNestedTransaction && { wrapWithNestedTransaction }) };
+}
+
+/** Asks for the transaction's locks between the work and the commit. */
+function verified(work: Work, transaction: Transaction): Work {
+  return (...args) => {
+    const result = work(...args);
+    // A synchronous driver, such as better-sqlite3, refuses a promise.
+    if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return result;
+    return Promise.resolve(result).then(async (value) => {
+      await transaction.verify();
+      return value;
+    });
+  };
+}

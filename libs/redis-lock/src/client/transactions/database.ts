@@ -1,0 +1,75 @@
+import type { Database } from '../../engine/holding/transaction.js';
+import { isPlainRead, normalizeLevel } from './sql.js';
+import type { DataSourceLike, QueryRunnerLike } from './typeorm-shapes.js';
+
+/** A database whose plain reads come from a snapshot under `REPEATABLE READ`. */
+interface Dialect {
+  /** Asks for the isolation level of a transaction that names none. The level is in the last column. */
+  readonly defaultLevelSql: string;
+  /** Whether any first statement takes the snapshot, instead of the first plain read. */
+  readonly snapshotsAtOnce: boolean;
+}
+
+const MYSQL: Dialect = {
+  // MySQL 8 has only the first name, and MariaDB before 11.1 only the second.
+  defaultLevelSql: "SHOW SESSION VARIABLES WHERE Variable_name IN ('transaction_isolation', 'tx_isolation')",
+  snapshotsAtOnce: false,
+};
+
+const DIALECTS: Partial<Record<string, Dialect>> = {
+  mysql: MYSQL,
+  mariadb: MYSQL,
+  postgres: { defaultLevelSql: 'SHOW default_transaction_isolation', snapshotsAtOnce: true },
+};
+
+/** The default of mysql2 and of pg. */
+const DEFAULT_POOL_SIZE = 10;
+
+/** A connection of mysql2 or pg. */
+interface DriverConnection {
+  query(sql: string, callback: (error: unknown, result?: object[] | { rows: object[] }) => void): unknown;
+}
+
+/** What the library knows about the database of a TypeORM data source. */
+export class SqlDatabase implements Database {
+  private readonly dialect: Dialect | undefined;
+  private defaultLevels = new WeakMap<DriverConnection, string | undefined>();
+
+  constructor(private readonly dataSource: DataSourceLike) {
+    this.dialect = DIALECTS[dataSource.options?.type ?? ''];
+  }
+
+  get poolSize(): number | undefined {
+    const { poolSize, extra } = this.dataSource.options ?? {};
+    const size = Number(extra?.connectionLimit ?? extra?.max ?? poolSize ?? DEFAULT_POOL_SIZE);
+    return this.dialect && size > 0 ? size : undefined;
+  }
+
+  /** Whether a statement that touches rows takes the transaction's snapshot, if there is none yet. */
+  takesSnapshot(sql: string, isSelect: boolean): boolean {
+    return this.dialect !== undefined && (this.dialect.snapshotsAtOnce || (isSelect && isPlainRead(sql)));
+  }
+
+  /**
+   * The default isolation level of the runner's connection, or undefined if the server doesn't tell. Each connection is
+   * asked once, past TypeORM, so that the application's logger and subscribers see only its own queries.
+   */
+  async defaultLevelOf(runner: QueryRunnerLike): Promise<string | undefined> {
+    const { dialect, defaultLevels } = this;
+    const connection = (await runner.connect()) as DriverConnection;
+    if (!dialect || defaultLevels.has(connection)) return defaultLevels.get(connection);
+    const [row] = await new Promise<object[]>((resolve) => {
+      connection.query(dialect.defaultLevelSql, (_error, result = []) =>
+        resolve(Array.isArray(result) ? result : result.rows),
+      );
+    });
+    const level = row && normalizeLevel(String(Object.values(row).at(-1)));
+    defaultLevels.set(connection, level);
+    return level;
+  }
+
+  /** A statement has changed a default. */
+  forgetDefaultLevels(): void {
+    this.defaultLevels = new WeakMap();
+  }
+}

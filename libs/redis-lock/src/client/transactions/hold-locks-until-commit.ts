@@ -1,0 +1,33 @@
+import { LockArgumentError } from '../../shared/lock.errors.js';
+import { holdLocksWith, type ClsAdapterLike } from './cls-adapter.js';
+import { holdLocksIn } from './data-source.js';
+import type { DataSourceLike } from './typeorm-shapes.js';
+
+/**
+ * Makes transactions hold every lock that's acquired inside them until they commit or roll back. If such a lock is lost
+ * before the commit, the commit throws LockLostError instead. Idempotent results and the success of tasks are stored
+ * after the commit, and not after a rollback.
+ * @param source a TypeORM `DataSource`, for all of its transactions, however they're opened. Or an adapter of
+ * `@nestjs-cls/transactional`, for Prisma, Drizzle, Kysely, Knex and others.
+ * @returns the same object. Calling it again has no effect.
+ * @throws LockArgumentError for anything else.
+ * @example
+ * ```ts
+ * holdLocksUntilCommit(dataSource);
+ * new ClsPluginTransactional({ adapter: holdLocksUntilCommit(new TransactionalAdapterPrisma({ prismaInjectionToken })) });
+ * ```
+ */
+export function holdLocksUntilCommit<Source extends { createEntityManager: unknown } | { optionsFactory: unknown }>(
+  source: Source,
+): Source {
+  const given = source as Partial<DataSourceLike & ClsAdapterLike> | null | undefined;
+  if (typeof given?.createEntityManager === 'function') holdLocksIn(given as DataSourceLike);
+  else if (typeof given?.optionsFactory === 'function') holdLocksWith(given as ClsAdapterLike);
+  else {
+    throw new LockArgumentError(
+      'holdLocksUntilCommit: pass a TypeORM DataSource, or an adapter of @nestjs-cls/transactional.',
+      'holdLocksUntilCommit',
+    );
+  }
+  return source;
+}

@@ -1,0 +1,78 @@
+/** What a statement means for a transaction. */
+export type Statement =
+  | { readonly kind: 'begin'; readonly level: string | undefined; readonly takesSnapshot: boolean }
+  | { readonly kind: 'commit' | 'rollback' }
+  | { readonly kind: 'savepoint' | 'rollbackTo'; readonly name: string }
+  /** Without a level, it changes the default of the session or the server. */
+  | { readonly kind: 'isolation'; readonly level: string | undefined }
+  /** `setting` touches no rows. `select` may be a plain read; see {@link isPlainRead}. */
+  | { readonly kind: 'setting' | 'select' | 'other' };
+
+const SETTING: Statement = { kind: 'setting' };
+const SELECT: Statement = { kind: 'select' };
+const OTHER: Statement = { kind: 'other' };
+
+const FIRST_WORD = /^(?:[\s(]|\/\*[^*]*\*+(?:[^*/][^*]*\*+)*\/|--[^\n]*\n)*([a-z]+)/i;
+/** Not the `BEGIN` of a block of statements. */
+const BEGIN = /^\s*(?:;|$|work|tran|isolation|read|deferred|immediate|exclusive)/i;
+const LEVEL = /isolation\s+level\s+(serializable|\w+\s+\w+)/i;
+/** SQL Server writes `SAVE TRANSACTION a` and `ROLLBACK TRANSACTION a`. */
+const SAVEPOINT_NAME = /^(?:\s+(?:work|transaction|to|savepoint)\b)*\s*["`]?(\w*)/i;
+
+/** Classifies a statement by how it begins. */
+export function classify(sql: string): Statement {
+  const match = FIRST_WORD.exec(sql);
+  const word = match?.[1]?.toLowerCase();
+  if (word === 'select' || word === 'with') return SELECT;
+  const rest = sql.slice(match?.[0].length);
+  switch (word) {
+    case 'begin':
+    case 'start':
+      if (!(word === 'begin' ? BEGIN : /^\s+transaction/i).test(rest)) return OTHER;
+      return { kind: 'begin', level: levelIn(rest), takesSnapshot: /consistent\s+snapshot/i.test(rest) };
+    case 'commit':
+    case 'end':
+      return { kind: 'commit' };
+    case 'rollback':
+    case 'abort': {
+      const name = savepointIn(rest);
+      return name ? { kind: 'rollbackTo', name } : { kind: 'rollback' };
+    }
+    case 'save':
+    case 'savepoint':
+      return { kind: 'savepoint', name: savepointIn(rest) };
+    case 'set':
+      if (!/isolation/i.test(rest)) return SETTING;
+      return { kind: 'isolation', level: /^\s+transaction\b/i.test(rest) ? levelIn(rest) : undefined };
+    case 'release':
+    case 'show':
+      return SETTING;
+    default:
+      return OTHER;
+  }
+}
+
+const READS_A_TABLE = /\bfrom\b(?!\s+["`]?(?:dual|information_schema)\b)/i;
+const LOCKS_OR_WRITES = /\b(?:update|for\s+(?:key\s+)?share|lock\s+in\s+share|insert\s+into|delete\s+from)\b/i;
+const QUOTES_AND_COMMENTS = /'[^'\\]*(?:\\.[^'\\]*)*'|"[^"]*"|`[^`]*`|\/\*.*?(?:\*\/|$)|--[^\n]*/gs;
+
+/** Whether a `SELECT` reads a table without locking its rows, and so from the transaction's snapshot. */
+export function isPlainRead(select: string): boolean {
+  if (!READS_A_TABLE.test(select)) return false;
+  return !LOCKS_OR_WRITES.test(select) || !LOCKS_OR_WRITES.test(select.replaceAll(QUOTES_AND_COMMENTS, ' '));
+}
+
+/** Writes `repeatable-read` as `REPEATABLE READ`. */
+export function normalizeLevel(level: string): string {
+  return level.toUpperCase().replace(/[\s-]+/, ' ');
+}
+
+function levelIn(sql: string): string | undefined {
+  const level = LEVEL.exec(sql)?.[1];
+  return level && normalizeLevel(level);
+}
+
+function savepointIn(sql: string): string {
+  const name = SAVEPOINT_NAME.exec(sql.replace(/\s+(?:and\s+(?:no\s+)?chain|(?:no\s+)?release)\b.*/is, ''))?.[1];
+  return name?.toLowerCase() ?? '';
+}

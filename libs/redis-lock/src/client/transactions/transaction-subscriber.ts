@@ -1,0 +1,137 @@
+import { leaveMark, openTransactions } from '../../engine/holding/scope.js';
+import { enlistStatement } from '../../engine/holding/statements.js';
+import { Transaction } from '../../engine/holding/transaction.js';
+import type { SqlDatabase } from './database.js';
+import { runTransaction } from './hold-locks.js';
+import { classify } from './sql.js';
+import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-shapes.js';
+import { WatchedTransaction } from './watched-transaction.js';
+
+/** MySQL has rolled the whole transaction back, although the application may go on and commit. */
+const ER_LOCK_DEADLOCK = 1213;
+
+/**
+ * A TypeORM subscriber that follows every transaction of one data source. The hooks before a query or a transaction run
+ * in the caller's async context. The query hooks exist since TypeORM 0.3.18, whose early versions don't await them.
+ */
+export class TransactionSubscriber {
+  /** Whether transactions keep their locks. If not, they're only watched. */
+  holdsLocks = false;
+  private readonly open = new WeakMap<QueryRunnerLike, WatchedTransaction>();
+  /** The transactions of `transaction()` that have no query runner yet. */
+  private readonly announced = new WeakSet<Transaction>();
+  /** MySQL sets the isolation level before the transaction. */
+  private readonly nextLevels = new WeakMap<QueryRunnerLike, string>();
+
+  constructor(private readonly database: SqlDatabase) {}
+
+  /** Runs a call of `transaction()` in a context of its own, which hooks can't put around its work. */
+  async around<T>(call: () => Promise<T>): Promise<T> {
+    const transaction = this.newTransaction();
+    this.announced.add(transaction);
+    return runTransaction(transaction, call);
+  }
+
+  transactionOf(runner: QueryRunnerLike): Transaction | undefined {
+    return this.unsettled(runner)?.transaction;
+  }
+
+  beforeTransactionStart({ queryRunner }: TransactionEvent): void {
+    const innermost = openTransactions().at(-1);
+    if (this.unsettled(queryRunner)) return;
+    this.begin(queryRunner, innermost && this.announced.delete(innermost) ? innermost : undefined);
+  }
+
+  afterTransactionStart({ queryRunner }: TransactionEvent): void {
+    const watched = this.unsettled(queryRunner);
+    if (watched) watched.depth++;
+  }
+
+  async beforeTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> {
+    const watched = this.unsettled(queryRunner);
+    if (!watched || watched.depth > 1) return;
+    await watched.checking;
+    await watched.transaction.verify();
+  }
+
+  afterTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> | undefined {
+    return this.leaveLevel(queryRunner, true);
+  }
+
+  /** If the connection is broken, no other hook follows. */
+  beforeTransactionRollback({ queryRunner }: TransactionEvent): Promise<void> | undefined {
+    return queryRunner.isReleased ? this.end(queryRunner, false) : undefined;
+  }
+
+  afterTransactionRollback({ queryRunner }: TransactionEvent): Promise<void> | undefined {
+    return this.leaveLevel(queryRunner, false);
+  }
+
+  beforeQuery({ queryRunner, query }: QueryEvent): Promise<void> | undefined {
+    const statement = classify(query);
+    const watched = this.unsettled(queryRunner) ?? (statement.kind === 'begin' ? this.begin(queryRunner) : undefined);
+    if (statement.kind === 'isolation') {
+      if (statement.level === undefined) this.database.forgetDefaultLevels();
+      else if (!watched) this.nextLevels.set(queryRunner, statement.level);
+    }
+    if (!watched) {
+      if (statement.kind === 'select' || statement.kind === 'other') enlistStatement(this.database, undefined);
+      return undefined;
+    }
+    // A rejection would go unhandled where this hook isn't awaited, so a commit in SQL can't wait for the store.
+    if (statement.kind === 'commit' && watched.depth === 0) watched.transaction.assertMayCommit();
+    watched.onStatement(statement, query);
+    return watched.checking;
+  }
+
+  afterQuery({ queryRunner, query, success, error, rawResults }: QueryEvent): Promise<void> | undefined {
+    const transaction = this.transactionOf(queryRunner);
+    if (!transaction) return undefined;
+    if (error?.errno === ER_LOCK_DEADLOCK) transaction.rolledBackTo(transaction.beganAt);
+    const { kind } = classify(query);
+    // After a failed statement, PostgreSQL replies to COMMIT with ROLLBACK and no error.
+    if (kind === 'commit' && success) return this.end(queryRunner, rawResults?.command !== 'ROLLBACK');
+    return kind === 'rollback' ? this.end(queryRunner, false) : undefined;
+  }
+
+  /** Settles the runner's transaction, and ends it unless `transaction()` is going to. */
+  end(runner: QueryRunnerLike, isCommitted: boolean): Promise<void> | undefined {
+    const watched = this.open.get(runner);
+    watched?.transaction.settle(isCommitted);
+    return watched?.hasCallback ? undefined : watched?.transaction.end();
+  }
+
+  private begin(runner: QueryRunnerLike, announced?: Transaction): WatchedTransaction {
+    const transaction = announced ?? this.newTransaction();
+    const level = this.nextLevels.get(runner);
+    const watched = new WatchedTransaction(transaction, announced !== undefined, this.database, runner, level);
+    this.nextLevels.delete(runner);
+    this.open.set(runner, watched);
+    if (this.holdsLocks) {
+      leaveMark({
+        transaction,
+        isStart: true,
+        get isOver(): boolean {
+          return !transaction.isOpen;
+        },
+      });
+    }
+    return watched;
+  }
+
+  private leaveLevel(runner: QueryRunnerLike, isCommitted: boolean): Promise<void> | undefined {
+    if (!runner.isTransactionActive) return this.end(runner, isCommitted);
+    const watched = this.unsettled(runner);
+    if (watched) watched.depth--;
+    return undefined;
+  }
+
+  private unsettled(runner: QueryRunnerLike): WatchedTransaction | undefined {
+    const watched = this.open.get(runner);
+    return watched?.transaction.isSettled ? undefined : watched;
+  }
+
+  private newTransaction(): Transaction {
+    return new Transaction({ holdsLocks: this.holdsLocks, database: this.database });
+  }
+}

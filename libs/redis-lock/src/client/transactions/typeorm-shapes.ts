@@ -1,0 +1,36 @@
+// The public members of TypeORM that the library uses. It doesn't import TypeORM, which most applications lack.
+
+export interface QueryRunnerLike {
+  readonly isTransactionActive: boolean;
+  readonly isReleased: boolean;
+  /** Resolves with the driver's own connection. */
+  connect(): Promise<unknown>;
+  release(): Promise<void>;
+}
+
+export interface EntityManagerLike {
+  readonly queryRunner?: QueryRunnerLike | undefined;
+  transaction(...args: unknown[]): Promise<unknown>;
+}
+
+export interface DataSourceLike {
+  readonly options?: {
+    readonly type?: string;
+    readonly poolSize?: number;
+    readonly extra?: { readonly connectionLimit?: unknown; readonly max?: unknown };
+  };
+  readonly manager: EntityManagerLike;
+  readonly subscribers?: object[];
+  createEntityManager(runner?: QueryRunnerLike): EntityManagerLike;
+}
+
+export interface TransactionEvent {
+  readonly queryRunner: QueryRunnerLike;
+}
+
+export interface QueryEvent extends TransactionEvent {
+  readonly query: string;
+  readonly success?: boolean;
+  readonly error?: { readonly errno?: unknown };
+  readonly rawResults?: { readonly command?: unknown };
+}

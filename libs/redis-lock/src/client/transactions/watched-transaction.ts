@@ -1,0 +1,82 @@
+import type { Enlistment } from '../../engine/holding/enlistment.js';
+import { enlistStatement } from '../../engine/holding/statements.js';
+import { nextStep } from '../../engine/holding/steps.js';
+import type { Transaction } from '../../engine/holding/transaction.js';
+import type { SqlDatabase } from './database.js';
+import { isPlainRead, type Statement } from './sql.js';
+import type { QueryRunnerLike } from './typeorm-shapes.js';
+
+/** Follows the statements of one transaction: its savepoints, its snapshot, and the locks that guard them. */
+export class WatchedTransaction {
+  /** How many levels TypeORM has started, savepoints included. 0 for a transaction that was started in SQL. */
+  depth = 0;
+  /** Set while the isolation level is being asked for. Statements wait for it, so that they keep their order. */
+  checking: Promise<void> | undefined;
+  private snapshotAt: number | undefined;
+  private readonly savepoints = new Map<string, number>();
+
+  /**
+   * @param hasCallback whether `transaction()` has opened it, and so will end it.
+   * @param level its isolation level; undefined for the default of its connection.
+   */
+  constructor(
+    readonly transaction: Transaction,
+    readonly hasCallback: boolean,
+    private readonly database: SqlDatabase,
+    private readonly runner: QueryRunnerLike,
+    private level: string | undefined,
+  ) {}
+
+  /** A statement is about to be sent. */
+  onStatement(statement: Statement, sql: string): void {
+    switch (statement.kind) {
+      case 'begin':
+        if (statement.takesSnapshot) this.snapshotAt = nextStep();
+        this.level = statement.level ?? this.level;
+        break;
+      case 'isolation':
+        this.level = statement.level ?? this.level;
+        break;
+      case 'savepoint':
+        this.savepoints.set(statement.name, nextStep());
+        break;
+      case 'rollbackTo':
+        this.transaction.rolledBackTo(this.savepoints.get(statement.name) ?? this.transaction.beganAt);
+        break;
+      case 'select':
+      case 'other':
+        this.onRows(sql, statement.kind === 'select');
+        break;
+      default:
+    }
+  }
+
+  private onRows(sql: string, isSelect: boolean): void {
+    const { transaction, database, snapshotAt } = this;
+    const guards = enlistStatement(database, transaction);
+    if (snapshotAt === undefined) {
+      if (database.takesSnapshot(sql, isSelect)) this.snapshotAt = nextStep();
+      return;
+    }
+    // The lock of an idempotent call or a task decides whether the work runs, and doesn't pass rows on.
+    const stale = guards.filter(
+      (guard) => !guard.scope.hold.settings.internal && guard.mayHaveChangedSince(snapshotAt, transaction),
+    );
+    if (isSelect && stale.length > 0 && isPlainRead(sql)) this.onStaleRead(stale);
+  }
+
+  /** Under `SERIALIZABLE`, MySQL locks what it reads and PostgreSQL refuses to commit a conflict. */
+  private onStaleRead(guards: readonly Enlistment[]): void {
+    const warn = (): void => {
+      if (this.level === 'REPEATABLE READ') for (const guard of guards) guard.warnOfSnapshot(this.transaction);
+    };
+    if (this.level !== undefined) return warn();
+    this.checking ??= this.askForLevel();
+    void this.checking.then(warn);
+  }
+
+  private async askForLevel(): Promise<void> {
+    this.level = (await this.database.defaultLevelOf(this.runner).catch(() => undefined)) ?? 'UNKNOWN';
+    this.checking = undefined;
+  }
+}

@@ -1,0 +1,40 @@
+import type { Transaction } from './transaction.js';
+
+/**
+ * Shows that the running code has created a database connection, or started a transaction on one by hand. Such a
+ * transaction has no callback to put a context around, yet a second call in it must re-enter the locks that it keeps.
+ * So a mark is added to the caller's own context. From there it also reaches whatever the caller's caller starts in the
+ * same step. That's why a mark alone never decides what a rollback undoes: only statements do.
+ */
+export interface Mark {
+  /** The transaction that is open there now. */
+  readonly transaction: Transaction | undefined;
+  /** Whether it dates from the start of the transaction. One from the creation of the connection spreads further. */
+  readonly isStart: boolean;
+  /** Whether it can never lead to a transaction again. */
+  readonly isOver: boolean;
+}
+
+/** How many marks a context remembers. */
+const MOST_MARKS = 8;
+
+/** Adds a mark, and drops old ones: a loop that never awaits its work would collect them forever. */
+export function withMark(marks: readonly Mark[], mark: Mark): readonly Mark[] {
+  const live = marks.filter(({ isOver }) => !isOver);
+  if (live.length >= MOST_MARKS) {
+    const idle = live.findIndex(({ transaction }) => !transaction);
+    live.splice(Math.max(0, idle), 1);
+  }
+  live.push(mark);
+  return live;
+}
+
+/**
+ * The newest mark with an open transaction, for each database. An older one may belong to a parallel call, and so may
+ * the mark of a connection once the code that started its transaction is known.
+ */
+export function currentMarks(marks: readonly Mark[]): readonly Mark[] {
+  const newest = new Map<unknown, Mark>();
+  for (const mark of marks) if (mark.transaction?.isOpen) newest.set(mark.transaction.database, mark);
+  return [...newest.values()].filter(({ isStart, transaction }) => isStart || !transaction?.isStarterKnown);
+}
