@@ -1,6 +1,6 @@
 // Where the programs are that tests and scripts start. Debian keeps daemons in /usr/sbin, which is not on every user's PATH.
 import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { findServerVersion } from './server-versions.mjs';
 
 const usualFolders = [
@@ -55,6 +55,14 @@ export function findValkeyServer() {
 /** The Lua that Dragonfly runs scripts in. */
 export function findLua54() {
   return findBinary('lua5.4');
+}
+
+/** The folder of `postgres` and `initdb`. Debian keeps one for each version, outside the PATH. */
+export function findPostgres() {
+  const versions = existsSync('/usr/lib/postgresql') ? readdirSync('/usr/lib/postgresql') : [];
+  const debian = versions.map((version) => join('/usr/lib/postgresql', version, 'bin/initdb')).findLast(isProgram);
+  const initdb = debian ?? findBinary('initdb');
+  return initdb && dirname(initdb);
 }
 
 export function findPrometheus() {

@@ -50,7 +50,7 @@ export class ServerProcess {
    * How it is started, and what it prints once it accepts commands.
    *
    * @protected
-   * @returns {{ program: string, args: string[], ready: RegExp, env?: NodeJS.ProcessEnv }} `env`: beside our own
+   * @returns {{ program: string, args: string[], ready: RegExp, env?: NodeJS.ProcessEnv, uid?: number }} `env`: beside our own
    */
   command() {
     throw new Error('Not implemented');
@@ -59,8 +59,8 @@ export class ServerProcess {
   /** Starts it, and returns when it accepts commands. */
   async start() {
     if (this.#stopping || this.pid) throw new Error(`The server at port ${this.port} runs, or was stopped for good`);
-    const { program, args, ready, env } = this.command();
-    const options = { cwd: this.directory, env: { ...process.env, ...env } };
+    const { program, args, ready, env, uid } = this.command();
+    const options = { cwd: this.directory, env: { ...process.env, ...env }, uid };
     this.#child = new Child(program, args, options, this.#janitor);
     try {
       await this.#child.printed(ready, readyWithinMs);

@@ -3,6 +3,7 @@ export {
   findChromium,
   findFaketime,
   findMariadb,
+  findPostgres,
   findPrometheus,
   findPromtool,
   findRedisServer,
@@ -10,5 +11,6 @@ export {
 } from './find-binary.mjs';
 export { freePort } from './free-port.mjs';
 export { MariadbServer, startMariadb } from './mariadb-server.mjs';
+export { PostgresServer, startPostgres } from './postgres-server.mjs';
 export { PrometheusServer, startPrometheus } from './prometheus-server.mjs';
 export { RedisServer, startRedis } from './redis-server.mjs';

@@ -7,6 +7,7 @@ import {
   findFaketime,
   findLua54,
   findMariadb,
+  findPostgres,
   findPrometheus,
   findRedisServer,
   findValkeyServer,
@@ -25,6 +26,7 @@ const needed = {
 const forTests = {
   chromium: findChromium,
   'lua5.4': findLua54,
+  postgresql: findPostgres,
   prometheus: findPrometheus,
   'valkey-server': findValkeyServer,
   // Nothing else has a libfaketime that works, and macOS and Windows come with Chinese fonts.

@@ -26,13 +26,14 @@ const LONG = [
   'store/redis/ioredis-6/(contract|topologies)',
   'store/redis/services',
   'scripts/topologies',
-  // Chromium, Prometheus, Valkey, Lua
+  // Chromium, Prometheus, Valkey, Lua, PostgreSQL
   'dashboard/(connection|for-everybody|lock|locks|places|views|support)',
   'flash-sale/page',
   'otel/(prometheus|queries)',
   'store/contract/(valkey|versions)',
   'store/redis/lua-5.4',
   'store/redis/topologies/valkey-rights',
+  'transactions/postgres',
   // The examples in the manual, the packed package, and earlier releases
   '(docs|docs-run|getting-started)',
   'package/(api-reference|command-line|package)',

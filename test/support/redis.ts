@@ -4,6 +4,7 @@ import { Redis, type RedisOptions } from 'ioredis';
 import {
   findFaketime,
   findMariadb,
+  findPostgres,
   findPrometheus,
   findRedisServer,
   findValkeyServer,
@@ -49,6 +50,9 @@ export const describeWithRedisServer = describeIf(
 
 /** A `describe` whose tests start a private MariaDB. */
 export const describeWithMariadb = describeIf(findMariadb() !== undefined, 'mariadbd');
+
+/** A `describe` whose tests start a private PostgreSQL. */
+export const describeWithPostgres = describeIf(findPostgres() !== undefined, 'postgres');
 
 /** A `describe` whose tests start a private Prometheus, or ask its `promtool`. */
 export const describeWithPrometheus = describeIf(findPrometheus() !== undefined, 'prometheus');

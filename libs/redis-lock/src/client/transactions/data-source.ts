@@ -1,4 +1,3 @@
-import { leaveMark } from '../../engine/holding/scope.js';
 import { SqlDatabase } from './database.js';
 import { TransactionSubscriber } from './transaction-subscriber.js';
 import type { DataSourceLike, EntityManagerLike, QueryRunnerLike } from './typeorm-shapes.js';
@@ -56,15 +55,7 @@ function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSub
 
 function followRunner(runner: QueryRunnerLike, subscriber: TransactionSubscriber): void {
   // A helper that connects before it starts the transaction leaves only this mark with its caller.
-  leaveMark({
-    isStart: false,
-    get transaction() {
-      return subscriber.transactionOf(runner);
-    },
-    get isOver(): boolean {
-      return runner.isReleased;
-    },
-  });
+  subscriber.mark(runner);
   // No hook tells of a runner that is released in mid-transaction, whose locks would be renewed forever.
   const release = runner.release.bind(runner);
   runner.release = async (): Promise<void> => {

@@ -32,8 +32,19 @@ export class TransactionSubscriber {
     return runTransaction(transaction, call);
   }
 
-  transactionOf(runner: QueryRunnerLike): Transaction | undefined {
-    return this.unsettled(runner)?.transaction;
+  /** Lets the caller find the transactions of a runner that it has created, or the one that it's starting there. */
+  mark(runner: QueryRunnerLike, starting?: WatchedTransaction): void {
+    const current = (): WatchedTransaction | undefined => starting ?? this.open.get(runner);
+    leaveMark({
+      isStart: starting !== undefined,
+      get transaction(): Transaction | undefined {
+        const watched = current();
+        return watched?.hasStarted && watched.transaction.isOpen ? watched.transaction : undefined;
+      },
+      get isOver(): boolean {
+        return starting ? !starting.transaction.isOpen : runner.isReleased;
+      },
+    });
   }
 
   beforeTransactionStart({ queryRunner }: TransactionEvent): void {
@@ -44,7 +55,9 @@ export class TransactionSubscriber {
 
   afterTransactionStart({ queryRunner }: TransactionEvent): void {
     const watched = this.unsettled(queryRunner);
-    if (watched) watched.depth++;
+    if (!watched) return;
+    watched.hasStarted = true;
+    watched.depth++;
   }
 
   async beforeTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> {
@@ -85,10 +98,12 @@ export class TransactionSubscriber {
   }
 
   afterQuery({ queryRunner, query, success, error, rawResults }: QueryEvent): Promise<void> | undefined {
-    const transaction = this.transactionOf(queryRunner);
-    if (!transaction) return undefined;
+    const watched = this.unsettled(queryRunner);
+    if (!watched) return undefined;
+    const { transaction } = watched;
     if (error?.errno === ER_LOCK_DEADLOCK) transaction.rolledBackTo(transaction.beganAt);
     const { kind } = classify(query);
+    if (kind === 'begin') watched.hasStarted = true;
     // After a failed statement, PostgreSQL replies to COMMIT with ROLLBACK and no error.
     if (kind === 'commit' && success) return this.end(queryRunner, rawResults?.command !== 'ROLLBACK');
     return kind === 'rollback' ? this.end(queryRunner, false) : undefined;
@@ -107,15 +122,7 @@ export class TransactionSubscriber {
     const watched = new WatchedTransaction(transaction, announced !== undefined, this.database, runner, level);
     this.nextLevels.delete(runner);
     this.open.set(runner, watched);
-    if (this.holdsLocks) {
-      leaveMark({
-        transaction,
-        isStart: true,
-        get isOver(): boolean {
-          return !transaction.isOpen;
-        },
-      });
-    }
+    if (this.holdsLocks) this.mark(runner, watched);
     return watched;
   }
 

@@ -8,6 +8,8 @@ import type { QueryRunnerLike } from './typeorm-shapes.js';
 
 /** Follows the statements of one transaction: its savepoints, its snapshot, and the locks that guard them. */
 export class WatchedTransaction {
+  /** Whether the database has started it. Until then, the code that asked for it is waiting, and acquires no lock. */
+  hasStarted = false;
   /** How many levels TypeORM has started, savepoints included. 0 for a transaction that was started in SQL. */
   depth = 0;
   /** Set while the isolation level is being asked for. Statements wait for it, so that they keep their order. */

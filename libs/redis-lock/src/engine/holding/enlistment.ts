@@ -27,7 +27,7 @@ export class Enlistment {
   returnedAt: number | undefined;
   /** The transactions in whose callbacks it was entered, outermost first. */
   private around: readonly Transaction[] = [];
-  /** The transactions that its caller seems to have started by hand. */
+  /** The transaction that its caller seems to have started last, if any. It keeps the lock even without a statement. */
   private started: readonly Transaction[] = [];
   private presumed: readonly Transaction[] = [];
   private hasStatements = false;
@@ -59,7 +59,8 @@ export class Enlistment {
   /** Ties a scope that has just been entered to the transactions around its caller. */
   enter({ onLost }: LockSettings): void {
     this.around = openTransactions();
-    this.started = openMarks().flatMap(({ isStart, transaction }) => (isStart && transaction) || []);
+    const newest = openMarks().at(-1);
+    this.started = newest?.isStart && newest.transaction ? [newest.transaction] : [];
     this.presumed = presumedTransactions();
     for (const { entered } of this.presumed) entered.add(this.scope);
     for (const transaction of this.started) transaction.isStarterKnown = true;

@@ -30,11 +30,14 @@ export function withMark(marks: readonly Mark[], mark: Mark): readonly Mark[] {
 }
 
 /**
- * The newest mark with an open transaction, for each database. An older one may belong to a parallel call, and so may
+ * The newest mark with an open transaction, for each database, oldest first. An older one may belong to a parallel call, and so may
  * the mark of a connection once the code that started its transaction is known.
  */
 export function currentMarks(marks: readonly Mark[]): readonly Mark[] {
-  const newest = new Map<unknown, Mark>();
-  for (const mark of marks) if (mark.transaction?.isOpen) newest.set(mark.transaction.database, mark);
-  return [...newest.values()].filter(({ isStart, transaction }) => isStart || !transaction?.isStarterKnown);
+  const open = marks.filter(({ transaction }) => transaction);
+  return open.filter(
+    (mark) =>
+      mark === open.findLast(({ transaction }) => transaction?.database === mark.transaction?.database) &&
+      (mark.isStart || !mark.transaction?.isStarterKnown),
+  );
 }

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globals';
+import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { Inject, Injectable } from '@nestjs/common';
 import { holdLocks, LockArgumentError, Locked, LockLostError } from 'nestjs-redis-lock';
 import { holdLocksUntilCommit } from 'nestjs-redis-lock/typeorm';
@@ -12,24 +12,13 @@ import {
 import { startMariadb, type MariadbServer } from '../../scripts/lib/servers.mjs';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
-
-// These packages `require` Nest's ES modules, which Node can do and Jest can't.
-for (const name of [
-  'common',
-  'core',
-  'core/injector/injector',
-  'core/errors/exceptions/unknown-dependencies.exception',
-]) {
-  const loaded: unknown = await import(`@nestjs/${name}`);
-  jest.doMock(`@nestjs/${name}`, () => loaded);
-}
-const { ClsModule } = await import('nestjs-cls');
-const {
+import {
+  ClsModule,
   ClsPluginTransactional,
-  Transactional: ClsTransactional,
+  Transactional as ClsTransactional,
+  TransactionalAdapterTypeOrm,
   TransactionHost,
-} = await import('@nestjs-cls/transactional');
-const { TransactionalAdapterTypeOrm } = await import('@nestjs-cls/transactional-adapter-typeorm');
+} from './support/cls.js';
 
 /** No unique index, so only the lock keeps a user from buying twice. */
 @Entity()

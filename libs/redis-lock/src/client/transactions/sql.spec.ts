@@ -1,0 +1,45 @@
+import { expect, test } from '@jest/globals';
+import { classify, isPlainRead } from './sql.js';
+
+test.each([
+  ['START TRANSACTION', { kind: 'begin', level: undefined, takesSnapshot: false }],
+  ['start transaction with consistent snapshot', { kind: 'begin', level: undefined, takesSnapshot: true }],
+  ['BEGIN;', { kind: 'begin', level: undefined, takesSnapshot: false }],
+  ['begin isolation level repeatable  read', { kind: 'begin', level: 'REPEATABLE READ', takesSnapshot: false }],
+  ['BEGIN NOT ATOMIC SELECT 1; END', { kind: 'other' }],
+  ['START SLAVE', { kind: 'other' }],
+  ['COMMIT', { kind: 'commit' }],
+  ['ROLLBACK', { kind: 'rollback' }],
+  ['rollback work and no chain no release;', { kind: 'rollback' }],
+  ['SAVEPOINT typeorm_1', { kind: 'savepoint', name: 'typeorm_1' }],
+  ['SAVE TRANSACTION typeorm_1', { kind: 'savepoint', name: 'typeorm_1' }],
+  ['ROLLBACK TO SAVEPOINT typeorm_1', { kind: 'rollbackTo', name: 'typeorm_1' }],
+  ['rollback to `Total`', { kind: 'rollbackTo', name: 'total' }],
+  ['RELEASE SAVEPOINT typeorm_1', { kind: 'setting' }],
+  ['SET TRANSACTION ISOLATION LEVEL SERIALIZABLE', { kind: 'isolation', level: 'SERIALIZABLE' }],
+  ['SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED', { kind: 'isolation', level: undefined }],
+  ["SET tx_isolation = 'READ-COMMITTED'", { kind: 'isolation', level: undefined }],
+  ['SET NAMES utf8', { kind: 'setting' }],
+  ['/* commit */ -- rollback\n (SELECT 1)', { kind: 'select' }],
+  ['WITH a AS (SELECT 1) SELECT * FROM a', { kind: 'select' }],
+  ["INSERT INTO log VALUES ('commit')", { kind: 'other' }],
+  ['', { kind: 'other' }],
+])('classifies %j', (sql, expected) => {
+  expect(classify(sql)).toEqual(expected);
+});
+
+test.each([
+  ['SELECT updated_at FROM stock', true],
+  ["SELECT n FROM stock WHERE note = 'it\\'s for update'", true],
+  ['SELECT `update` FROM stock /* for share */ -- for update', true],
+  ['SELECT n FROM stock FOR UPDATE', false],
+  ['select n from stock for\nupdate skip locked', false],
+  ['SELECT n FROM stock FOR NO KEY UPDATE', false],
+  ['SELECT n FROM stock FOR KEY SHARE', false],
+  ['SELECT n FROM stock LOCK IN SHARE MODE', false],
+  ['WITH gone AS (DELETE FROM stock RETURNING n) SELECT * FROM gone', false],
+  ['SELECT connection_id()', false],
+  ['SELECT 1 FROM dual', false],
+])('%j reads from the snapshot: %s', (sql, expected) => {
+  expect(isPlainRead(sql)).toBe(expected);
+});

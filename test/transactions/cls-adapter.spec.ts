@@ -1,0 +1,109 @@
+import { expect, test } from '@jest/globals';
+import { Inject, Injectable } from '@nestjs/common';
+import { max } from 'drizzle-orm';
+import { int, mysqlTable, varchar } from 'drizzle-orm/mysql-core';
+import { drizzle, type MySql2Database } from 'drizzle-orm/mysql2';
+import { createPool } from 'mysql2/promise';
+import { holdLocksUntilCommit, Idempotent, LockArgumentError, Locked, LockLostError } from 'nestjs-redis-lock';
+import { NestFixture } from '../nest/support/nest-fixture.js';
+import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import {
+  ClsModule,
+  ClsPluginTransactional,
+  Propagation,
+  Transactional,
+  TransactionalAdapterDrizzleOrm,
+  TransactionHost,
+} from './support/cls.js';
+import { DatabaseFixture, upTo } from './support/database.js';
+import { Declined, rolledBack } from './support/openers.js';
+
+const invoice = mysqlTable('invoice', { number: int() });
+const payment = mysqlTable('payment', { name: varchar({ length: 255 }) });
+
+@Injectable()
+class Billing {
+  constructor(@Inject(TransactionHost) private readonly host: { tx: MySql2Database }) {}
+
+  @Transactional()
+  @Locked('invoice')
+  async addInvoice(): Promise<void> {
+    const [row] = await this.host.tx.select({ last: max(invoice.number) }).from(invoice);
+    await this.host.tx.insert(invoice).values({ number: (row?.last ?? 0) + 1 });
+  }
+
+  @Idempotent('payment')
+  async pay(name: string): Promise<string> {
+    await this.host.tx.insert(payment).values({ name });
+    return name;
+  }
+}
+
+describeWithRedis('holdLocksUntilCommit with the Drizzle adapter of @nestjs-cls/transactional', () => {
+  describeWithMariadb('on MariaDB', () => {
+    const fixture = NestFixture.use();
+    const database = DatabaseFixture.use(fixture);
+
+    const node = async () => {
+      const pool = createPool(database.url);
+      fixture.closeLater(async () => pool.end());
+      const providers = [{ provide: 'DRIZZLE', useValue: drizzle(pool) }];
+      const orm = { module: class Orm {}, global: true, providers, exports: ['DRIZZLE'] };
+      const adapter = holdLocksUntilCommit(new TransactionalAdapterDrizzleOrm({ drizzleInstanceToken: 'DRIZZLE' }));
+      const imports = [orm, ClsModule.forRoot({ plugins: [new ClsPluginTransactional({ adapter })] })];
+      const app = await fixture.module({ imports, providers: [Billing], lock: { wait: '50s' } });
+      const host = app.get(TransactionHost);
+      const run =
+        (propagation: `${(typeof Propagation)[keyof typeof Propagation]}`) =>
+        async (work: (none: never) => Promise<unknown>) =>
+          host.withTransaction(propagation as never, work as never);
+      return { billing: app.get(Billing), run };
+    };
+
+    test('a lock below @Transactional lasts until the commit, and a second call re-enters it', async () => {
+      const { billing, run } = await node();
+      const twice = async () =>
+        run(Propagation.Required)(async () => [await billing.addInvoice(), await billing.addInvoice()]);
+      await Promise.all(upTo(20).map(async (call) => (call % 2 ? billing.addInvoice() : twice())));
+      expect(await database.numbers()).toEqual(upTo(30));
+      expect(database.warned()).toEqual([]);
+      await fixture.expectNothingLocked();
+    });
+
+    test('a lock that Redis loses before the commit rolls the transaction back', async () => {
+      const { billing, run } = await node();
+      const losing = run(Propagation.Required)(async () => {
+        await billing.addInvoice();
+        await fixture.redis.del(fixture.redisKey('invoice'));
+      });
+      await expect(losing).rejects.toThrow(LockLostError);
+      expect(await database.numbers()).toEqual([]);
+    });
+
+    test('the rollback of a transaction or a savepoint drops an idempotent result', async () => {
+      const { billing, run } = await node();
+      await rolledBack(run(Propagation.Required), async () => billing.pay('first'));
+      await run(Propagation.Required)(async () =>
+        rolledBack(run(Propagation.Nested), async () => billing.pay('second')),
+      );
+      expect(await run(Propagation.Required)(async () => billing.pay('third'))).toBe('third');
+      expect(await billing.pay('later')).toBe('third');
+      expect(await database.payments()).toEqual(['third']);
+    });
+
+    test('a new transaction keeps its result although the one around it rolls back', async () => {
+      const { billing, run } = await node();
+      const failing = run(Propagation.Required)(async () => {
+        await run(Propagation.RequiresNew)(async () => billing.pay('first'));
+        throw new Declined();
+      });
+      await expect(failing).rejects.toThrow(Declined);
+      expect(await billing.pay('later')).toBe('first');
+    });
+
+    test('refuses the plugin in place of its adapter', () => {
+      const adapter = new TransactionalAdapterDrizzleOrm({ drizzleInstanceToken: 'DRIZZLE' });
+      expect(() => holdLocksUntilCommit(new ClsPluginTransactional({ adapter }) as never)).toThrow(LockArgumentError);
+    });
+  });
+});

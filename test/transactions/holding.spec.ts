@@ -1,0 +1,209 @@
+import { once } from 'node:events';
+import { describe, expect, test } from '@jest/globals';
+import { LockLostError, LockTimeoutError } from 'nestjs-redis-lock';
+import type { EntityManager, InsertEvent } from 'typeorm';
+import { NestFixture } from '../nest/support/nest-fixture.js';
+import { rejection } from '../support/outcomes.js';
+import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { deferred } from '../support/wait-for.js';
+import { addInvoice, DatabaseFixture, Invoice, nextNumber, upTo } from './support/database.js';
+import { EACH_OPENER, OPENERS, rolledBack } from './support/openers.js';
+
+describeWithRedis('holdLocksUntilCommit', () => {
+  describeWithMariadb('on MariaDB', () => {
+    const fixture = NestFixture.use();
+    const database = DatabaseFixture.use(fixture);
+    const node: typeof database.node = async (parts) => database.node({ holdsLocks: true, ...parts });
+    type Node = Awaited<ReturnType<typeof node>>;
+    const add = async ({ locks }: Node, manager: EntityManager) =>
+      locks.run('invoice', async () => addInvoice(manager));
+
+    const expectNumbers = async (count: number) => {
+      expect(await database.numbers()).toEqual(upTo(count));
+      expect(database.warned()).toEqual([]);
+      await fixture.expectNothingLocked();
+    };
+
+    describe.each(EACH_OPENER)('in %s', (_, open) => {
+      test('later and parallel calls re-enter, and other transactions wait for the commit', async () => {
+        const nodes = [await node(), await node()];
+        await Promise.all(
+          upTo(16).map(async (call) => {
+            const one = nodes[call % 2]!;
+            return open(one.source, async (manager) => {
+              await Promise.all([add(one, manager), add(one, manager)]);
+              await add(one, manager);
+            });
+          }),
+        );
+        await expectNumbers(48);
+      });
+
+      test('calls that start in the same step, outside the transaction, wait for the commit', async () => {
+        const one = await node();
+        await Promise.all(
+          upTo(16).map(async (call) =>
+            call % 2 ? open(one.source, async (manager) => add(one, manager)) : add(one, one.source.manager),
+          ),
+        );
+        await expectNumbers(16);
+      });
+
+      test('a rollback releases the lock', async () => {
+        const one = await node();
+        await rolledBack(
+          async (work) => open(one.source, work),
+          async (manager) => {
+            await add(one, manager);
+            expect(await fixture.isLocked('invoice')).toBe(true);
+          },
+        );
+        expect(await fixture.lockedKeys()).toEqual([]);
+      });
+
+      test('a broken connection releases the lock', async () => {
+        const one = await node();
+        const failing = open(one.source, async (manager) => {
+          await add(one, manager);
+          await manager.query('KILL connection_id()').catch(() => undefined);
+        });
+        await expect(failing).rejects.toThrow(/closed|lost|ended/i);
+        await expectNumbers(0);
+      });
+
+      test('a handle lasts until the commit', async () => {
+        const { source, locks } = await node();
+        await open(source, async (manager) => {
+          const lock = await locks.acquire('invoice');
+          await addInvoice(manager);
+          expect(await lock.release()).toBe('kept');
+        });
+        await expectNumbers(1);
+      });
+
+      test('a lock that is lost before the commit rolls it back', async () => {
+        const one = await node();
+        const losing = open(one.source, async (manager) => {
+          await add(one, manager);
+          await Promise.all([once(one.locks.events, 'lost'), one.locks.forceRelease('invoice')]);
+        });
+        await expect(losing).rejects.toThrow(LockLostError);
+        expect(await database.numbers()).toEqual([]);
+      });
+    });
+
+    test('the commit of a query runner asks Redis whether the lock is still held', async () => {
+      const one = await node();
+      const losing = OPENERS['a query runner'](one.source, async (manager) => {
+        await add(one, manager);
+        await fixture.redis.del(fixture.redisKey('invoice'));
+      });
+      await expect(losing).rejects.toThrow(LockLostError);
+      expect(await database.numbers()).toEqual([]);
+    });
+
+    test.each(['the transaction', 'the pool'])('in save(), with a subscriber that reads from %s', async (from) => {
+      const { source, locks } = await node({ source: { poolSize: 20 } });
+      const beforeInsert = async ({ manager, entity }: InsertEvent<{ number: number }>) =>
+        locks.run(
+          'invoice',
+          async () => (entity.number = await nextNumber(from === 'the pool' ? source.manager : manager)),
+        );
+      source.subscribers.push({ beforeInsert });
+      await Promise.all(upTo(12).map(async () => source.getRepository(Invoice).save({})));
+      await expectNumbers(12);
+    });
+
+    test('in save() of several entities, the calls of a subscriber re-enter', async () => {
+      const { source, locks } = await node();
+      const tokens: number[] = [];
+      const beforeInsert = async ({ manager }: InsertEvent<unknown>) =>
+        locks.run('invoice', async (lock) => [tokens.push(lock.fencingToken), await nextNumber(manager)]);
+      source.subscribers.push({ beforeInsert });
+      await source.getRepository(Invoice).save(upTo(3).map((number) => ({ number })));
+      expect(tokens).toEqual([tokens[0], tokens[0], tokens[0]]);
+      await expectNumbers(3);
+    });
+
+    test('many queries on the pool do not make a transaction forget its locks', async () => {
+      const one = await node();
+      await OPENERS['a helper that returns a query runner'](one.source, async (manager) => {
+        await add(one, manager);
+        await Promise.all(upTo(30).map(async () => one.source.query('SELECT 1')));
+        await add(one, manager);
+      });
+      await expectNumbers(2);
+    });
+
+    test('a query runner that is released in mid-transaction lets go of its locks', async () => {
+      const one = await node();
+      const runner = one.source.createQueryRunner();
+      await runner.startTransaction();
+      await add(one, runner.manager);
+      const connection = await runner.connect();
+      await connection.promise().query('ROLLBACK');
+      await runner.release();
+      await expectNumbers(0);
+    });
+
+    test('a timeout names a transaction that was started elsewhere, and that the call may be part of', async () => {
+      const one = await node({ lock: { wait: 100 } });
+      const runner = await Promise.resolve().then(async () => {
+        const started = one.source.createQueryRunner();
+        await started.startTransaction();
+        return started;
+      });
+      await add(one, runner.manager);
+      await expect(add(one, runner.manager)).rejects.toThrow(/started by hand.*holdLocks\(\)/);
+      await runner.commitTransaction();
+      await runner.release();
+      await expectNumbers(1);
+    });
+
+    describe('waiters that hold the connection pool', () => {
+      test('are named in the error and in the log, without the advice to wait longer', async () => {
+        const one = await node({ source: { poolSize: 2 }, lock: { wait: 300 } });
+        const [holding, failed] = [deferred(), deferred()];
+        const holder = one.locks.run('invoice', async () => {
+          holding.resolve();
+          await failed.promise;
+        });
+        await holding.promise;
+        const inside = [deferred(), deferred()];
+        const waiters = inside.map(async ({ resolve }) =>
+          rejection(
+            one.source.transaction(async (manager) => {
+              resolve();
+              await Promise.all(inside.map(async ({ promise }) => promise));
+              await add(one, manager);
+            }),
+          ),
+        );
+        const [error] = await Promise.all(waiters);
+        failed.resolve();
+        await holder;
+        expect(error).toBeInstanceOf(LockTimeoutError);
+        expect(String(error)).toMatch(/every connection of the database pool.*Take the lock before the transaction/);
+        expect(String(error)).not.toContain('"wait"');
+        expect(database.warned()).toEqual(['POOL_EXHAUSTED']);
+      });
+
+      test('are only a possible cause while the pool has room', async () => {
+        const { source, locks } = await node({ holdsLocks: false, lock: { wait: 50 } });
+        await fixture.lockElsewhere('invoice');
+        const waiting = source.transaction(async () => locks.run(['invoice', 'other'], () => 1));
+        await expect(waiting).rejects.toThrow(/1 waiter is inside a transaction.*Or raise "wait"/);
+        expect(database.warned()).toEqual([]);
+      });
+
+      test('are gone once every caller takes the lock before its transaction', async () => {
+        const one = await node();
+        const take = async () => one.locks.run('invoice', async () => one.source.transaction(addInvoice));
+        const checkout = async () =>
+          one.locks.run('invoice', async () => one.source.transaction(async (manager) => add(one, manager)));
+        await Promise.all(upTo(40).map(async (call) => (call % 4 ? checkout() : take())));
+        await expectNumbers(40);
+      });
+    });
+  });
+});

@@ -1,0 +1,57 @@
+import { expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import { LockService } from 'nestjs-redis-lock';
+import { runs, timeoutOf, violation } from '../campaigns/random-callers/runs.js';
+import { NestFixture } from '../nest/support/nest-fixture.js';
+import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { DatabaseFixture, upTo } from './support/database.js';
+import { execute, isCorrect, programs } from './support/nesting.js';
+
+const CASES = 60;
+
+describeWithRedis('Locks, transactions, idempotent calls and rollbacks, nested at random', () => {
+  describeWithMariadb('on MariaDB', () => {
+    const fixture = NestFixture.use();
+    const database = DatabaseFixture.use(fixture);
+
+    test.each([false, true])(
+      'holdLocksUntilCommit: %s. The rows are right or there is a warning, and a correct nesting never warns',
+      async (holdsLocks) => {
+        const source = { poolSize: 60 };
+        const sources = [await database.node({ holdsLocks, source }), await database.node({ holdsLocks, source })];
+        const seen = { cases: 0, correct: 0, warned: 0 };
+        const property = fc.asyncProperty(programs, async (program) => {
+          await database.clear();
+          fixture.logs.lines.length = 0;
+          // New applications, because each warns only once.
+          const apps = await Promise.all(upTo(2).map(async () => fixture.module({ lock: { wait: '5s' } })));
+          const [one, other] = apps.map((app) => app.get(LockService));
+          const keys = new Set<string>();
+          const name = `case${seen.cases++}`;
+          await Promise.all(
+            [one!, one!, other!].map(async (locks, index) =>
+              execute(program, sources[index >> 1]!.source, locks, `${name}-${index}`, keys),
+            ),
+          );
+          const warned = database.warned();
+          if (isCorrect(program, holdsLocks)) {
+            seen.correct++;
+            expect(warned).toEqual([]);
+          }
+          if (warned.length > 0) seen.warned++;
+          else {
+            const numbers = await database.numbers();
+            expect(numbers).toEqual(upTo(numbers.length));
+            const stored = await Promise.all([...keys].map(async (key) => one!.idempotent(key, () => '')));
+            expect(stored.filter(Boolean).sort()).toEqual(await database.payments());
+          }
+          await Promise.all(apps.map(async (app) => app.close()));
+        });
+        expect(await violation(property, runs(CASES))).toBeUndefined();
+        expect(seen.correct).toBeGreaterThan(0);
+        expect(seen.warned).toBeGreaterThan(0);
+      },
+      timeoutOf(CASES),
+    );
+  });
+});

@@ -1,0 +1,281 @@
+import { describe, expect, test } from '@jest/globals';
+import { Controller, Injectable, Post, Req, UseInterceptors, type NestInterceptor } from '@nestjs/common';
+import { APP_INTERCEPTOR } from '@nestjs/core';
+import { Cron, ScheduleModule } from '@nestjs/schedule';
+import { CronLocked, currentTask, holdLocks, holdLocksUntilCommit, IdempotentHandler } from 'nestjs-redis-lock';
+import { defer, lastValueFrom, retry } from 'rxjs';
+import { DataSource, type EntityManager } from 'typeorm';
+import { NestFixture, PLATFORMS, type Platform } from '../nest/support/nest-fixture.js';
+import { rejection } from '../support/outcomes.js';
+import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
+import { DatabaseFixture, pay, upTo } from './support/database.js';
+import { Declined, EACH_OPENER, OPENERS, rolledBack, type Opener } from './support/openers.js';
+
+describeWithRedis('What is recorded as done', () => {
+  describeWithMariadb('in a transaction on MariaDB', () => {
+    const fixture = NestFixture.use();
+    const database = DatabaseFixture.use(fixture);
+
+    describe('an idempotent result', () => {
+      const node: typeof database.node = async (parts) => database.node({ holdsLocks: true, ...parts });
+      type Node = Awaited<ReturnType<typeof node>>;
+      const once = async ({ locks }: Node, manager: EntityManager, name: string) =>
+        locks.idempotent('payment', async () => pay(manager, name));
+
+      test.each(EACH_OPENER)('in %s is dropped by a rollback, and kept by a commit', async (_, open) => {
+        const one = await node();
+        await rolledBack(
+          async (work) => open(one.source, work),
+          async (manager) => once(one, manager, 'undone'),
+        );
+        await open(one.source, async (manager) => {
+          expect([await once(one, manager, 'first'), await once(one, manager, 'again')]).toEqual(['first', 'first']);
+        });
+        expect(await once(one, one.source.manager, 'later')).toBe('first');
+        expect(await database.payments()).toEqual(['first']);
+        expect(database.warned()).toEqual([]);
+      });
+
+      test('is stored before the lock ends, so callers on two nodes run the work once', async () => {
+        const nodes = [await node(), await node()];
+        const results = await Promise.all(
+          upTo(12).map(async (call) =>
+            nodes[call % 2]!.source.transaction(async (manager) => once(nodes[call % 2]!, manager, `call ${call}`)),
+          ),
+        );
+        expect([...new Set(results)]).toEqual(await database.payments());
+      });
+
+      test('is dropped by the rollback of a savepoint around it', async () => {
+        const one = await node();
+        await one.source.transaction(async (manager) => {
+          await rolledBack(
+            async (work) => manager.transaction(work),
+            async (inner) => once(one, inner, 'undone'),
+          );
+          expect(await once(one, manager, 'second')).toBe('second');
+        });
+        expect(await once(one, one.source.manager, 'later')).toBe('second');
+        expect(await database.payments()).toEqual(['second']);
+      });
+
+      test('is kept if the work itself rolls something back and returns', async () => {
+        const one = await node();
+        const decline = async (manager: EntityManager) => {
+          await rolledBack(
+            async (work) => manager.transaction(work),
+            async (inner) => pay(inner, 'undone'),
+          );
+          return 'declined';
+        };
+        await one.source.transaction(async (manager) => one.locks.idempotent('payment', async () => decline(manager)));
+        await one.locks.idempotent('other', async () => decline(one.source.manager));
+        expect(await once(one, one.source.manager, 'later')).toBe('declined');
+        expect(await one.locks.idempotent('other', () => 'later')).toBe('declined');
+      });
+
+      test('of an independent transaction is kept although the one around it rolls back', async () => {
+        const one = await node();
+        await rolledBack(
+          async (work) => one.source.transaction(work),
+          async () => one.source.transaction(async (inner) => once(one, inner, 'first')),
+        );
+        expect(await once(one, one.source.manager, 'later')).toBe('first');
+      });
+
+      test('is kept if a subscriber throws after the commit', async () => {
+        const one = await node();
+        one.source.subscribers.unshift({
+          afterTransactionCommit: () => {
+            throw new Declined();
+          },
+        });
+        await expect(one.source.transaction(async (manager) => once(one, manager, 'first'))).rejects.toThrow(Declined);
+        expect(await once(one, one.source.manager, 'later')).toBe('first');
+      });
+
+      test('is dropped if a deadlock rolls the transaction back, although the application commits', async () => {
+        const one = await node();
+        await database.admin.query("INSERT INTO payment VALUES (1, 'a'), (2, 'b')");
+        const other = database.admin.createQueryRunner();
+        await other.startTransaction();
+        // InnoDB rolls back the transaction that has written less.
+        await other.query(
+          `INSERT INTO invoice (number) VALUES ${upTo(50)
+            .map((each) => `(${each})`)
+            .join()}`,
+        );
+        await other.query('SELECT * FROM payment WHERE id = 1 FOR UPDATE');
+        await one.source.transaction(async (manager) => {
+          await once(one, manager, 'undone');
+          await manager.query('SELECT * FROM payment WHERE id = 2 FOR UPDATE');
+          const [error] = await Promise.all([
+            rejection(manager.query('SELECT * FROM payment WHERE id = 1 FOR UPDATE')),
+            other.query('SELECT * FROM payment WHERE id = 2 FOR UPDATE'),
+          ]);
+          expect(error).toMatchObject({ errno: 1213 });
+        });
+        await other.rollbackTransaction();
+        await other.release();
+        expect(await once(one, one.source.manager, 'second')).toBe('second');
+      });
+
+      test('under holdLocks is dropped if the work or an outer holdLocks throws', async () => {
+        const { locks } = await node({ holdsLocks: false });
+        const failing = holdLocks(async () => {
+          await holdLocks(async () => locks.idempotent('payment', () => 'undone'));
+          throw new Declined();
+        });
+        await expect(failing).rejects.toThrow(Declined);
+        expect(await holdLocks(async () => locks.idempotent('payment', () => 'second'))).toBe('second');
+        expect(await locks.idempotent('payment', () => 'later')).toBe('second');
+      });
+
+      test('warns once if the transaction is only watched', async () => {
+        const one = await node({ holdsLocks: false });
+        await one.source.transaction(async (manager) => once(one, manager, 'first'));
+        expect(database.warned()).toEqual(['RECORDED_BEFORE_COMMIT']);
+        expect(await once(one, one.source.manager, 'later')).toBe('first');
+      });
+
+      test('is not stored if that warning throws', async () => {
+        const one = await node({ holdsLocks: false, lock: { warnings: 'throw' } });
+        const failing = one.source.transaction(async (manager) => once(one, manager, 'undone'));
+        expect(await rejection(failing)).toMatchObject({ warning: 'RECORDED_BEFORE_COMMIT' });
+        expect(await once(one, one.source.manager, 'second')).toBe('second');
+        expect(await database.payments()).toEqual(['second']);
+      });
+    });
+
+    describe('a response', () => {
+      interface Setting {
+        open?: Opener;
+        place?: 'global' | 'above' | 'below';
+        platform?: Platform;
+        holdsLocks?: boolean;
+        retries?: number;
+      }
+
+      /** A route whose first transaction fails after the handler has succeeded. */
+      async function shop({ open = OPENERS['transaction()'], place = 'global', ...setting }: Setting) {
+        const source = await database.source();
+        if (setting.holdsLocks !== false) holdLocksUntilCommit(source);
+        let runs = 0;
+        const transactional: NestInterceptor = {
+          intercept: (context, next) =>
+            defer(async () =>
+              open(source, async (manager) => {
+                context.switchToHttp().getRequest().manager = manager;
+                const result = await lastValueFrom(next.handle());
+                if (runs === 1) throw new Declined();
+                return result;
+              }),
+            ).pipe(retry(setting.retries ?? 0)),
+        };
+        const at = (here: string) => UseInterceptors(...(place === here ? [transactional] : []));
+
+        @Controller()
+        class Payments {
+          @Post()
+          @at('above')
+          @IdempotentHandler('payments')
+          @at('below')
+          async create(@Req() { manager }: { manager: EntityManager }) {
+            return { name: await pay(manager, `run ${++runs}`) };
+          }
+        }
+        const global = place === 'global' ? [{ provide: APP_INTERCEPTOR, useValue: transactional }] : [];
+        const providers = [...global, { provide: DataSource, useValue: source }];
+        const server = await fixture.server({ controllers: [Payments], providers, platform: setting.platform });
+        return async () => {
+          const { status, json, headers } = await server.post('/', {}, { 'idempotency-key': 'k' });
+          return status === 201 ? [json, headers.get('idempotency-replayed')] : status;
+        };
+      }
+
+      const SECOND = { name: 'run 2' };
+
+      test.each<[string, Setting]>([
+        ...EACH_OPENER.map(([name, open]): [string, Setting] => [`a global interceptor with ${name}`, { open }]),
+        ['an interceptor above', { place: 'above' }],
+        ['an interceptor below', { place: 'below' }],
+        ['a global interceptor on Fastify', { platform: 'fastify' }],
+      ])('under %s is not replayed after a rollback', async (_, setting) => {
+        const send = await shop(setting);
+        expect([await send(), await send(), await send()]).toEqual([500, [SECOND, null], [SECOND, 'true']]);
+        expect(await database.payments()).toEqual(['run 2']);
+        expect(database.warned()).toEqual([]);
+      });
+
+      test.each(PLATFORMS)(
+        'on %s: an interceptor that retries the transaction runs the handler again',
+        async (platform) => {
+          const send = await shop({ platform, retries: 1 });
+          expect([await send(), await send()]).toEqual([
+            [SECOND, null],
+            [SECOND, 'true'],
+          ]);
+          expect(await database.payments()).toEqual(['run 2']);
+        },
+      );
+
+      test('warns if the transaction is only watched, and is not stored after a rollback that is known', async () => {
+        const send = await shop({ holdsLocks: false });
+        expect([await send(), await send()]).toEqual([500, [SECOND, null]]);
+        expect(fixture.logs.of('warn')).toEqual([
+          expect.stringContaining('[RECORDED_BEFORE_COMMIT] Payments.create: '),
+        ]);
+      });
+    });
+
+    describe('the success of a task', () => {
+      /** Starts a task whose first transactions roll back after it has returned. Resolves with its attempts. */
+      async function attemptsOf(holdsLocks: boolean, rollbacks: number): Promise<number[]> {
+        const source = await database.source();
+        if (holdsLocks) holdLocksUntilCommit(source);
+        const attempts: number[] = [];
+        let ended = 0;
+
+        /** A transaction decorator that swallows its errors. */
+        function Transactional(_target: object, _name: string, descriptor: PropertyDescriptor): void {
+          const method = descriptor.value;
+          descriptor.value = async function (this: object) {
+            const work = async (manager: EntityManager) => {
+              await method.call(this, manager);
+              if (attempts.length <= rollbacks) throw new Declined();
+            };
+            await source.transaction(work).catch(() => undefined);
+            ended++;
+          };
+        }
+
+        @Injectable()
+        class Billing {
+          @Cron(new Date(Date.now() + 2_500))
+          @Transactional
+          @CronLocked('billing', { attempts: 3, catchUp: '1h' })
+          async bill(manager?: EntityManager): Promise<void> {
+            await pay(manager!, `attempt ${currentTask().attempt}`);
+            attempts.push(currentTask().attempt);
+          }
+        }
+        const providers = [Billing, { provide: DataSource, useValue: source }];
+        await fixture.module({ imports: [ScheduleModule.forRoot()], providers });
+        await waitFor(() => ended > rollbacks, { timeoutMs: 40_000 });
+        return attempts;
+      }
+
+      test('is taken back by a rollback, so the tick is retried', async () => {
+        expect(await attemptsOf(true, 2)).toEqual([1, 2, 3]);
+        expect(await database.payments()).toEqual(['attempt 3']);
+        expect(database.warned()).toEqual([]);
+      }, 60_000);
+
+      test('warns if the transaction is only watched', async () => {
+        expect(await attemptsOf(false, 0)).toEqual([1]);
+        expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('[RECORDED_BEFORE_COMMIT] Billing.bill: ')]);
+      });
+    });
+  });
+});

@@ -1,0 +1,124 @@
+import fc from 'fast-check';
+import type { LockService } from 'nestjs-redis-lock';
+import type { DataSource, EntityManager } from 'typeorm';
+import { addInvoice, pay } from './database.js';
+import { OPENERS, rolledBack, type Level } from './openers.js';
+
+/** What a request does. An invoice is always added under the lock. */
+export type Step =
+  | { kind: 'read' | 'invoice' }
+  | { kind: 'lock' | 'idempotent' | 'parallel'; body: Step[] }
+  | { kind: 'transaction'; opener: keyof typeof OPENERS; level: Level | undefined; rollsBack: boolean; body: Step[] };
+
+export const programs: fc.Arbitrary<Step[]> = fc.letrec<{ step: Step; body: Step[] }>((tie) => ({
+  body: fc.array(tie('step'), { minLength: 1, maxLength: 3 }),
+  step: fc.oneof(
+    { maxDepth: 4, depthSize: 'large' },
+    { weight: 4, arbitrary: fc.record({ kind: fc.constantFrom('invoice', 'invoice', 'read') }) },
+    { weight: 4, arbitrary: fc.record({ kind: fc.constantFrom('lock', 'idempotent', 'parallel'), body: tie('body') }) },
+    {
+      weight: 3,
+      arbitrary: fc.record({
+        kind: fc.constant('transaction'),
+        opener: fc.constantFrom(...(Object.keys(OPENERS) as (keyof typeof OPENERS)[])),
+        level: fc.constantFrom(undefined, 'READ COMMITTED', 'REPEATABLE READ'),
+        rollsBack: fc.constantFrom(false, false, true),
+        body: tie('body'),
+      }),
+    },
+  ),
+})).body;
+
+/** Whether a program follows the manual. It's decided from its shape alone. */
+export function isCorrect(program: Step[], holdsLocks: boolean): boolean {
+  interface Open {
+    hasSnapshots: boolean;
+    hasRead: boolean;
+    /** Whether the lock was taken before the transaction, or has been held since before its first read. */
+    isLocked: boolean;
+  }
+  const check = (step: Step, isLocked: boolean, open?: Open): boolean => {
+    const all = (body: Step[], locked = isLocked, within = open) => body.every((each) => check(each, locked, within));
+    switch (step.kind) {
+      case 'read':
+        if (open) open.hasRead = true;
+        return true;
+      case 'invoice':
+      case 'lock':
+        if (open && !open.isLocked) {
+          if (!holdsLocks || (open.hasSnapshots && open.hasRead)) return false;
+          open.isLocked = true;
+        }
+        return step.kind !== 'lock' || all(step.body, true);
+      case 'idempotent':
+        return (holdsLocks || !open) && all(step.body);
+      case 'parallel':
+        // Parallel calls share the lock around them, so it doesn't keep them apart.
+        return all(step.body, open ? isLocked : false);
+      case 'transaction':
+        return all(
+          step.body,
+          isLocked,
+          open ?? { hasSnapshots: step.level !== 'READ COMMITTED', hasRead: false, isLocked },
+        );
+    }
+  };
+  return program.every((step) => check(step, false));
+}
+
+/** Runs a program. Each idempotent call adds a payment that is named after its key, and notes that key. */
+export async function execute(
+  program: Step[],
+  source: DataSource,
+  locks: LockService,
+  name: string,
+  keys: Set<string>,
+) {
+  const inTurn = async (body: Step[], manager: EntityManager, path: string): Promise<void> => {
+    for (const [index, step] of body.entries()) await run(step, manager, `${path}.${index}`);
+  };
+  const run = async (step: Step, manager: EntityManager, path: string): Promise<unknown> => {
+    const isOpen = manager !== source.manager;
+    switch (step.kind) {
+      case 'read':
+        return manager.query('SELECT * FROM payment');
+      case 'invoice':
+        return locks.run('invoice', async () => addInvoice(manager));
+      case 'lock':
+        return locks.run('invoice', async () => inTurn(step.body, manager, path));
+      case 'idempotent':
+        keys.add(path);
+        return locks.idempotent(
+          path,
+          async () => [await pay(manager, path), await inTurn(step.body, manager, path)][0],
+        );
+      case 'parallel':
+        // One connection can't have parallel savepoints.
+        if (isOpen) return inTurn(step.body, manager, path);
+        return Promise.all(
+          step.body.map(async (each, index) => ownTurn().then(async () => run(each, manager, `${path}.${index}`))),
+        );
+      case 'transaction': {
+        const work = async (inner: EntityManager) => inTurn(step.body, inner, path);
+        const open = async (body: (inner: EntityManager) => Promise<unknown>) =>
+          isOpen ? savepoint(manager, path, body) : OPENERS[step.opener](source, body, step.level);
+        return step.rollsBack ? rolledBack(open, work) : open(work);
+      }
+    }
+  };
+  await ownTurn();
+  await inTurn(program, source.manager, name);
+}
+
+/** Leaves the caller's step, as a request does before it reaches a service. */
+async function ownTurn(): Promise<void> {}
+
+async function savepoint(manager: EntityManager, path: string, work: (inner: EntityManager) => Promise<unknown>) {
+  if (manager.queryRunner?.isTransactionActive) return manager.transaction(work);
+  const name = path.replaceAll(/\W/g, '_');
+  await manager.query(`SAVEPOINT ${name}`);
+  return work(manager).catch(async (error: unknown) => {
+    await manager.query(`ROLLBACK TO ${name}`);
+    throw error;
+  });
+}

@@ -1,0 +1,79 @@
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
+
+export type Level = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
+type Work = (manager: EntityManager) => Promise<unknown>;
+export type Opener = (source: DataSource, work: Work, level?: Level) => Promise<unknown>;
+
+async function finish(runner: QueryRunner, work: Work): Promise<unknown> {
+  try {
+    const result = await work(runner.manager);
+    await runner.commitTransaction();
+    return result;
+  } catch (error) {
+    await runner.rollbackTransaction();
+    throw error;
+  } finally {
+    await runner.release();
+  }
+}
+
+async function begin(source: DataSource, level?: Level): Promise<QueryRunner> {
+  const runner = source.createQueryRunner();
+  await runner.connect();
+  await runner.startTransaction(level);
+  return runner;
+}
+
+/** The ways in which applications open a transaction. Each commits if the work returns. */
+export const OPENERS = {
+  'transaction()': async (source, work, level) => (level ? source.transaction(level, work) : source.transaction(work)),
+
+  'a query runner': async (source, work, level) => {
+    const runner = source.createQueryRunner();
+    await runner.connect();
+    await runner.startTransaction(level);
+    return finish(runner, work);
+  },
+
+  'a query runner without connect()': async (source, work, level) => {
+    const runner = source.createQueryRunner();
+    await runner.startTransaction(level);
+    return finish(runner, work);
+  },
+
+  'a helper that returns a query runner': async (source, work, level) => finish(await begin(source, level), work),
+
+  SQL: async (source, work, level) => {
+    const runner = source.createQueryRunner();
+    try {
+      const setLevel = async () => level && runner.query(`SET TRANSACTION ISOLATION LEVEL ${level}`);
+      if (source.options.type !== 'postgres') await setLevel();
+      await runner.query('BEGIN');
+      if (source.options.type === 'postgres') await setLevel();
+      const result = await work(runner.manager);
+      await runner.query('COMMIT');
+      return result;
+    } catch (error) {
+      await runner.query('ROLLBACK');
+      throw error;
+    } finally {
+      await runner.release();
+    }
+  },
+} satisfies Record<string, Opener>;
+
+export const EACH_OPENER: [string, Opener][] = Object.entries(OPENERS);
+
+export class Declined extends Error {}
+
+/** Rolls back once the work is done. */
+export async function rolledBack(run: (work: Work) => Promise<unknown>, work: Work): Promise<void> {
+  try {
+    await run(async (manager) => {
+      await work(manager);
+      throw new Declined();
+    });
+  } catch (error) {
+    if (!(error instanceof Declined)) throw error;
+  }
+}

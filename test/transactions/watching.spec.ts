@@ -1,0 +1,298 @@
+import { describe, expect, test } from '@jest/globals';
+import { Injectable, type Provider } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { holdLocks, Locked, LockService } from 'nestjs-redis-lock';
+import { DataSource, type EntityManager } from 'typeorm';
+import { NestFixture } from '../nest/support/nest-fixture.js';
+import { rejection } from '../support/outcomes.js';
+import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
+import { deferred } from '../support/wait-for.js';
+import { addInvoice, DatabaseFixture, Invoice, nextNumber, pay } from './support/database.js';
+import { EACH_OPENER, OPENERS } from './support/openers.js';
+
+@Injectable()
+class Invoices {
+  @Locked('invoice')
+  async add(manager: EntityManager): Promise<void> {
+    await addInvoice(manager);
+  }
+
+  @Locked('invoice')
+  async read(manager: EntityManager, sql: string): Promise<unknown> {
+    return manager.query(sql);
+  }
+
+  @Locked('invoice')
+  async beforeInsert({ manager, entity }: { manager: EntityManager; entity: { number: number } }): Promise<void> {
+    entity.number = await nextNumber(manager);
+  }
+}
+
+const EARLIER_READ = 'SELECT * FROM payment';
+
+describeWithRedis('A data source without any set-up', () => {
+  describeWithMariadb('on MariaDB', () => {
+    const fixture = NestFixture.use();
+    const database = DatabaseFixture.use(fixture);
+    const node: typeof database.node = async (parts) => database.node({ providers: [Invoices], ...parts });
+
+    describe('a lock that ends before the commit', () => {
+      test.each(EACH_OPENER)('in %s: warns once, with the method and the remedy', async (_, open) => {
+        const { app, source } = await node();
+        for (let call = 0; call < 2; call++) {
+          await open(source, async (manager) => {
+            await app.get(Invoices).add(manager);
+            expect(await fixture.isLocked('invoice')).toBe(false);
+          });
+        }
+        expect(fixture.logs.of('warn')).toEqual([
+          expect.stringMatching(
+            /^\[RELEASED_BEFORE_COMMIT] Invoices\.add: .*above @Transactional.*holdLocksUntilCommit/,
+          ),
+        ]);
+        expect(await database.numbers()).toEqual([1, 2]);
+      });
+
+      test('in save(): warns', async () => {
+        const { app, source } = await node();
+        source.subscribers.push(app.get(Invoices));
+        await source.getRepository(Invoice).save({});
+        expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('COMMIT] Invoices.beforeInsert: ')]);
+      });
+
+      test('as a handle in transaction(): warns', async () => {
+        const { source, locks } = await node();
+        await source.transaction(async (manager) => {
+          await using _lock = await locks.acquire('invoice');
+          await addInvoice(manager);
+        });
+        expect(database.warned()).toEqual(['RELEASED_BEFORE_COMMIT']);
+      });
+
+      test('around a transaction that is not awaited: warns', async () => {
+        const { source, locks } = await node();
+        const [written, released] = [deferred(), deferred()];
+        let transaction: Promise<unknown> | undefined;
+        await locks.run('invoice', async () => {
+          transaction = source.transaction(async (manager) => {
+            await addInvoice(manager);
+            written.resolve();
+            await released.promise;
+          });
+          await written.promise;
+        });
+        released.resolve();
+        await transaction;
+        expect(fixture.logs.of('warn')).toEqual([expect.stringMatching(/RELEASED_BEFORE_COMMIT.*Await the commit/)]);
+      });
+
+      test('passed to a parallel transaction inside the same lock: warns', async () => {
+        const { app, source, locks } = await node();
+        const [first, second] = [deferred(), deferred()];
+        await locks.run('invoice', async () =>
+          Promise.all([
+            source.transaction(async (manager) => {
+              await app.get(Invoices).add(manager).then(first.resolve);
+              await second.promise;
+            }),
+            first.promise.then(async () => app.get(Invoices).add(source.manager)).then(second.resolve),
+          ]),
+        );
+        expect(await database.numbers()).toEqual([1, 1]);
+        expect(database.warned()).toEqual(['RELEASED_BEFORE_COMMIT']);
+      });
+
+      test.each(EACH_OPENER)("in %s with warnings: 'throw': every call fails, and nothing commits", async (_, open) => {
+        const { app, source } = await node({ lock: { warnings: 'throw' } });
+        const add = async (manager: EntityManager) => rejection(app.get(Invoices).add(manager));
+        const error = { code: 'LOCK_ARGUMENT', warning: 'RELEASED_BEFORE_COMMIT' };
+        for (let call = 0; call < 2; call++) {
+          const swallowing = open(source, async (manager) => expect(await add(manager)).toMatchObject(error));
+          expect(await rejection(swallowing)).toMatchObject(error);
+        }
+        expect(await database.numbers()).toEqual([]);
+        await fixture.expectNothingLocked();
+      });
+    });
+
+    describe('correct code gets no warning', () => {
+      test.each(EACH_OPENER)('the lock around %s, and again inside it after a read', async (_, open) => {
+        const { app, source, locks } = await node();
+        const work = async (manager: EntityManager) => {
+          await manager.query(EARLIER_READ);
+          await app.get(Invoices).add(manager);
+          await app.get(Invoices).add(manager);
+        };
+        await locks.run('invoice', async () => [await open(source, work), await open(source, work)]);
+        expect(await database.numbers()).toEqual([1, 2, 3, 4]);
+        expect(database.warned()).toEqual([]);
+      });
+
+      test.each(EACH_OPENER)('holdLocks around %s', async (_, open) => {
+        const { app, source } = await node();
+        await holdLocks(async () => open(source, async (manager) => app.get(Invoices).add(manager)));
+        expect(database.warned()).toEqual([]);
+      });
+
+      test('a lock that guards no statement of the transaction around it, and a semaphore', async () => {
+        const { app, source, locks } = await node();
+        await source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          await app.get(Invoices).add(source.manager);
+          await locks.idempotent('mail', () => 'sent');
+          await locks.run('uploads', async () => addInvoice(manager), { permits: 2 });
+        });
+        expect(database.warned()).toEqual([]);
+      });
+
+      test('a transaction that starts before the lock and commits under it', async () => {
+        const { source, locks } = await node();
+        const runner = source.createQueryRunner();
+        await runner.startTransaction();
+        await locks.run('invoice', async () => {
+          await addInvoice(runner.manager);
+          await runner.commitTransaction();
+        });
+        await runner.release();
+        expect(database.warned()).toEqual([]);
+      });
+
+      test('a transaction under the lock whose connection breaks', async () => {
+        const { source, locks } = await node();
+        const failing = locks.run('invoice', async () =>
+          OPENERS['a query runner'](source, async (manager) => {
+            await addInvoice(manager);
+            await manager.query('KILL connection_id()');
+          }),
+        );
+        await expect(failing).rejects.toThrow(/closed|lost|ended|killed/i);
+        expect(database.warned()).toEqual([]);
+      });
+    });
+
+    describe('a snapshot that is older than the lock', () => {
+      const readThenLock = async (before: string, under = 'SELECT * FROM invoice', source = {}) => {
+        const parts = await node({ holdsLocks: true, source });
+        await parts.source.transaction(async (manager) => {
+          await manager.query(before);
+          await parts.app.get(Invoices).read(manager, under);
+        });
+        return database.warned();
+      };
+
+      test.each(EACH_OPENER)('in %s: warns only under REPEATABLE READ', async (_, open) => {
+        const { app, source } = await node({ holdsLocks: true });
+        const work = async (manager: EntityManager) => {
+          await manager.query(EARLIER_READ);
+          await app.get(Invoices).add(manager);
+        };
+        for (const level of ['READ COMMITTED', 'SERIALIZABLE'] as const) await open(source, work, level);
+        expect(database.warned()).toEqual([]);
+        for (const level of [undefined, 'REPEATABLE READ'] as const) await open(source, work, level);
+        expect(fixture.logs.of('warn')).toEqual([
+          expect.stringMatching(/^\[STALE_SNAPSHOT] Invoices\.add: .*READ COMMITTED/),
+        ]);
+      });
+
+      test.each([
+        ['SELECT 1', undefined],
+        ["INSERT INTO payment (name) VALUES ('first')", undefined],
+        [`${EARLIER_READ} FOR UPDATE`, undefined],
+        [EARLIER_READ, 'SELECT * FROM invoice FOR UPDATE'],
+        [EARLIER_READ, 'SELECT * FROM invoice LOCK IN SHARE MODE'],
+        [EARLIER_READ, 'UPDATE invoice SET number = number + 1'],
+      ])('there is none after %s, or for %s', async (before, under) => {
+        expect(await readThenLock(before, under)).toEqual([]);
+      });
+
+      test("goes by the server's default", async () => {
+        await database.admin.query('SET GLOBAL TRANSACTION ISOLATION LEVEL READ COMMITTED');
+        fixture.closeLater(async () => database.admin.query('SET GLOBAL TRANSACTION ISOLATION LEVEL REPEATABLE READ'));
+        expect(await readThenLock(EARLIER_READ)).toEqual([]);
+      });
+
+      test('goes by the level of the session, which it asks for past TypeORM', async () => {
+        const { app, source } = await node({ holdsLocks: true, source: { poolSize: 1 } });
+        const queries: string[] = [];
+        source.subscribers.push({ beforeQuery: ({ query }) => void queries.push(query) });
+        const readAt = async (level: string) => {
+          await source.query(`SET SESSION TRANSACTION ISOLATION LEVEL ${level}`);
+          await source.transaction(async (manager) => {
+            await manager.query(EARLIER_READ);
+            await app.get(Invoices).read(manager, 'SELECT * FROM invoice');
+          });
+          return database.warned();
+        };
+        expect(await readAt('READ COMMITTED')).toEqual([]);
+        expect(await readAt('REPEATABLE READ')).toEqual(['STALE_SNAPSHOT']);
+        expect(queries.map((query) => query.split(' ')[0]).slice(5)).toEqual([
+          'SET',
+          'START',
+          'SELECT',
+          'SELECT',
+          'COMMIT',
+        ]);
+      });
+
+      test('keeps the order of parallel statements while it asks', async () => {
+        const { source, locks } = await node({ holdsLocks: true });
+        const [seen] = await source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          return locks.run('payment', async () => Promise.all([manager.query(EARLIER_READ), pay(manager, 'later')]));
+        });
+        expect(seen).toEqual([]);
+      });
+
+      test("with warnings: 'throw', nothing commits", async () => {
+        const { app, source } = await node({ holdsLocks: true, lock: { warnings: 'throw' } });
+        const failing = source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          await app.get(Invoices).add(manager);
+        });
+        expect(await rejection(failing)).toMatchObject({ warning: 'STALE_SNAPSHOT' });
+        expect(await database.numbers()).toEqual([]);
+      });
+    });
+
+    describe('is found', () => {
+      const misuse = async (source: DataSource, locks: LockService) => {
+        await source.transaction(async (manager) => locks.run('invoice', async () => addInvoice(manager)));
+        return database.warned();
+      };
+
+      test.each<[string, (source: DataSource) => unknown]>([
+        ['an entity manager', (source) => source.manager],
+        ['a repository', (source) => source.getRepository(Invoice)],
+        ['a service', (source) => ({ source })],
+      ])('through %s', async (_, provide) => {
+        const source = await database.source();
+        const app = await fixture.module({ providers: [{ provide: 'DATABASE', useValue: provide(source) }] });
+        expect(await misuse(source, app.get(LockService))).toEqual(['RELEASED_BEFORE_COMMIT']);
+      });
+
+      test('if it is initialized after the application, and beside providers that must not be touched', async () => {
+        const source = database.create();
+        const touchy = () => {
+          throw new Error('Outside of a request');
+        };
+        const providers: Provider[] = [
+          { provide: DataSource, useValue: source },
+          { provide: 'PROXY', useValue: { proxy: new Proxy({}, { getOwnPropertyDescriptor: touchy }) } },
+          { provide: 'GETTER', useValue: Object.defineProperty({}, 'manager', { enumerable: true, get: touchy }) },
+        ];
+        const app = await fixture.module({ providers });
+        await source.initialize();
+        fixture.closeLater(async () => source.destroy());
+        expect(await misuse(source, app.get(LockService))).toEqual(['RELEASED_BEFORE_COMMIT']);
+      });
+
+      test('in a testing module that is only compiled', async () => {
+        const providers = [{ provide: DataSource, useFactory: async () => database.source() }];
+        const builder = Test.createTestingModule({ imports: [fixture.lockModule()], providers });
+        const app = await builder.setLogger(fixture.logs).compile();
+        fixture.closeLater(async () => app.close());
+        expect(await misuse(app.get(DataSource), app.get(LockService))).toEqual(['RELEASED_BEFORE_COMMIT']);
+      });
+    });
+  });
+});
