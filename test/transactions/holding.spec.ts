@@ -1,6 +1,6 @@
-import { once } from 'node:events';
 import { describe, expect, test } from '@jest/globals';
 import { LockLostError, LockTimeoutError } from 'nestjs-redis-lock';
+import { makeLost } from 'nestjs-redis-lock/testing';
 import type { EntityManager, InsertEvent } from 'typeorm';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { rejection } from '../support/outcomes.js';
@@ -85,7 +85,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
         const one = await node();
         const losing = open(one.source, async (manager) => {
           await add(one, manager);
-          await Promise.all([once(one.locks.events, 'lost'), one.locks.forceRelease('invoice')]);
+          await makeLost(one.locks, 'invoice');
         });
         await expect(losing).rejects.toThrow(LockLostError);
         expect(await database.numbers()).toEqual([]);

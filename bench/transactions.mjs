@@ -1,0 +1,84 @@
+// What watching a data source adds to the CPU time of queries that no lock is involved in: `node bench/transactions.mjs`,
+// after `npm run build`. It starts a private MariaDB.
+import 'reflect-metadata';
+import { NestFactory } from '@nestjs/core';
+import { holdLocksUntilCommit, LockService, RedisLockModule } from 'nestjs-redis-lock';
+import { DataSource, EntitySchema } from 'typeorm';
+import { startMariadb } from '../scripts/lib/servers.mjs';
+
+const ROUNDS = 201;
+const CALLS = 100;
+
+const Item = new EntitySchema({
+  name: 'item',
+  columns: { id: { type: 'int', primary: true }, stock: { type: 'int' } },
+});
+
+/** @type {Record<string, (source: DataSource) => Promise<unknown>>} */
+const WORKS = {
+  'query()': async (source) => source.query('SELECT stock FROM item WHERE id = 1'),
+  'findOneBy()': async (source) => source.manager.findOneBy(Item, { id: 1 }),
+  'a transaction with a read and a write': async (source) =>
+    source.transaction(async (manager) => {
+      await manager.findOneBy(Item, { id: 1 });
+      await manager.update(Item, { id: 1 }, { stock: 1 });
+    }),
+};
+
+/** @param {() => Promise<unknown>} work @returns the CPU time of one call, in µs */
+async function cpuOf(work) {
+  const before = process.cpuUsage();
+  for (let call = 0; call < CALLS; call++) await work();
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / CALLS;
+}
+
+/** @param {number[]} values */
+function median(values) {
+  return values.toSorted((one, other) => one - other)[values.length >> 1] ?? NaN;
+}
+
+const server = await startMariadb();
+const open = async () => new DataSource({ type: 'mariadb', url: server.url, entities: [Item] }).initialize();
+// The second plain one shows the noise.
+const sources = { plain: await open(), control: await open(), watched: await open(), holding: await open() };
+holdLocksUntilCommit(sources.holding);
+const app = await NestFactory.createApplicationContext(
+  {
+    module: class App {},
+    imports: [RedisLockModule.forRoot({ store: 'memory' })],
+    providers: [{ provide: DataSource, useValue: sources.watched }],
+  },
+  { logger: false },
+);
+try {
+  await sources.plain.synchronize();
+  await sources.plain.manager.insert(Item, { id: 1, stock: 1 });
+  // As in any application that locks, Node tracks async contexts from here on.
+  await app.get(LockService).run('warm-up', () => undefined);
+  const all = Object.entries(sources);
+  for (const [title, work] of Object.entries(WORKS)) {
+    /** @type {Record<string, number>[]} */
+    const rounds = [];
+    for (let round = -20; round < ROUNDS; round++) {
+      /** @type {Record<string, number>} */
+      const times = {};
+      const first = Math.abs(round) % all.length;
+      for (const [name, source] of [...all.slice(first), ...all.slice(0, first)]) {
+        times[name] = await cpuOf(async () => work(source));
+      }
+      if (round >= 0) rounds.push(times);
+    }
+    const ratios = all
+      .slice(1)
+      .map(
+        ([name]) => `${name} ${median(rounds.map((times) => Number(times[name]) / Number(times.plain))).toFixed(3)}`,
+      );
+    const plainUs = median(rounds.map(({ plain }) => Number(plain))).toFixed(0);
+    process.stdout.write(`${title}: ${plainUs} µs; relative to that: ${ratios.join(', ')}\n`);
+  }
+} finally {
+  await app.close();
+  await Promise.all(Object.values(sources).map(async (source) => source.destroy()));
+  await server.stop();
+}
