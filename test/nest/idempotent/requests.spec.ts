@@ -10,7 +10,7 @@ import * as express from '@nestjs/platform-express';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import * as fastify from '@nestjs/platform-fastify/multipart';
 import { describeWithRedis } from '../../support/redis.js';
-import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
+import { NestFixture, PLATFORMS, type ModuleParts } from '../support/nest-fixture.js';
 import type { Answer, TestServer } from '../support/test-server.js';
 import { oneRoute } from './one-route.js';
 
@@ -116,12 +116,12 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
   );
 
   /** An app whose middleware reads the body. */
-  async function parsing(parse: (body: string) => unknown): Promise<TestServer> {
+  async function parsing(parse: (body: string) => unknown, lock: ModuleParts['lock'] = {}): Promise<TestServer> {
     const parser = async (request: Readable, _: unknown, next: () => void): Promise<void> => {
       Object.assign(request, { body: parse(await text(request)) });
       next();
     };
-    return fixture.server({ controllers: [oneRoute(() => 'done')], configure: (app) => app.use(parser) });
+    return fixture.server({ controllers: [oneRoute(() => 'done')], lock, configure: (app) => app.use(parser) });
   }
 
   test.each<[string, (body: string) => unknown]>([
@@ -136,5 +136,11 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
     const server = await parsing(() => undefined);
     expect([(await send(server, '1')).status, (await send(server, '2')).status]).toEqual([201, 201]);
     expect(warnings()).toEqual([expect.stringMatching(/Route\.handle.*couldn't be fully compared/)]);
+  });
+
+  test("doesn't replay then if BODY_NOT_COMPARED is set to 'throw'", async () => {
+    const server = await parsing(() => undefined, { warnings: { BODY_NOT_COMPARED: 'throw' } });
+    expect([(await send(server, '1')).status, (await send(server, '2')).status]).toEqual([201, 500]);
+    expect(fixture.logs.of('error')).toEqual([expect.stringMatching(/^\[BODY_NOT_COMPARED\] /)]);
   });
 });

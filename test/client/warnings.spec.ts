@@ -1,0 +1,216 @@
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import {
+  createLockClient,
+  LockArgumentError,
+  LockWarningError,
+  type LockClient,
+  type LockClientOptions,
+  type LockWarning,
+} from 'nestjs-redis-lock';
+import { MemoryFixture } from '../support/memory-fixture.js';
+import { rejection } from '../support/outcomes.js';
+import { deferred } from '../support/wait-for.js';
+
+const fixture = MemoryFixture.use();
+const open = (options: Partial<LockClientOptions> = {}): LockClient =>
+  fixture.client({ store: fixture.store, ...options }).client;
+const codes = (): (string | undefined)[] => fixture.warnings.map((line) => /^\[(\w+)\] /.exec(line)?.[1]);
+const warningError = (warning: string): unknown => expect.objectContaining({ warning });
+
+function listen(locks: LockClient): LockWarning[] {
+  const heard: LockWarning[] = [];
+  locks.events.on('warning', (warning) => heard.push(warning));
+  return heard;
+}
+
+/** Causes FORCE_RELEASED and LOCK_LOST. */
+async function loseLock(locks: LockClient, key = 'order'): Promise<void> {
+  const lock = await locks.acquire(key);
+  await locks.forceRelease(key, { by: 'ann' });
+  await lock.release();
+}
+
+describe('The event "warning"', () => {
+  test('has the code and the text of the log line', async () => {
+    const locks = open();
+    const heard = listen(locks);
+    await loseLock(locks, 'order\n7');
+    expect(codes()).toEqual(['FORCE_RELEASED', 'LOCK_LOST']);
+    expect(heard.map(({ code, message }) => `[${code}] ${message}`)).toEqual(fixture.warnings);
+  });
+
+  test('about an option reaches the listeners that are added right after the client is created', async () => {
+    const locks = open({ ttl: 500 });
+    const heard = [listen(locks), listen(locks)];
+    await fixture.pass(0);
+    const warning = { code: 'TTL_TOO_SHORT', message: expect.stringMatching(/^createLockClient: ttl: 500 means/) };
+    expect(heard).toEqual([[warning], [warning]]);
+  });
+
+  test.each([
+    ['throws', (): never => JSON.parse('{') as never],
+    ['rejects', async (): Promise<never> => Promise.reject(new Error('no'))],
+  ])('is not emitted about its own listener that %s', async (_, fail) => {
+    const locks = open();
+    const listener = jest.fn<() => unknown>(fail);
+    locks.events.on('warning', listener);
+    await locks.run('order', () => undefined, { ttl: 500 });
+    expect(listener).toHaveBeenCalledTimes(1);
+    expect(codes()).toEqual(['TTL_TOO_SHORT', 'LISTENER_FAILED']);
+  });
+
+  test('is emitted even if the logger throws', async () => {
+    const locks = open({ logger: { warn: () => JSON.parse('{') as never } });
+    const heard = listen(locks);
+    await locks.run('order', () => undefined, { ttl: 500 });
+    expect(heard).toMatchObject([{ code: 'TTL_TOO_SHORT' }]);
+  });
+});
+
+describe('The option "warnings"', () => {
+  test("'off' neither logs nor emits that code", async () => {
+    const locks = open({ warnings: { LOCK_LOST: 'off' } });
+    const heard = listen(locks);
+    await loseLock(locks);
+    expect([codes(), heard]).toMatchObject([['FORCE_RELEASED'], [{ code: 'FORCE_RELEASED' }]]);
+  });
+
+  test("'throw' leaves warnings that aren't a misuse as they are", async () => {
+    await loseLock(open({ warnings: 'throw' }));
+    expect(codes()).toEqual(['FORCE_RELEASED', 'LOCK_LOST']);
+  });
+
+  test.each<[LockClientOptions['warnings'], boolean, number]>([
+    [undefined, false, 1],
+    ['warn', false, 1],
+    ['throw', true, 1],
+    [{ TTL_TOO_SHORT: 'throw' }, true, 1],
+    [{ DUPLICATE_TASK: 'throw' }, false, 1],
+    [{ misuse: 'throw', TTL_TOO_SHORT: undefined }, true, 1],
+    [{ misuse: 'throw', TTL_TOO_SHORT: 'warn' }, false, 1],
+    [{ misuse: 'throw', TTL_TOO_SHORT: 'off' }, false, 0],
+  ])('%j: each call with a misuse throws: %s; log lines: %d', async (warnings, throws, lines) => {
+    const locks = open({ warnings });
+    const work = jest.fn(() => 'done');
+    const call = async (): Promise<unknown> => locks.run('order', work, { ttl: 500 }).catch((error: unknown) => error);
+    expect([await call(), await call()]).toEqual(Array(2).fill(throws ? warningError('TTL_TOO_SHORT') : 'done'));
+    expect(work).toHaveBeenCalledTimes(throws ? 0 : 2);
+    expect(fixture.warnings).toHaveLength(lines);
+    await fixture.expectFree();
+  });
+
+  test('the error is a LockArgumentError that shows the code', async () => {
+    const error = await rejection(open({ warnings: 'throw' }).acquire('order', { ttl: 500 }));
+    expect(error).toBeInstanceOf(LockWarningError);
+    expect(error).toBeInstanceOf(LockArgumentError);
+    expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', httpStatus: 500, message: fixture.warnings[0] });
+  });
+
+  test.each<[unknown, RegExp]>([
+    ['off', /"warnings": expected 'warn', 'throw' or an object .*\(got 'off'\)/],
+    [null, /"warnings": expected 'warn', 'throw' or an object/],
+    [['SLOW_WAIT'], /"warnings": expected 'warn', 'throw' or an object/],
+    [{ SLOW_WAITS: 'off' }, /expected "misuse" or a warning code.*\(got 'SLOW_WAITS'\)/],
+    [{ toString: 'off' }, /expected "misuse" or a warning code/],
+    [{ TTL_TOO_SHORT: false }, /"warnings.TTL_TOO_SHORT": expected 'warn', 'off' or 'throw' \(got false\)/],
+    [{ misuse: 'off' }, /"warnings.misuse": expected 'warn' or 'throw'/],
+    [{ REDIS_UNREACHABLE: 'throw' }, /"warnings.REDIS_UNREACHABLE": .* this warning never throws/],
+  ])('%j is refused', (warnings, says) => {
+    const create = (): LockClient => open({ warnings: warnings as never });
+    expect(create).toThrow(LockArgumentError);
+    expect(create).toThrow(says);
+  });
+});
+
+describe("With warnings: 'throw'", () => {
+  const strict = (options: Partial<LockClientOptions> = {}): LockClient => open({ warnings: 'throw', ...options });
+  afterEach(() => void jest.restoreAllMocks());
+
+  // A connection that stayed open would fail this spec.
+  test.each<[string, LockClientOptions]>([
+    ['CONNECTION_OPTION_IGNORED', { connection: 'redis://127.0.0.1:1?colour=red' }],
+    ['KEY_PREFIX_IGNORED', { connection: { host: '127.0.0.1', port: 1, keyPrefix: 'shop:' } }],
+    ['TTL_TOO_SHORT', { connection: 'redis://127.0.0.1:1', ttl: 30 }],
+    ['MEMORY_STORE_IN_PRODUCTION', { store: 'memory' }],
+  ])('%s keeps the client from being created', (code, options) => {
+    jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV: 'production' });
+    expect(() => createLockClient({ ...options, warnings: 'throw', logger: { warn: () => undefined } })).toThrow(
+      `[${code}] `,
+    );
+  });
+
+  test.each([
+    ['TTL_TOO_SHORT', { ttl: 30 }],
+    ['MIN_HOLD_TOO_LONG', { every: '1s', minHold: '2s' }],
+  ] as const)('%s fails guard(), which then registers nothing', async (code, options) => {
+    const locks = strict();
+    expect(() => locks.guard('report', () => undefined, options)).toThrow(`[${code}] `);
+    await expect(locks.runTask('report')).rejects.toThrow(LockArgumentError);
+  });
+
+  test('what a task finds out at a tick is only logged', async () => {
+    const locks = strict();
+    const replaced = locks.guard('report', () => 'done');
+    locks.guard('report', () => 'later');
+    expect(await replaced()).toBe('done');
+    expect(codes()).toEqual(['DUPLICATE_TASK']);
+  });
+
+  describe('a nested call that is not awaited', () => {
+    /** Runs `outer` around work that leaves a nested call behind. Returns how it ended, once both have. */
+    async function outlive(
+      locks: LockClient,
+      key: string,
+      outer: (work: () => Promise<string>) => Promise<unknown>,
+      result = (): string => 'done',
+    ): Promise<unknown> {
+      const [entered, end] = [deferred(), deferred()];
+      let nested: Promise<void> | undefined;
+      const outcome = await outer(async () => {
+        nested = locks.run(key, async () => {
+          entered.resolve();
+          await end.promise;
+        });
+        await entered.promise;
+        return result();
+      }).catch((error: unknown) => error);
+      end.resolve();
+      await nested;
+      await fixture.pass(1);
+      await fixture.expectFree(key);
+      expect(codes()).toEqual(['NESTED_CALL_NOT_AWAITED']);
+      return outcome;
+    }
+
+    test.each([
+      ['order', {}],
+      ['order', { release: 'background' }],
+      [['order', 'stock'], {}],
+    ] as const)('fails the outer call on %j with %j', async (key, options) => {
+      const locks = strict();
+      const outcome = await outlive(locks, 'order', async (work) => locks.run(key, work, options));
+      expect(outcome).toEqual(warningError('NESTED_CALL_NOT_AWAITED'));
+    });
+
+    test("doesn't hide the outer call's own error", async () => {
+      const locks = strict();
+      const fail = (): never => {
+        throw new Error('out of stock');
+      };
+      expect(await outlive(locks, 'order', async (work) => locks.run('order', work), fail)).toEqual(
+        new Error('out of stock'),
+      );
+    });
+
+    test("doesn't fail a scheduled task, which a timer calls", async () => {
+      const locks = strict();
+      expect(await outlive(locks, 'scheduler:report', async (work) => locks.guard('report', work)())).toBe('done');
+    });
+  });
+
+  test('nested calls that are awaited pass', async () => {
+    const locks = strict();
+    const nested = async (): Promise<number> => locks.run('order', () => 1);
+    expect(await locks.run('order', async () => Promise.all([nested(), nested()]))).toEqual([1, 1]);
+  });
+});

@@ -1,0 +1,205 @@
+import { expect, test } from '@jest/globals';
+import {
+  Controller,
+  Get,
+  Inject,
+  Injectable,
+  Module,
+  type ModuleMetadata,
+  type OnModuleInit,
+  type Type,
+} from '@nestjs/common';
+import { EventEmitter2, EventEmitterModule, OnEvent } from '@nestjs/event-emitter';
+import { Cron, Interval, ScheduleModule } from '@nestjs/schedule';
+import { Test } from '@nestjs/testing';
+import { CronLocked, Idempotent, Leader, Locked, LockedHandler, LockService } from 'nestjs-redis-lock';
+import { BehaviorSubject, firstValueFrom, lastValueFrom, Observable, take } from 'rxjs';
+import { rejection } from '../../support/outcomes.js';
+import { describeWithRedis } from '../../support/redis.js';
+import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
+
+@Injectable()
+class Renamed {
+  @Locked('user:<user2>')
+  async merge(user2: number, user22: number): Promise<number> {
+    return user2 + user22;
+  }
+}
+
+@Injectable()
+class NotIntercepted {
+  @OnEvent('paid')
+  @LockedHandler('order')
+  async paid(): Promise<void> {}
+}
+
+@Injectable()
+class SameResult {
+  @Idempotent('payment')
+  async charge(): Promise<void> {}
+
+  @Idempotent('payment')
+  async refund(): Promise<void> {}
+}
+
+@Injectable()
+class Unscheduled {
+  @CronLocked('report')
+  async report(): Promise<void> {}
+}
+
+@Injectable()
+class SameName {
+  @Interval(60_000)
+  @CronLocked('report')
+  async daily(): Promise<void> {}
+
+  @Interval(60_000)
+  @CronLocked('report')
+  async weekly(): Promise<void> {}
+}
+
+@Injectable()
+class ShortTask {
+  @Interval(60_000)
+  @CronLocked('report', { ttl: 30 })
+  async report(): Promise<void> {}
+}
+
+@Injectable()
+@Leader('scheduler', { ttl: 300 })
+class ShortLeader {
+  onElected(): void {}
+}
+
+@Injectable()
+class LongInterval {
+  @Interval(60_000)
+  @CronLocked('report', { minHold: '2m' })
+  async report(): Promise<void> {}
+}
+
+@Injectable()
+class LongCron {
+  @Cron('* * * * *', { disabled: true })
+  @CronLocked('report', { minHold: '2m' })
+  async report(): Promise<void> {}
+}
+
+@Injectable()
+class Accounts {
+  @Locked('account')
+  async deposit(work: () => Promise<unknown>): Promise<void> {
+    await work();
+  }
+
+  @OnEvent('deposit')
+  @Locked('account')
+  async listener(): Promise<void> {}
+
+  @Locked('account')
+  watch(depth: number): Observable<number> {
+    return depth === 0 ? new BehaviorSubject(1) : this.watch(depth - 1).pipe(take(1));
+  }
+}
+
+@Controller()
+class Orders {
+  @Get()
+  @LockedHandler('secret-key', { ttl: 30 })
+  buy(): string {
+    return 'bought';
+  }
+}
+
+function inOrder<T>(order: string, one: T, other: T): T[] {
+  return order === 'before' ? [one, other] : [other, one];
+}
+
+describeWithRedis('Warnings in a Nest application', () => {
+  const fixture = NestFixture.use();
+  const lock = { warnings: 'throw' } as const;
+
+  /** Nobody closes this application, so a connection or timer that stayed open would fail the spec. */
+  async function failedStartup(metadata: ModuleMetadata): Promise<unknown> {
+    const builder = Test.createTestingModule(metadata).setLogger(fixture.logs);
+    return rejection(builder.compile().then(async (module) => module.init()));
+  }
+
+  test.each<[string, Type]>([
+    ['PARAMETER_RENAMED', Renamed],
+    ['HANDLER_NOT_INTERCEPTED', NotIntercepted],
+    ['DUPLICATE_IDEMPOTENT_KEY', SameResult],
+    ['TASK_NOT_SCHEDULED', Unscheduled],
+    ['DUPLICATE_TASK', SameName],
+    ['TTL_TOO_SHORT', ShortTask],
+    ['TTL_TOO_SHORT', ShortLeader],
+    ['MIN_HOLD_TOO_LONG', LongInterval],
+  ])('%s is logged at startup, or fails it: %p', async (warning, provider) => {
+    await fixture.module({ providers: [provider] });
+    expect(fixture.logs.of('warn')).toEqual([expect.stringContaining(`[${warning}] `)]);
+    const imports = [fixture.lockModule(lock), fixture.lockModule({ name: 'other' } as never)];
+    expect(await failedStartup({ imports, providers: [provider] })).toMatchObject({ warning });
+  });
+
+  test.each(['before', 'after'])('MIN_HOLD_TOO_LONG fails the startup with ScheduleModule %s ours', async (order) => {
+    const imports = inOrder(order, ScheduleModule.forRoot(), fixture.lockModule(lock));
+    expect(await failedStartup({ imports, providers: [LongCron] })).toMatchObject({ warning: 'MIN_HOLD_TOO_LONG' });
+  });
+
+  test('DUPLICATE_MODULE fails the startup', async () => {
+    @Module({ imports: [fixture.lockModule(lock)] })
+    class Feature {}
+    const imports = [fixture.lockModule(lock), Feature];
+    expect(await failedStartup({ imports })).toMatchObject({ warning: 'DUPLICATE_MODULE' });
+  });
+
+  test.each(['before', 'after'])('an option that fails the startup closes an instance %s it', async (order) => {
+    const imports = inOrder(
+      order,
+      fixture.lockModule({ name: 'other' } as never),
+      fixture.lockModule({ ...lock, ttl: 30 }),
+    );
+    expect(await failedStartup({ imports })).toMatchObject({ warning: 'TTL_TOO_SHORT' });
+  });
+
+  test("a provider that listens in its constructor or onModuleInit hears the startup's warnings", async () => {
+    const [early, late]: [string[], string[]] = [[], []];
+    @Injectable()
+    class Listener implements OnModuleInit {
+      constructor(@Inject(LockService) private readonly locks: LockService) {
+        locks.events.on('warning', ({ code }) => early.push(code));
+      }
+
+      onModuleInit(): void {
+        this.locks.events.on('warning', ({ code }) => late.push(code));
+      }
+    }
+    await fixture.module({ lock: { ttl: 900 }, providers: [Listener, Unscheduled] });
+    expect(early.toSorted()).toEqual(['TASK_NOT_SCHEDULED', 'TTL_TOO_SHORT']);
+    expect(late).toEqual(early);
+  });
+
+  test('LISTENER_REENTERED fails the call that emitted the event, each time', async () => {
+    const app = await fixture.module({ lock, imports: [EventEmitterModule.forRoot()], providers: [Accounts] });
+    const deposit = async (): Promise<unknown> =>
+      rejection(app.get(Accounts).deposit(async () => app.get(EventEmitter2).emitAsync('deposit')));
+    expect([await deposit(), await deposit()]).toMatchObject(Array(2).fill({ warning: 'LISTENER_REENTERED' }));
+    expect(fixture.logs.of('warn')).toHaveLength(1);
+    await fixture.expectNothingLocked();
+  });
+
+  test('nested Observables that end together pass', async () => {
+    const accounts = (await fixture.module({ lock, providers: [Accounts] })).get(Accounts);
+    expect([await lastValueFrom(accounts.watch(2)), await firstValueFrom(accounts.watch(2))]).toEqual([1, 1]);
+    await fixture.expectNothingLocked();
+    expect(fixture.logs.of('warn')).toEqual([]);
+  });
+
+  test.each(PLATFORMS)('over HTTP, the error is a 500 without the key: %s', async (platform) => {
+    const server = await fixture.server({ lock, platform, controllers: [Orders] });
+    const { status, text } = await server.get('/');
+    expect([status, JSON.parse(text)]).toEqual([500, { statusCode: 500, message: 'Internal server error' }]);
+    expect(fixture.logs.of('error')).toEqual([expect.stringMatching(/^\[TTL_TOO_SHORT\] .*secret-key/)]);
+  });
+});
