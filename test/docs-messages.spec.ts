@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { sections, tableRows } from './docs/markdown.js';
+import { WARNING_CODES } from '../libs/redis-lock/src/shared/warning-codes.js';
+import { sections, table } from './docs/markdown.js';
 import { readPage } from './docs/pages.js';
 
 /** The source of the library, with its long texts in one piece. */
@@ -20,9 +21,11 @@ const PLACES = [
   { title: 'Warnings in the log', inChinese: '日志中的警告' },
 ];
 
-/** The messages of a table: its first column. */
+/** The messages of a table. */
 function messages(page: string, title: string): string[] {
-  return tableRows(sections(readPage(page)).get(title) ?? '').map(([message = '']) => message);
+  const { head, rows } = table(sections(readPage(page)).get(title) ?? '');
+  const column = Math.max(0, head.indexOf('Message'), head.indexOf('消息'));
+  return rows.map((cells) => cells[column] ?? '');
 }
 
 /** What a cell quotes: several messages, and each with parts left out. */
@@ -36,4 +39,13 @@ test.each(PLACES)('every message to look up under $title is one that the library
   expect(all.length).toBeGreaterThan(10);
   expect(all.flatMap(quoted).filter((text) => !source.includes(text))).toEqual([]);
   expect(messages('docs/zh/errors.md', inChinese)).toEqual(all);
+});
+
+test.each([
+  ['docs/errors.md', 'Warnings in the log', 'Never'],
+  ['docs/zh/errors.md', '日志中的警告', '从不'],
+])('%s lists every warning code, and whether it can throw', (page, title, never) => {
+  const { rows } = table(sections(readPage(page)).get(title) ?? '');
+  const listed = rows.map(([code = '', throws]) => [code.replaceAll('`', ''), throws === never ? 'notice' : 'misuse']);
+  expect(listed).toEqual(Object.entries(WARNING_CODES));
 });

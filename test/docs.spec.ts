@@ -37,6 +37,7 @@ const EVENT_FIELDS: { [Name in keyof LockEvents]: Exclude<keyof LockEvents[Name]
   exhausted: ['tick', 'attempt', 'cause'],
   renewalFailed: ['fencingToken', 'remainingMs', 'cause'],
   heldLong: ['fencingToken', 'heldMs'],
+  warning: ['code', 'message'],
 };
 
 describe('code blocks', () => {
@@ -229,5 +230,6 @@ function exampleErrors(): LockError[] {
     new library.LockAnswerNotKeptError('k', 'tooLarge'),
     new library.LockArgumentError('wrong', 'k'),
     new library.LockArgumentError('wrong', 'k', { fromRequest: 'params.id' }),
+    new library.LockWarningError('TTL_TOO_SHORT', 'wrong'),
   ];
 }
