@@ -82,7 +82,9 @@ describe('The page of the command line', () => {
     const page = await watch(program.url);
     expect(await page.until('it has a problem', ({ problems }) => problems?.[0])).toContain('Redis is unreachable');
     expect(await program.end()).toBe(0);
-    expect(program.stderr).toMatch(/^warning: Redis is unreachable, .* ECONNREFUSED 127\.0\.0\.1:1\n$/);
+    expect(program.stderr).toMatch(
+      /^warning: \[REDIS_UNREACHABLE\] Redis is unreachable, .* ECONNREFUSED 127\.0\.0\.1:1\n$/,
+    );
   });
 
   test.each([

@@ -9,7 +9,9 @@ const run = promisify(execFile);
 const modules = join(import.meta.dirname, '../../node_modules');
 
 const APP = `
-  import { createLockClient, Locked } from 'nestjs-redis-lock';
+  import { Module } from '@nestjs/common';
+  import { NestFactory } from '@nestjs/core';
+  import { createLockClient, Locked, RedisLockModule } from 'nestjs-redis-lock';
   const id = 'bundled-' + process.pid;
   try {
     class Orders {
@@ -25,6 +27,9 @@ const APP = `
     async merge(user, user2) {}
   }
   user.push(Users);
+  @Module({ imports: [RedisLockModule.forRoot({ store: 'memory' })], providers: user })
+  class App {}
+  NestFactory.createApplicationContext(App).then((app) => app.close());
   const locks = createLockClient({ connection: process.argv[2], prefix: id, watchdog: 'thread', commandTimeout: '20s', logger: { warn: console.log } });
   locks.run('order', () => console.log('ran under the lock')).finally(() => locks.close());
 `;

@@ -57,6 +57,8 @@ describe('The store in memory, where NODE_ENV is', () => {
       .setLogger(logs)
       .compile();
     await module.close();
-    expect(logs.of('warn')).toEqual([expect.stringMatching(new RegExp(`^RedisLockModule: .*${WARNING.source}`))]);
+    expect(logs.of('warn')).toEqual([
+      expect.stringMatching(new RegExp(`^\\[MEMORY_STORE_IN_PRODUCTION\\] RedisLockModule: .*${WARNING.source}`)),
+    ]);
   });
 });

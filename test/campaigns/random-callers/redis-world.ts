@@ -62,7 +62,7 @@ export class RedisWorld extends World {
       connection: this.url,
       prefix: this.prefix,
       commandTimeoutMs: COMMAND_TIMEOUT_MS,
-      logger: { warn: () => undefined },
+      warnings: { warn: () => undefined },
     });
     return { store, close: async () => store.close() };
   }

@@ -82,14 +82,14 @@ describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
     const does = 'does nothing:';
     const how = 'calls it without interceptors. Use @Locked.';
     expect(fixture.logs.of('warn').filter((line) => line.includes('interceptors'))).toEqual([
-      `@LockedHandler on Jobs.listen ${does} @OnEvent ${how}`,
-      `@LockedHandler on Jobs.cron ${does} @Cron ${how}`,
-      `@LockedHandler on Jobs.interval ${does} @Interval ${how}`,
-      `@IdempotentHandler on Jobs.timeout ${does} @Timeout calls it without interceptors. Use @Idempotent.`,
-      `@LockedHandler on JobProcessor.process ${does} @Processor ${how}`,
-      `@LockedHandler on Command.execute ${does} @CommandHandler ${how}`,
-      `@LockedHandler on Query.execute ${does} @QueryHandler ${how}`,
-      `@LockedHandler on Event.handle ${does} @EventsHandler ${how}`,
+      `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Jobs.listen ${does} @OnEvent ${how}`,
+      `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Jobs.cron ${does} @Cron ${how}`,
+      `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Jobs.interval ${does} @Interval ${how}`,
+      `[HANDLER_NOT_INTERCEPTED] @IdempotentHandler on Jobs.timeout ${does} @Timeout calls it without interceptors. Use @Idempotent.`,
+      `[HANDLER_NOT_INTERCEPTED] @LockedHandler on JobProcessor.process ${does} @Processor ${how}`,
+      `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Command.execute ${does} @CommandHandler ${how}`,
+      `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Query.execute ${does} @QueryHandler ${how}`,
+      `[HANDLER_NOT_INTERCEPTED] @LockedHandler on Event.handle ${does} @EventsHandler ${how}`,
     ]);
   });
 

@@ -30,9 +30,10 @@ class Without {
   async pay(): Promise<void> {}
 }
 
-const NO_INFO = /^This Redis has no INFO/;
-const NO_QUORUM = /^Without INFO .*the quorum size is unknown, .*"ack: 'quorum'" will be refused\. .* a number\.$/;
-const NO_WAIT = /^This Redis has no WAIT .* every lock with "replicas" will be refused/;
+const NO_INFO = /^\[EVICTION_UNKNOWN\] This Redis has no INFO/;
+const NO_QUORUM =
+  /^\[QUORUM_UNKNOWN\] Without INFO .*the quorum size is unknown, .*"ack: 'quorum'" will be refused\. .* a number\.$/;
+const NO_WAIT = /^\[WAIT_UNAVAILABLE\] This Redis has no WAIT .* every lock with "replicas" will be refused/;
 
 describeWithRedisServer('Methods whose locks wait for replicas, on a server that lacks WAIT and INFO', () => {
   const fixture = NestFixture.use();

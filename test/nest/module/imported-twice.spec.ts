@@ -14,6 +14,7 @@ describe('forRoot in two modules', () => {
     @Module({ imports: [RedisLockModule.forRoot({ ...options, ...second })] })
     class Feature {}
     const app = await Test.createTestingModule({ imports: [RedisLockModule.forRoot(options), Feature] }).compile();
+    await app.init();
     await app.close();
     expect(warn.mock.calls.flat()).toEqual(Array(count).fill(expect.stringContaining('Import it once')));
   });

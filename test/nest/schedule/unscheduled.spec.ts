@@ -37,7 +37,9 @@ describeWithRedis('@CronLocked', () => {
   test('warns at startup about a method with neither a schedule nor minHold', async () => {
     await fixture.module({ providers: [Jobs] });
     expect(fixture.logs.of('warn')).toEqual([
-      expect.stringMatching(/^@CronLocked on Jobs\.helper: .* Move @CronLocked to the scheduled method/),
+      expect.stringMatching(
+        /^\[TASK_NOT_SCHEDULED\] @CronLocked on Jobs\.helper: .* Move @CronLocked to the scheduled method/,
+      ),
     ]);
   });
 });

@@ -7,6 +7,6 @@ export function redisStore(connection: string): LockStore {
     connection,
     prefix: uniquePrefix(),
     commandTimeoutMs: 10_000,
-    logger: { warn: () => {} },
+    warnings: { warn: () => {} },
   });
 }

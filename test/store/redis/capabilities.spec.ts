@@ -24,8 +24,8 @@ describeWithRedisServer('A hosted Redis', () => {
   }
 
   function storeOf({ connection }: Service): RedisLockStore {
-    const logger = { warn: () => {} };
-    const store = new RedisLockStore({ connection, prefix: fixture.prefix, commandTimeoutMs: 10_000, logger });
+    const warnings = { warn: () => {} };
+    const store = new RedisLockStore({ connection, prefix: fixture.prefix, commandTimeoutMs: 10_000, warnings });
     fixture.closeLater(() => store.close());
     return store;
   }
@@ -87,7 +87,7 @@ describeWithRedisServer('A hosted Redis', () => {
     await connected(client);
     network.cut();
     await connected(client);
-    expect(fixture.warnings.filter((warning) => !/^Redis is (unreachable|back)/.test(warning))).toEqual([
+    expect(fixture.warnings.filter((warning) => !/^\[REDIS_(UNREACHABLE|RECOVERED)\]/.test(warning))).toEqual([
       expect.stringContaining('is sharded behind one endpoint'),
       expect.stringContaining('does not let scripts publish'),
       expect.stringContaining('does not report its maxmemory-policy'),

@@ -1,4 +1,5 @@
 import type { RedisConnectionSource } from 'nestjs-redis-lock';
+import { Warnings } from '../../../libs/redis-lock/src/shared/warnings.js';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
@@ -18,8 +19,8 @@ export class StoreFixture extends LockFixture {
   }
 
   open(connection: RedisConnectionSource = this.server.url): RedisLockStore {
-    const logger = { warn: (message: string) => this.warnings.push(message) };
-    const store = new RedisLockStore({ connection, prefix: this.prefix, commandTimeoutMs: 10_000, logger });
+    const warnings = new Warnings({ warn: (message: string) => this.warnings.push(message) });
+    const store = new RedisLockStore({ connection, prefix: this.prefix, commandTimeoutMs: 10_000, warnings });
     this.closeLater(async () => store.close());
     return store;
   }

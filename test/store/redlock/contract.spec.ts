@@ -19,7 +19,7 @@ describeWithRedisServer('The Redlock store', () => {
           nodeTimeoutMs: 5_000,
           commandTimeoutMs: 10_000,
           fencing,
-          logger: { warn: () => {} },
+          warnings: { warn: () => {} },
         }),
       );
     testStoreContract(storeContract(open, { lacks: REDLOCK_WITHOUT }));

@@ -35,9 +35,9 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
       await Promise.all(servers.servers.slice(3).map(async (server) => server.start()));
     }
     await waitFor(() => servers.warnings.length === 4);
-    const away = expect.stringMatching(/^Node [45] of 5: Redis is unreachable: /);
-    const back = ['Node 4 of 5: Redis is back.', 'Node 5 of 5: Redis is back.'];
-    expect(servers.warnings.toSorted()).toEqual([back[0], away, back[1], away]);
+    const away = expect.stringMatching(/^\[REDIS_UNREACHABLE\] Node [45] of 5: Redis is unreachable: /);
+    const back = ['[REDIS_RECOVERED] Node 4 of 5: Redis is back.', '[REDIS_RECOVERED] Node 5 of 5: Redis is back.'];
+    expect(servers.warnings.toSorted()).toEqual([...back, away, away]);
   });
 
   test('three of five hang: unavailable, which says how many answered, and everything is undone', async () => {

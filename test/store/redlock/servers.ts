@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
+import { Warnings } from '../../../libs/redis-lock/src/shared/warnings.js';
 import { RedlockLockStore } from '../../../libs/redis-lock/src/store/redlock/redlock.store.js';
 import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
 import { ClientFixture } from '../../support/client-fixture.js';
@@ -50,9 +51,9 @@ export class RedlockServers extends ClientFixture {
   }
 
   async store({ nodeTimeoutMs = 1_000, fencing = true, nodes = this.urls } = {}): Promise<RedlockLockStore> {
-    const logger = { warn: (message: string) => this.warnings.push(message) };
+    const warnings = new Warnings({ warn: (message: string) => this.warnings.push(message) });
     const { prefix } = this;
-    const store = new RedlockLockStore({ nodes, prefix, nodeTimeoutMs, commandTimeoutMs: 1_000, fencing, logger });
+    const store = new RedlockLockStore({ nodes, prefix, nodeTimeoutMs, commandTimeoutMs: 1_000, fencing, warnings });
     this.closeLater(async () => store.close());
     const areConnected = async (): Promise<boolean> => {
       const hold = { key: 'connected', member: 'm#0' };

@@ -39,7 +39,7 @@ describeWithRedisServer('Idle connections', () => {
     // A subscription starts over until the connection for commands is back too, and has confirmed it.
     await waitFor(async () => (await fixture.redis.info('commandstats')).includes('cmdstat_publish'));
     await waitFor(async () => (await subscribers()).some((id) => id !== first));
-    await waitFor(() => fixture.warnings.includes('Redis is back.'));
+    await waitFor(() => fixture.warnings.includes('[REDIS_RECOVERED] Redis is back.'));
     await fixture.client().forceRelease('order');
     expect(await waitFor(() => lock.lost)).toMatchObject({ reason: 'forced' });
   });

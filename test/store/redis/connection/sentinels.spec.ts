@@ -102,7 +102,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
       const client = fixture.client({ connection: { ...group.connection, sentinels } });
       await connected(client);
       const says =
-        /^A Sentinel is not responding, .*: the Sentinel at 127\.0\.0\.1:1 cannot be reached: connect ECONNREFUSED/;
+        /^\[SENTINEL_UNREACHABLE\] A Sentinel is not responding, .*: the Sentinel at 127\.0\.0\.1:1 cannot be reached: connect ECONNREFUSED/;
       await waitFor(() => fixture.warnings.length > 0);
       expect(fixture.warnings).toEqual([expect.stringMatching(says)]);
       expect(onConsole).not.toHaveBeenCalled();
@@ -117,7 +117,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
       await connected(client);
       expect(fixture.warnings).toEqual([
         expect.stringMatching(
-          `^A Sentinel is not responding, .* the Sentinel at 127.0.0.1:${hanging?.port} accepts the conn`,
+          `^\\[SENTINEL_UNREACHABLE\\] A Sentinel is not responding, .* the Sentinel at 127.0.0.1:${hanging?.port} accepts the conn`,
         ),
       ]);
     });

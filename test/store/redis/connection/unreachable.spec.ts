@@ -55,7 +55,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     const { server } = await full();
     expect(await reasonsAnyway(server.port)).toEqual(
       anyway(
-        /^Redis is unreachable, .*: ERR max number of clients reached \(.*; raise maxclients, .*\)$/,
+        /^\[REDIS_UNREACHABLE\] Redis is unreachable, .*: ERR max number of clients reached \(.*; raise maxclients, .*\)$/,
         /Redis has reached its connection limit; raise maxclients, .* \(ERR max number of clients reached\)/,
       ),
     );
@@ -93,7 +93,10 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     await waitFor(() => fixture.warnings.length > 0);
     guest.destroy();
     expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
-    expect(fixture.warnings).toEqual([expect.stringMatching(/ERR max number of clients/), 'Redis is back.']);
+    expect(fixture.warnings).toEqual([
+      expect.stringMatching(/ERR max number of clients/),
+      '[REDIS_RECOVERED] Redis is back.',
+    ]);
   });
 
   test('a server in protected mode → what it said before it closed', async () => {
@@ -130,7 +133,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
 
   test('a Cluster at its maxclients → what its node said', async () => {
     const { server } = await full('--cluster-enabled', 'yes');
-    const begins = /^The Cluster is unreachable, .*: ERR max number of clients/;
+    const begins = /^\[REDIS_UNREACHABLE\] The Cluster is unreachable, .*: ERR max number of clients/;
     const says = /no Cluster node is reachable \(ERR max number of clients/;
     expect(await reasonsOver(clusterAt(server.port))).toEqual(said(begins, says));
   });
@@ -151,8 +154,12 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     const client = fixture.client({ connection: undefined, nodes, commandTimeout: 300 });
     await waitFor(() => fixture.warnings.length === 2);
     expect(fixture.warnings.sort()).toEqual([
-      expect.stringMatching(/^Node 2 of 3: Redis is unreachable: ERR max number of clients reached/),
-      expect.stringMatching(/^Node 3 of 3: Redis is unreachable: ERR max number of clients reached/),
+      expect.stringMatching(
+        /^\[REDIS_UNREACHABLE\] Node 2 of 3: Redis is unreachable: ERR max number of clients reached/,
+      ),
+      expect.stringMatching(
+        /^\[REDIS_UNREACHABLE\] Node 3 of 3: Redis is unreachable: ERR max number of clients reached/,
+      ),
     ]);
     const error = await rejection(client.acquire('order', { wait: 0 }));
     expect(String(error)).toMatch(

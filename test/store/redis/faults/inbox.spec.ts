@@ -49,7 +49,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
   test('cut while it is being opened → it is opened again, and only then counts as open', async () => {
     const proxy = await fixture.proxy();
     const { prefix } = fixture;
-    const store = new RedisLockStore({ connection: proxy.url, prefix, commandTimeoutMs: 10_000, logger: console });
+    const store = new RedisLockStore({ connection: proxy.url, prefix, commandTimeoutMs: 10_000, warnings: console });
     const listening: Promise<number>[] = [];
     const opened = (): void => {
       listening.push(inboxes(fixture).then(({ length }) => length));

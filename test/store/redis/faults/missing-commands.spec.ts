@@ -9,11 +9,12 @@ import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 
-const NO_PUB_SUB = /^Redis refuses pub\/sub \(.+\), so waiters fall back to polling.+ Grant SUBSCRIBE, PUBLISH and/;
+const NO_PUB_SUB =
+  /^\[PUBSUB_REFUSED\] Redis refuses pub\/sub \(.+\), so waiters fall back to polling.+ Grant SUBSCRIBE, PUBLISH and/;
 
 /** What is sent beside the scripts of the locks, and what the one warning says where it is not to be had. */
 const COMMANDS: Record<string, RegExp | undefined> = {
-  INFO: /^This Redis has no INFO \(.+\), so its eviction policy cannot be checked\. .+ maxmemory-policy is noeviction\.$/,
+  INFO: /^\[EVICTION_UNKNOWN\] This Redis has no INFO \(.+\), so its eviction policy cannot be checked\. .+ maxmemory-policy is noeviction\.$/,
   SCRIPT: undefined,
   CLIENT: undefined,
   SELECT: undefined,
@@ -69,7 +70,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     }
     const left = async (): Promise<string[]> => redis.keys(`${fixture.prefix}*`);
     await waitFor(async () => (await left()).length === 1, { what: 'nothing is left but the fence' });
-    return warnings.filter((warning) => !/^Redis is (unreachable|back)/.test(warning));
+    return warnings.filter((warning) => !/^\[REDIS_(UNREACHABLE|RECOVERED)\]/.test(warning));
   }
 
   describe.each(Object.entries(COMMANDS))('%s', (command, says) => {
@@ -90,7 +91,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     const { server, redis } = await without(...Object.keys(COMMANDS));
     expect((await serves(server.port, redis)).sort()).toEqual([
       expect.stringMatching(NO_PUB_SUB),
-      expect.stringMatching(/^This Redis has no INFO/),
+      expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO/),
     ]);
   });
 
@@ -102,7 +103,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     const { server } = await without(...Object.keys(COMMANDS), 'HELLO');
     const client = fixture.client({ connection: connectionTo(server.port) });
     expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
-    expect(fixture.warnings).toEqual([expect.stringMatching(/^This Redis has no INFO/)]);
+    expect(fixture.warnings).toEqual([expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO/)]);
   });
 
   /** Both ways to lack a command: another server, or another user. */
@@ -117,7 +118,9 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
       const client = fixture.client({ connection: await lacking('WAIT'), replicas: { ack: 1 } });
       await connected(client);
       expect(fixture.warnings).toEqual([
-        expect.stringMatching(/^This Redis has no WAIT \(.*wait.*\), so every lock .* refused\. .* remove "replicas"/i),
+        expect.stringMatching(
+          /^\[WAIT_UNAVAILABLE\] This Redis has no WAIT \(.*wait.*\), so every lock .* refused\. .* remove "replicas"/i,
+        ),
       ]);
       for (const wait of [0, 30_000]) {
         expect(await rejection(client.acquire('order', { wait }))).toMatchObject({
@@ -142,7 +145,10 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
       });
     }
     // Nobody could know at the start that there are such locks.
-    expect(fixture.warnings).toEqual([expect.stringMatching(/^This Redis has no INFO/), expect.stringMatching(says)]);
+    expect(fixture.warnings).toEqual([
+      expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO/),
+      expect.stringMatching(says),
+    ]);
   });
 
   test.each(LACKING)('SELECT %s, and another database → refused, and no lock in database 0', async (_, lacking) => {
@@ -156,7 +162,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
       ),
     });
     expect(fixture.warnings).toEqual([
-      expect.stringMatching(/^Redis refuses database 5; grant SELECT .*cannot grant locks/),
+      expect.stringMatching(/^\[SERVER_UNUSABLE\] Redis refuses database 5; grant SELECT .*cannot grant locks/),
     ]);
   });
 
@@ -171,9 +177,13 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     const client = fixture.client({ connection: undefined, nodes });
     await waitFor(() => fixture.warnings.length >= 2);
     expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
-    expect(fixture.warnings.sort()).toEqual([
-      expect.stringMatching(/^Node 4 of 5: Redis refuses database 5; grant SELECT .*connection's "db"/),
-      expect.stringMatching(/^Node 5 of 5: Redis is unreachable: WRONGPASS .*password; check the credentials/),
+    expect(fixture.warnings.sort().reverse()).toEqual([
+      expect.stringMatching(
+        /^\[SERVER_UNUSABLE\] Node 4 of 5: Redis refuses database 5; grant SELECT .*connection's "db"/,
+      ),
+      expect.stringMatching(
+        /^\[REDIS_UNREACHABLE\] Node 5 of 5: Redis is unreachable: WRONGPASS .*password; check the credentials/,
+      ),
     ]);
   });
 

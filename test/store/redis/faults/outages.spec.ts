@@ -102,8 +102,10 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
       await proxy.accept();
       await client.run('order', () => {}, { wait: '1m' });
       expect(fixture.warnings).toEqual([
-        expect.stringMatching(/^Redis is unreachable, so locks cannot be acquired until it is back: .*ECONN/),
-        'Redis is back.',
+        expect.stringMatching(
+          /^\[REDIS_UNREACHABLE\] Redis is unreachable, so locks cannot be acquired until it is back: .*ECONN/,
+        ),
+        '[REDIS_RECOVERED] Redis is back.',
       ]);
     }
   });

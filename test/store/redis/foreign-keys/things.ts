@@ -33,7 +33,7 @@ export async function withStore<T>(
   { server, prefix }: LockFixture,
   ask: (store: RedisLockStore) => Promise<T>,
 ): Promise<T> {
-  const options = { connection: server.url, prefix, commandTimeoutMs: 10_000, logger: { warn: () => {} } };
+  const options = { connection: server.url, prefix, commandTimeoutMs: 10_000, warnings: { warn: () => {} } };
   const store = new RedisLockStore(options);
   try {
     return await ask(store);

@@ -18,7 +18,7 @@ describeWithRedis('The Redis store with ioredis 6', () => {
       connection: sharedRedisUrl(),
       prefix: uniquePrefix(),
       commandTimeoutMs: 10_000,
-      logger: { warn: () => {} },
+      warnings: { warn: () => {} },
     });
 
   test('it is ioredis 6', async () => {

@@ -20,7 +20,7 @@ interface Servers {
 
 type Lacks = readonly StorePart[];
 
-const COMMON = { commandTimeoutMs: 10_000, logger: { warn: () => undefined } };
+const COMMON = { commandTimeoutMs: 10_000, warnings: { warn: () => undefined } };
 
 describeWithRedisServer('A library with ioredis 6', () => {
   describe.each<[string, Lacks, () => Promise<Servers>]>([

@@ -29,7 +29,7 @@ describeWithLua('In Lua 5.4, which Dragonfly runs', () => {
       nodeTimeoutMs: 5_000,
       commandTimeoutMs: 10_000,
       fencing: true,
-      logger: { warn: () => {} },
+      warnings: { warn: () => {} },
     });
 
   test('every script sends and answers the same as in Redis, throughout the contract', async () => {

@@ -24,7 +24,7 @@ describeWithRedisServer('The Redis store under the rules of', () => {
     });
 
     const open = async (): Promise<StoreUnderTest> => {
-      const options = { prefix: uniquePrefix(), commandTimeoutMs: 10_000, logger: { warn: () => {} } };
+      const options = { prefix: uniquePrefix(), commandTimeoutMs: 10_000, warnings: { warn: () => {} } };
       return opened(new RedisLockStore({ ...options, connection: service.connection }));
     };
     testStoreContract(storeContract(open, { lacks: ['listening'] }));

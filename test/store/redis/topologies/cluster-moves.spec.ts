@@ -101,7 +101,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     const servers = new ClusterConnection({
       source: { cluster: fixture.cluster.seeds },
       commandTimeoutMs: 10_000,
-      logger: { warn: () => {} },
+      warnings: { warn: () => {} },
       scripts: [],
     });
     try {

@@ -18,9 +18,9 @@ describeWithRedisServer('A Cluster', () => {
   const fixture = ClusterFixture.use();
 
   const open = async (): Promise<StoreUnderTest> => {
-    const logger = { warn: () => {} };
+    const warnings = { warn: () => {} };
     const connection = { cluster: fixture.cluster.seeds };
-    return opened(new RedisLockStore({ connection, prefix: uniquePrefix(), commandTimeoutMs: 10_000, logger }));
+    return opened(new RedisLockStore({ connection, prefix: uniquePrefix(), commandTimeoutMs: 10_000, warnings }));
   };
   testStoreContract(storeContract(open, { lacks: ['listening'] }));
 
@@ -107,7 +107,7 @@ describeWithRedisServer('A Cluster', () => {
     const servers = new ClusterConnection({
       source: { cluster: fixture.cluster.seeds },
       commandTimeoutMs: 10_000,
-      logger: { warn: () => {} },
+      warnings: { warn: () => {} },
       scripts: [],
     });
     const topology = Reflect.get(servers, 'cluster') as Cluster;

@@ -23,9 +23,9 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
 
   const contract = storeContract(
     async () => {
-      const logger = { warn: () => {} };
+      const warnings = { warn: () => {} };
       const { connection } = group;
-      return opened(new RedisLockStore({ connection, prefix: uniquePrefix(), commandTimeoutMs: 10_000, logger }));
+      return opened(new RedisLockStore({ connection, prefix: uniquePrefix(), commandTimeoutMs: 10_000, warnings }));
     },
     { lacks: [] },
   );
@@ -65,7 +65,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
       fixture.warnings.length = 0;
       const client = fixture.client({ connection, commandTimeout: 300 });
       await waitFor(() => fixture.warnings.length > 0);
-      expect(fixture.warnings).toEqual([expect.stringMatching(/^Redis is unreachable/)]);
+      expect(fixture.warnings).toEqual([expect.stringMatching(/^\[REDIS_UNREACHABLE\] Redis is unreachable/)]);
       expect(fixture.warnings).toEqual([expect.stringMatching(says)]);
       await expect(client.acquire('order', { wait: 0 })).rejects.toThrow(says);
       await client.close();

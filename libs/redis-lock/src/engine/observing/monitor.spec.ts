@@ -102,7 +102,9 @@ describe('Telemetry that throws', () => {
     expect(await client.run('a', () => 'done')).toBe('done');
     await client.acquire('a');
     expect(await client.tryAcquire('a')).toBeNull();
-    expect(fixture.warnings).toEqual([expect.stringMatching(/^Lock telemetry threw: Error: full disk/)]);
+    expect(fixture.warnings).toEqual([
+      expect.stringMatching(/^\[TELEMETRY_FAILED\] Lock telemetry threw: Error: full disk/),
+    ]);
   });
 
   test('may be async: what it rejects with is logged, and the work runs once', async () => {
@@ -124,7 +126,9 @@ describe('Telemetry that throws', () => {
     expect(await client.run('a', async () => ++runs)).toBe(1);
     await fixture.pass(10);
     expect(runs).toBe(1);
-    expect(fixture.warnings).toEqual([expect.stringMatching(/^Lock telemetry threw: Error: away/)]);
+    expect(fixture.warnings).toEqual([
+      expect.stringMatching(/^\[TELEMETRY_FAILED\] Lock telemetry threw: Error: away/),
+    ]);
   });
 
   test('runs the work once, and passes on its error', async () => {

@@ -14,7 +14,7 @@ describe('Locks that are slow to acquire', () => {
     await give('order:7');
     expect(fixture.warnings).toEqual([
       expect.stringMatching(
-        /^Lock "order:<>" is slow: a caller waited 2000 ms for "order:7", behind \S+#1 \(LOCK_TIMEOUT\)\. /,
+        /^\[SLOW_WAIT\] Lock "order:<>" is slow: a caller waited 2000 ms for "order:7", behind \S+#1 \(LOCK_TIMEOUT\)\. /,
       ),
     ]);
     await give('order:7');
