@@ -13,7 +13,7 @@ import { CommandLog } from './command-log.js';
 import { connected } from './connected.js';
 import { newRedis, PATIENT } from './redis.js';
 import { waitFor } from './wait-for.js';
-import { OverlapWarnings } from '../../libs/redis-lock/src/engine/holding/overlap-warnings.js';
+import { Warnings } from '../../libs/redis-lock/src/shared/warnings.js';
 
 /** A private Redis for the tests of one `describe`, and clients of it. */
 export class LockFixture extends ClientFixture {
@@ -168,7 +168,7 @@ function keptBy(client: LockClient): string[] {
     // Statistics stay, within their bounds (lock-counts.spec.ts).
     if (value instanceof Monitor) return;
     // So do the sites that have had their one warning (overlap-warnings.spec.ts).
-    if (value instanceof OverlapWarnings) return;
+    if (value instanceof Warnings) return;
     // Its timers end by themselves within a second (deadlines.spec.ts); what counts is whether anything waits for them.
     if (value instanceof Deadlines) look([...(Reflect.get(value, 'lists') as Map<number, object>).values()], path);
     else if (value instanceof Map || value instanceof Set || value instanceof LinkedList)

@@ -29,8 +29,10 @@ describeWithRedisServer('forceRelease', () => {
     const event = { key: 'order:7', template: 'order:7', by: 'Ann 😀 (support)', released: [member], removed: [] };
     expect(forced).toEqual([event]);
     expect([...fixture.warnings].sort()).toEqual([
-      `Ann 😀 (support) force-released lock "order:7", held by ${member}.`,
-      expect.stringMatching(/^Lock "order:7".*was lost: it was released with "forceRelease" by Ann 😀 \(support\)/),
+      `[FORCE_RELEASED] Ann 😀 (support) force-released lock "order:7", held by ${member}.`,
+      expect.stringMatching(
+        /^\[LOCK_LOST\] Lock "order:7".*was lost: it was released with "forceRelease" by Ann 😀 \(support\)/,
+      ),
     ]);
 
     const successor = await waiting;
@@ -126,7 +128,7 @@ describeWithRedisServer('forceRelease', () => {
     await (await client.acquire('report', { minHold: '1m' })).release();
     expect(await admin.forceRelease('report', { by: 'ann' })).toEqual({ released: [], removed: [] });
     expect(await client.isLocked('report')).toBe(false);
-    expect(fixture.warnings).toEqual(['ann force-released lock "report", which nobody held.']);
+    expect(fixture.warnings).toEqual(['[FORCE_RELEASED] ann force-released lock "report", which nobody held.']);
     expect(await admin.forceRelease('report')).toEqual({ released: [], removed: [] });
     expect(forced).toHaveLength(1);
     await fixture.expectNothingLeft();
