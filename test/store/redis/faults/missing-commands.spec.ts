@@ -90,8 +90,8 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
   test('all of them at once → locks work, and each cause is said once', async () => {
     const { server, redis } = await without(...Object.keys(COMMANDS));
     expect((await serves(server.port, redis)).sort()).toEqual([
-      expect.stringMatching(NO_PUB_SUB),
       expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO/),
+      expect.stringMatching(NO_PUB_SUB),
     ]);
   });
 

@@ -78,8 +78,8 @@ describeWithRedisServer('A user who may do nothing but run the scripts of locks'
         await Promise.all(topology.servers.map(disconnectAll));
       }
       expect(causes().sort()).toEqual([
-        expect.stringMatching(/^\[PUBSUB_REFUSED\] Redis refuses pub\/sub \(NOPERM/),
         expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO \(NOPERM/),
+        expect.stringMatching(/^\[PUBSUB_REFUSED\] Redis refuses pub\/sub \(NOPERM/),
       ]);
     });
   });
