@@ -31,7 +31,7 @@ function holding(adapter: AdapterOptions): AdapterOptions {
   const wrapWithTransaction: Wrap = async (options, work, ...rest) => {
     const transaction = new Transaction({ holdsLocks: true });
     own.add(transaction);
-    return runTransaction(transaction, () =>
+    return runTransaction(transaction, async () =>
       adapter.wrapWithTransaction(options, verified(work, transaction), ...rest),
     );
   };

@@ -45,10 +45,10 @@ function subscribe(dataSource: DataSourceLike, subscriber: TransactionSubscriber
 
 function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSubscriber): EntityManagerLike {
   const transaction = manager.transaction.bind(manager);
-  manager.transaction = async (...args: unknown[]): Promise<unknown> => {
+  manager.transaction = (...args: unknown[]): Promise<unknown> => {
     // A savepoint commits nothing, so its locks belong to the transaction around it.
     if (manager.queryRunner?.isTransactionActive) return transaction(...args);
-    return subscriber.around(async () => transaction(...args));
+    return subscriber.around(() => transaction(...args));
   };
   return manager;
 }
@@ -58,8 +58,9 @@ function followRunner(runner: QueryRunnerLike, subscriber: TransactionSubscriber
   subscriber.mark(runner);
   // No hook tells of a runner that is released in mid-transaction, whose locks would be renewed forever.
   const release = runner.release.bind(runner);
-  runner.release = async (): Promise<void> => {
-    await release();
-    if (runner.isReleased) await subscriber.end(runner, false);
+  runner.release = (): Promise<void> => {
+    const released = release();
+    if (!subscriber.hasTransaction(runner)) return released;
+    return released.then(async () => (runner.isReleased ? subscriber.end(runner, false) : undefined));
   };
 }

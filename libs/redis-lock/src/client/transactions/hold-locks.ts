@@ -24,20 +24,21 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 export async function holdLocks<T>(work: (verify: () => Promise<void>) => T | PromiseLike<T>): Promise<T> {
   if (typeof work !== 'function') throw new LockArgumentError('holdLocks: the work must be a function.', 'holdLocks');
   const transaction = new Transaction({ holdsLocks: true, mayBeSavepoint: true });
-  return runTransaction(transaction, () => work(async () => transaction.verify()));
+  // Resolved inside, because some ORMs return a thenable that only starts then.
+  return runTransaction(transaction, async () => work(async () => transaction.verify()));
 }
 
 /**
  * Runs work that commits a transaction if it returns, and rolls it back if it throws.
  * @internal
  */
-export async function runTransaction<T>(transaction: Transaction, work: () => T | PromiseLike<T>): Promise<T> {
+export async function runTransaction<T>(transaction: Transaction, work: () => Promise<T>): Promise<T> {
   try {
-    // Resolved inside, because some ORMs return a thenable that only starts then.
-    const result = await runInTransaction(transaction, async () => work());
+    const result = await runInTransaction(transaction, work);
     transaction.settle(true);
     return result;
   } finally {
-    await transaction.end();
+    const ending = transaction.end();
+    if (ending) await ending;
   }
 }

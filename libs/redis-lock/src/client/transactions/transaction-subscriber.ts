@@ -3,6 +3,7 @@ import { enlistStatement } from '../../engine/holding/statements.js';
 import { Transaction } from '../../engine/holding/transaction.js';
 import type { SqlDatabase } from './database.js';
 import { runTransaction } from './hold-locks.js';
+import { RunnerMark } from './runner-mark.js';
 import { classify } from './sql.js';
 import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-shapes.js';
 import { WatchedTransaction } from './watched-transaction.js';
@@ -18,39 +19,30 @@ export class TransactionSubscriber {
   /** Whether transactions keep their locks. If not, they're only watched. */
   holdsLocks = false;
   private readonly open = new WeakMap<QueryRunnerLike, WatchedTransaction>();
-  /** The transactions of `transaction()` that have no query runner yet. */
-  private readonly announced = new WeakSet<Transaction>();
   /** MySQL sets the isolation level before the transaction. */
   private readonly nextLevels = new WeakMap<QueryRunnerLike, string>();
 
   constructor(private readonly database: SqlDatabase) {}
 
   /** Runs a call of `transaction()` in a context of its own, which hooks can't put around its work. */
-  async around<T>(call: () => Promise<T>): Promise<T> {
-    const transaction = this.newTransaction();
-    this.announced.add(transaction);
-    return runTransaction(transaction, call);
+  around<T>(call: () => Promise<T>): Promise<T> {
+    return runTransaction(this.newTransaction(), call);
   }
 
   /** Lets the caller find the transactions of a runner that it has created, or the one that it's starting there. */
   mark(runner: QueryRunnerLike, starting?: WatchedTransaction): void {
-    const current = (): WatchedTransaction | undefined => starting ?? this.open.get(runner);
-    leaveMark({
-      isStart: starting !== undefined,
-      get transaction(): Transaction | undefined {
-        const watched = current();
-        return watched?.hasStarted && watched.transaction.isOpen ? watched.transaction : undefined;
-      },
-      get isOver(): boolean {
-        return starting ? !starting.transaction.isOpen : runner.isReleased;
-      },
-    });
+    leaveMark(new RunnerMark(runner, this.open, starting));
+  }
+
+  hasTransaction(runner: QueryRunnerLike): boolean {
+    return this.open.has(runner);
   }
 
   beforeTransactionStart({ queryRunner }: TransactionEvent): void {
-    const innermost = openTransactions().at(-1);
     if (this.unsettled(queryRunner)) return;
-    this.begin(queryRunner, innermost && this.announced.delete(innermost) ? innermost : undefined);
+    const innermost = openTransactions().at(-1);
+    const isAnnounced = innermost?.database === this.database && !innermost.hasConnection;
+    this.begin(queryRunner, isAnnounced ? innermost : undefined);
   }
 
   afterTransactionStart({ queryRunner }: TransactionEvent): void {
@@ -60,11 +52,12 @@ export class TransactionSubscriber {
     watched.depth++;
   }
 
-  async beforeTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> {
+  beforeTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> | undefined {
     const watched = this.unsettled(queryRunner);
-    if (!watched || watched.depth > 1) return;
-    await watched.checking;
-    await watched.transaction.verify();
+    if (!watched || watched.depth > 1) return undefined;
+    const { transaction, checking } = watched;
+    if (!checking && !transaction.misuse && transaction.needed.size === 0) return undefined;
+    return Promise.resolve(checking).then(async () => transaction.verify());
   }
 
   afterTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> | undefined {
@@ -120,14 +113,19 @@ export class TransactionSubscriber {
     const transaction = announced ?? this.newTransaction();
     const level = this.nextLevels.get(runner);
     const watched = new WatchedTransaction(transaction, announced !== undefined, this.database, runner, level);
-    this.nextLevels.delete(runner);
+    transaction.hasConnection = true;
+    if (level) this.nextLevels.delete(runner);
     this.open.set(runner, watched);
     if (this.holdsLocks) this.mark(runner, watched);
     return watched;
   }
 
   private leaveLevel(runner: QueryRunnerLike, isCommitted: boolean): Promise<void> | undefined {
-    if (!runner.isTransactionActive) return this.end(runner, isCommitted);
+    if (!runner.isTransactionActive) {
+      const ending = this.end(runner, isCommitted);
+      this.open.delete(runner);
+      return ending;
+    }
     const watched = this.unsettled(runner);
     if (watched) watched.depth--;
     return undefined;

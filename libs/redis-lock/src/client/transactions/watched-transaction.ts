@@ -60,11 +60,12 @@ export class WatchedTransaction {
       if (database.takesSnapshot(sql, isSelect)) this.snapshotAt = nextStep();
       return;
     }
+    if (!isSelect || guards.length === 0) return;
     // The lock of an idempotent call or a task decides whether the work runs, and doesn't pass rows on.
     const stale = guards.filter(
       (guard) => !guard.scope.hold.settings.internal && guard.mayHaveChangedSince(snapshotAt, transaction),
     );
-    if (isSelect && stale.length > 0 && isPlainRead(sql)) this.onStaleRead(stale);
+    if (stale.length > 0 && isPlainRead(sql)) this.onStaleRead(stale);
   }
 
   /** Under `SERIALIZABLE`, MySQL locks what it reads and PostgreSQL refuses to commit a conflict. */

@@ -35,6 +35,8 @@ export class Transaction {
   isOpen = true;
   /** Whether a lock was tied to it by the code that started it; see `Mark`. */
   isStarterKnown = false;
+  /** Whether it's known which connection it runs on. */
+  hasConnection = false;
   /** They would wait forever for a lock that this transaction keeps. */
   readonly waiters = new Set<Waiter>();
   /** The running scopes that were acquired inside it. */
@@ -109,9 +111,12 @@ export class Transaction {
   }
 
   /** Stores what waited for the outcome, then lets go of its locks. Without a commit so far, it counts as rolled back. */
-  end(): Promise<void> {
+  end(): Promise<void> | undefined {
     this.settle(false);
-    return (this.ending ??= this.finish());
+    // Most transactions never meet a lock.
+    if (this.byKey.size > 0 || this.records.length > 0) this.ending ??= this.finish();
+    else if (!this.ending) this.isOpen = false;
+    return this.ending;
   }
 
   private async finish(): Promise<void> {
@@ -119,8 +124,6 @@ export class Transaction {
     const scopes = [...this.scopes()];
     this.isOpen = false;
     this.byKey.clear();
-    this.needed.clear();
-    this.entered.clear();
     await Promise.all(scopes.map(async ({ handle }) => handle.release()));
   }
 }

@@ -1,0 +1,26 @@
+import type { Mark } from '../../engine/holding/marks.js';
+import type { Transaction } from '../../engine/holding/transaction.js';
+import type { QueryRunnerLike } from './typeorm-shapes.js';
+import type { WatchedTransaction } from './watched-transaction.js';
+
+/** The mark of a query runner, or of one transaction that is starting on it. */
+export class RunnerMark implements Mark {
+  constructor(
+    private readonly runner: QueryRunnerLike,
+    private readonly transactions: WeakMap<QueryRunnerLike, WatchedTransaction>,
+    private readonly starting: WatchedTransaction | undefined,
+  ) {}
+
+  get transaction(): Transaction | undefined {
+    const watched = this.starting ?? this.transactions.get(this.runner);
+    return watched?.hasStarted && watched.transaction.isOpen ? watched.transaction : undefined;
+  }
+
+  get isStart(): boolean {
+    return this.starting !== undefined;
+  }
+
+  get isOver(): boolean {
+    return this.starting ? !this.starting.transaction.isOpen : this.runner.isReleased;
+  }
+}
