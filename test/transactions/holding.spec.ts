@@ -18,11 +18,11 @@ describeWithRedis('holdLocksUntilCommit', () => {
     const add = async ({ locks }: Node, manager: EntityManager) =>
       locks.run('invoice', async () => addInvoice(manager));
 
-    const expectNumbers = async (count: number) => {
-      expect(await database.numbers()).toEqual(upTo(count));
-      expect(database.warned()).toEqual([]);
+    const outcome = async () => {
       await fixture.expectNothingLocked();
+      return { numbers: await database.numbers(), warnings: database.warned() };
     };
+    const invoices = (count: number) => ({ numbers: upTo(count), warnings: [] });
 
     describe.each(EACH_OPENER)('in %s', (_, open) => {
       test('later and parallel calls re-enter, and other transactions wait for the commit', async () => {
@@ -36,7 +36,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
             });
           }),
         );
-        await expectNumbers(48);
+        expect(await outcome()).toEqual(invoices(48));
       });
 
       test('calls that start in the same step, outside the transaction, wait for the commit', async () => {
@@ -46,7 +46,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
             call % 2 ? open(one.source, async (manager) => add(one, manager)) : add(one, one.source.manager),
           ),
         );
-        await expectNumbers(16);
+        expect(await outcome()).toEqual(invoices(16));
       });
 
       test('a rollback releases the lock', async () => {
@@ -68,7 +68,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
           await manager.query('KILL connection_id()').catch(() => undefined);
         });
         await expect(failing).rejects.toThrow(/closed|lost|ended/i);
-        await expectNumbers(0);
+        expect(await outcome()).toEqual(invoices(0));
       });
 
       test('a handle lasts until the commit', async () => {
@@ -78,7 +78,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
           await addInvoice(manager);
           expect(await lock.release()).toBe('kept');
         });
-        await expectNumbers(1);
+        expect(await outcome()).toEqual(invoices(1));
       });
 
       test('a lock that is lost before the commit rolls it back', async () => {
@@ -111,7 +111,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
         );
       source.subscribers.push({ beforeInsert });
       await Promise.all(upTo(12).map(async () => source.getRepository(Invoice).save({})));
-      await expectNumbers(12);
+      expect(await outcome()).toEqual(invoices(12));
     });
 
     test('in save() of several entities, the calls of a subscriber re-enter', async () => {
@@ -122,7 +122,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       source.subscribers.push({ beforeInsert });
       await source.getRepository(Invoice).save(upTo(3).map((number) => ({ number })));
       expect(tokens).toEqual([tokens[0], tokens[0], tokens[0]]);
-      await expectNumbers(3);
+      expect(await outcome()).toEqual(invoices(3));
     });
 
     test('many queries on the pool do not make a transaction forget its locks', async () => {
@@ -132,7 +132,20 @@ describeWithRedis('holdLocksUntilCommit', () => {
         await Promise.all(upTo(30).map(async () => one.source.query('SELECT 1')));
         await add(one, manager);
       });
-      await expectNumbers(2);
+      expect(await outcome()).toEqual(invoices(2));
+    });
+
+    test('a transaction that begins under a lock and commits after it keeps the lock', async () => {
+      const one = await node({ lock: { warnings: 'throw' } });
+      const runner = one.source.createQueryRunner();
+      await one.locks.run('invoice', async () => {
+        await runner.startTransaction();
+        await add(one, runner.manager);
+      });
+      expect(await fixture.isLocked('invoice')).toBe(true);
+      await runner.commitTransaction();
+      await runner.release();
+      expect(await outcome()).toEqual(invoices(1));
     });
 
     test('a query runner that is released in mid-transaction lets go of its locks', async () => {
@@ -143,7 +156,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       const connection = await runner.connect();
       await connection.promise().query('ROLLBACK');
       await runner.release();
-      await expectNumbers(0);
+      expect(await outcome()).toEqual(invoices(0));
     });
 
     test('a timeout names a transaction that was started elsewhere, and that the call may be part of', async () => {
@@ -157,7 +170,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       await expect(add(one, runner.manager)).rejects.toThrow(/started by hand.*holdLocks\(\)/);
       await runner.commitTransaction();
       await runner.release();
-      await expectNumbers(1);
+      expect(await outcome()).toEqual(invoices(1));
     });
 
     describe('waiters that hold the connection pool', () => {
@@ -202,7 +215,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
         const checkout = async () =>
           one.locks.run('invoice', async () => one.source.transaction(async (manager) => add(one, manager)));
         await Promise.all(upTo(40).map(async (call) => (call % 4 ? checkout() : take())));
-        await expectNumbers(40);
+        expect(await outcome()).toEqual(invoices(40));
       });
     });
   });

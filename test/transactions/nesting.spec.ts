@@ -34,18 +34,16 @@ describeWithRedis('Locks, transactions, idempotent calls and rollbacks, nested a
             ),
           );
           const warned = database.warned();
-          if (isCorrect(program, holdsLocks)) {
-            seen.correct++;
-            expect(warned).toEqual([]);
-          }
-          if (warned.length > 0) seen.warned++;
-          else {
-            const numbers = await database.numbers();
-            expect(numbers).toEqual(upTo(numbers.length));
-            const stored = await Promise.all([...keys].map(async (key) => one!.idempotent(key, () => '')));
-            expect(stored.filter(Boolean).sort()).toEqual(await database.payments());
-          }
+          const numbers = await database.numbers();
+          const stored = await Promise.all([...keys].map(async (key) => one!.idempotent(key, () => '')));
           await Promise.all(apps.map(async (app) => app.close()));
+          const rows = { numbers, payments: await database.payments() };
+          const right = { numbers: upTo(numbers.length), payments: stored.filter(Boolean).sort() };
+          const mayWarn = !isCorrect(program, holdsLocks);
+          seen.correct += Number(!mayWarn);
+          seen.warned += Number(warned.length > 0);
+          expect(mayWarn ? [] : warned).toEqual([]);
+          expect(warned.length > 0 ? right : rows).toEqual(right);
         });
         expect(await violation(property, runs(CASES))).toBeUndefined();
         expect(seen.correct).toBeGreaterThan(0);

@@ -63,8 +63,9 @@ describeWithRedis('A data source without any set-up', () => {
       test('as a handle in transaction(): warns', async () => {
         const { source, locks } = await node();
         await source.transaction(async (manager) => {
-          await using _lock = await locks.acquire('invoice');
+          await using lock = await locks.acquire('invoice');
           await addInvoice(manager);
+          lock.assertHeld();
         });
         expect(database.warned()).toEqual(['RELEASED_BEFORE_COMMIT']);
       });

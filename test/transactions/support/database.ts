@@ -17,8 +17,8 @@ export const Payment = new EntitySchema<{ id: number; name: string }>({
 });
 
 export async function nextNumber(manager: EntityManager): Promise<number> {
-  const [{ last }] = await manager.query('SELECT MAX(number) AS last FROM invoice');
-  return Number(last) + 1;
+  const [row] = await manager.query<{ last: number | null }[]>('SELECT MAX(number) AS last FROM invoice');
+  return (row?.last ?? 0) + 1;
 }
 
 export async function addInvoice(manager: EntityManager): Promise<void> {

@@ -25,7 +25,7 @@ async function begin(source: DataSource, level?: Level): Promise<QueryRunner> {
 }
 
 /** The ways in which applications open a transaction. Each commits if the work returns. */
-export const OPENERS = {
+const WAYS = {
   'transaction()': async (source, work, level) => (level ? source.transaction(level, work) : source.transaction(work)),
 
   'a query runner': async (source, work, level) => {
@@ -46,7 +46,7 @@ export const OPENERS = {
   SQL: async (source, work, level) => {
     const runner = source.createQueryRunner();
     try {
-      const setLevel = async () => level && runner.query(`SET TRANSACTION ISOLATION LEVEL ${level}`);
+      const setLevel = async () => void (level && (await runner.query(`SET TRANSACTION ISOLATION LEVEL ${level}`)));
       if (source.options.type !== 'postgres') await setLevel();
       await runner.query('BEGIN');
       if (source.options.type === 'postgres') await setLevel();
@@ -61,6 +61,8 @@ export const OPENERS = {
     }
   },
 } satisfies Record<string, Opener>;
+
+export const OPENERS: Record<keyof typeof WAYS, Opener> = WAYS;
 
 export const EACH_OPENER: [string, Opener][] = Object.entries(OPENERS);
 

@@ -72,6 +72,24 @@ export class LockTimeoutError extends LockError {
 
   constructor(
     key: string,
+    waitedMs: number,
+    holder: LockHolder | undefined,
+    waiting: number,
+    holding?: readonly string[],
+    together?: readonly string[],
+  );
+  /** @internal */
+  constructor(
+    key: string,
+    waitedMs: number,
+    holder: LockHolder | undefined,
+    waiting: number,
+    holding: readonly string[],
+    together: readonly string[],
+    likelyCause: TimeoutCause | undefined,
+  );
+  constructor(
+    key: string,
     /** How long this caller waited, in ms. */
     readonly waitedMs: number,
     /** Who holds the key. */

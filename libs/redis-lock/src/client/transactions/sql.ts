@@ -32,7 +32,7 @@ export function classify(sql: string): Statement {
 
 function parse(sql: string): Statement {
   const match = FIRST_WORD.exec(sql);
-  const word = match?.[1]?.toLowerCase();
+  const word = match?.[1]?.toLowerCase() ?? '';
   if (word === 'select' || word === 'with') return SELECT;
   const rest = sql.slice(match?.[0].length);
   switch (word) {

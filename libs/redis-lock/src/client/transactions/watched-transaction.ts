@@ -49,7 +49,9 @@ export class WatchedTransaction {
       case 'other':
         this.onRows(sql, statement.kind === 'select');
         break;
-      default:
+      case 'commit':
+      case 'rollback':
+      case 'setting':
     }
   }
 

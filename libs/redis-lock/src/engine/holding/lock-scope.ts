@@ -23,6 +23,8 @@ export class LockScope {
   nested: LockScope | undefined;
   /** See LockHandle.misuse. */
   misuse: Error | undefined;
+  /** Whether it only stands in for a scope that has ended, until a transaction ends too. */
+  isKept = false;
   enteredAt = nextStep();
 
   constructor(
@@ -44,6 +46,7 @@ export class LockScope {
 
   /** Lets another scope take its place. Nested calls that still run keep their turn. */
   passTo(successor: LockScope): void {
+    successor.isKept = true;
     successor.turns = this.inner;
     successor.caller = this.caller;
     successor.enteredAt = this.enteredAt;

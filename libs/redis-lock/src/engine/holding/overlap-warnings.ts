@@ -14,13 +14,15 @@ export class OverlapWarnings {
     // When an Observable is unsubscribed from, nested ones end right after it, in the same step.
     if (scope.hasNestedCall) void Promise.resolve().then(() => this.onOutlived(scope));
     const { through: parent, caller } = scope;
-    if (parent && (parent.isOutlived || caller?.isListener?.())) this.report(scope, parent);
+    if (parent && !scope.isKept && (parent.isOutlived || caller?.isListener?.())) this.report(scope, parent);
   }
 
   private onOutlived(scope: LockScope): void {
     scope.isOutlived = true;
     // When the nested call ends, it's too late to fail this one.
-    if (scope.nested?.running && this.warnings.throws('NESTED_CALL_NOT_AWAITED')) this.report(scope.nested, scope);
+    const { nested } = scope;
+    if (nested?.running && !nested.isKept && this.warnings.throws('NESTED_CALL_NOT_AWAITED'))
+      this.report(nested, scope);
   }
 
   private report({ caller, hold }: LockScope, parent: LockScope): void {
