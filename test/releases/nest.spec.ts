@@ -59,12 +59,13 @@ describeWithRedisServer('Nest apps:', () => {
     test('a handler that sent its own response neither runs again nor hangs', async () => {
       const request = ['/idempotent-written', { 'idempotency-key': 'k' }] as const;
       const [one, other] = [await startShop(first), await startShop(second)];
-      await one.post(...request);
+      const original = await (await one.post(...request)).text();
       await waitFor(async () => (await one.post(...request)).status === 201);
       const replayed = await other.post(...request);
-      // A release neither stores such a body nor reads it.
-      const expected =
+      // Earlier releases neither store such a body nor read it.
+      const withoutBody =
         first.checkout === release ? [201, ''] : [409, '{"statusCode":409,"error":"LOCK_ANSWER_NOT_KEPT"}'];
+      const expected = isSince(release, 'abe6745') ? [201, original] : withoutBody;
       expect([replayed.status, await replayed.text()]).toEqual(expected);
     });
 

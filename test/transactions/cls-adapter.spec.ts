@@ -4,7 +4,14 @@ import { max } from 'drizzle-orm';
 import { int, mysqlTable, varchar } from 'drizzle-orm/mysql-core';
 import { drizzle, type MySql2Database } from 'drizzle-orm/mysql2';
 import { createPool } from 'mysql2/promise';
-import { holdLocksUntilCommit, Idempotent, LockArgumentError, Locked, LockLostError } from 'nestjs-redis-lock';
+import {
+  holdLocksUntilCommit,
+  Idempotent,
+  LockArgumentError,
+  Locked,
+  LockLostError,
+  LockService,
+} from 'nestjs-redis-lock';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import {
@@ -57,7 +64,7 @@ describeWithRedis('holdLocksUntilCommit with the Drizzle adapter of @nestjs-cls/
         (propagation: `${(typeof Propagation)[keyof typeof Propagation]}`) =>
         async (work: (none: never) => Promise<unknown>) =>
           host.withTransaction(propagation as never, work as never);
-      return { billing: app.get(Billing), run };
+      return { billing: app.get(Billing), locks: app.get(LockService), run };
     };
 
     test('a lock below @Transactional lasts until the commit, and a second call re-enters it', async () => {
@@ -99,6 +106,14 @@ describeWithRedis('holdLocksUntilCommit with the Drizzle adapter of @nestjs-cls/
       });
       await expect(failing).rejects.toThrow(Declined);
       expect(await billing.pay('later')).toBe('first');
+    });
+
+    test('a result that is dropped although a new transaction inside the work has committed gets a warning', async () => {
+      const { locks, run } = await node();
+      await rolledBack(run(Propagation.Required), async () =>
+        locks.idempotent('payment', async () => run(Propagation.RequiresNew)(async () => 'first')),
+      );
+      expect(database.warned()).toEqual(['RESULT_NOT_RECORDED']);
     });
 
     test('refuses the plugin in place of its adapter', () => {

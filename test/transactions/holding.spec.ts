@@ -1,7 +1,9 @@
+import { once } from 'node:events';
+import { createServer, connect, type AddressInfo } from 'node:net';
 import { describe, expect, test } from '@jest/globals';
 import { LockLostError, LockTimeoutError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
-import type { EntityManager, InsertEvent } from 'typeorm';
+import type { EntityManager, InsertEvent, QueryRunner } from 'typeorm';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
@@ -148,6 +150,57 @@ describeWithRedis('holdLocksUntilCommit', () => {
       expect(await outcome()).toEqual(invoices(1));
     });
 
+    test('a job that is not awaited does not keep the later locks of its caller', async () => {
+      const one = await node();
+      const [started, finished] = [deferred(), deferred()];
+      const job = OPENERS['a query runner without connect()'](one.source, async () => {
+        started.resolve();
+        await finished.promise;
+      });
+      await started.promise;
+      await add(one, one.source.manager);
+      expect(await fixture.isLocked('invoice')).toBe(false);
+      finished.resolve();
+      await job;
+    });
+
+    test("the next request on a socket is not taken for part of the previous one's transaction", async () => {
+      const one = await node();
+      const [first, second] = [deferred<QueryRunner>(), deferred<unknown>()];
+      const begin = async () => {
+        const runner = one.source.createQueryRunner();
+        await runner.startTransaction();
+        await add(one, runner.manager);
+        return runner;
+      };
+      const server = createServer((socket) =>
+        socket.on('data', (request) => {
+          if (String(request) === 'first') void begin().then(first.resolve);
+          else void one.locks.tryRun('invoice', () => 1).then(second.resolve);
+        }),
+      );
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const client = connect((server.address() as AddressInfo).port, '127.0.0.1');
+      fixture.closeLater(() => void (client.end(), server.close()));
+      client.write('first');
+      const runner = await first.promise;
+      client.write('second');
+      const result = await second.promise;
+      await runner.commitTransaction();
+      await runner.release();
+      expect(result).toEqual({ ran: false, reason: 'busy' });
+    });
+
+    test('a transaction that another subscriber keeps from starting holds nothing', async () => {
+      const one = await node();
+      one.source.subscribers.push({ beforeTransactionStart: async () => Promise.reject(new Error('read-only')) });
+      const runner = one.source.createQueryRunner();
+      await expect(runner.startTransaction()).rejects.toThrow('read-only');
+      await add(one, runner.manager);
+      expect(await fixture.isLocked('invoice')).toBe(false);
+      await runner.release();
+    });
+
     test('a query runner that is released in mid-transaction lets go of its locks', async () => {
       const one = await node();
       const runner = one.source.createQueryRunner();
@@ -196,7 +249,9 @@ describeWithRedis('holdLocksUntilCommit', () => {
         failed.resolve();
         await holder;
         expect(error).toBeInstanceOf(LockTimeoutError);
-        expect(String(error)).toMatch(/every connection of the database pool.*Take the lock before the transaction/);
+        expect(String(error)).toMatch(
+          /2 of the 2 connections of the database pool.*Take the lock before the transaction/,
+        );
         expect(String(error)).not.toContain('"wait"');
         expect(database.warned()).toEqual(['POOL_EXHAUSTED']);
       });

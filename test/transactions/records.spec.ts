@@ -84,6 +84,45 @@ describeWithRedis('What is recorded as done', () => {
         expect(await once(one, one.source.manager, 'later')).toBe('first');
       });
 
+      test.each<[string, (source: DataSource) => Promise<string>]>([
+        ['in a transaction of its own', async (source) => source.transaction(async (own) => pay(own, 'first'))],
+        ['without a transaction', async (source) => pay(source.manager, 'first')],
+      ])('of work that writes %s is kept although the transaction around it rolls back', async (_, work) => {
+        const one = await node();
+        await rolledBack(
+          async (body) => one.source.transaction(body),
+          async (manager) =>
+            one.locks.idempotent('payment', async () =>
+              manager.query('SELECT * FROM invoice').then(async () => work(one.source)),
+            ),
+        );
+        expect(await once(one, one.source.manager, 'later')).toBe('first');
+        expect(database.warned()).toEqual([]);
+      });
+
+      test('of work that is only partly rolled back is dropped with a warning', async () => {
+        const one = await node();
+        await rolledBack(
+          async (body) => one.source.transaction(body),
+          async (manager) =>
+            one.locks.idempotent('payment', async () => [
+              await pay(manager, 'undone'),
+              await pay(one.source.manager, 'audit'),
+            ]),
+        );
+        expect(await once(one, one.source.manager, 'second')).toBe('second');
+        expect(fixture.logs.of('warn')).toEqual([expect.stringMatching(/RESULT_NOT_RECORDED.*committed on its own/)]);
+      });
+
+      test.each(EACH_OPENER.slice(0, 2))('of work that writes nothing falls with %s around it', async (_, open) => {
+        const one = await node();
+        await rolledBack(
+          async (body) => open(one.source, body),
+          async (manager) => pay(manager, await one.locks.idempotent('payment', () => 'undone')),
+        );
+        expect(await once(one, one.source.manager, 'second')).toBe('second');
+      });
+
       test('is kept if a subscriber throws after the commit', async () => {
         const one = await node();
         one.source.subscribers.unshift({

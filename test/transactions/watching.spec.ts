@@ -1,8 +1,8 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { Injectable, type Provider } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { holdLocks, Locked, LockService } from 'nestjs-redis-lock';
-import { DataSource, type EntityManager } from 'typeorm';
+import { DataSource, EntityManager } from 'typeorm';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
@@ -60,9 +60,27 @@ describeWithRedis('A data source without any set-up', () => {
         expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('COMMIT] Invoices.beforeInsert: ')]);
       });
 
-      test('as a handle in transaction(): warns', async () => {
+      test('in save(), after a read through the pool, as in an entity listener: warns', async () => {
+        const { app, source } = await node();
+        const beforeInsert = async ({ entity }: { entity: { number: number } }) =>
+          app.get(Invoices).beforeInsert({ manager: source.manager, entity });
+        source.subscribers.push({ beforeInsert });
+        await source.getRepository(Invoice).save({});
+        expect(fixture.logs.of('warn')).toEqual([
+          expect.stringMatching(/Invoices.beforeInsert: .*then wrote that table/),
+        ]);
+      });
+
+      test('as a handle from before transaction(): warns', async () => {
         const { source, locks } = await node();
-        await source.transaction(async (manager) => {
+        const lock = await locks.acquire('invoice');
+        await source.transaction(async (manager) => [await addInvoice(manager), await lock.release()]);
+        expect(database.warned()).toEqual(['RELEASED_BEFORE_COMMIT']);
+      });
+
+      test.each(EACH_OPENER.slice(0, 3))('as a handle in %s: warns', async (_, open) => {
+        const { source, locks } = await node();
+        await open(source, async (manager) => {
           await using lock = await locks.acquire('invoice');
           await addInvoice(manager);
           lock.assertHeld();
@@ -140,7 +158,9 @@ describeWithRedis('A data source without any set-up', () => {
         await source.transaction(async (manager) => {
           await manager.query(EARLIER_READ);
           await app.get(Invoices).add(source.manager);
-          await locks.idempotent('mail', () => 'sent');
+          await locks.run('cache', async () => source.query(EARLIER_READ));
+          await locks.detached(async () => locks.idempotent('mail', () => 'sent'));
+          await locks.idempotent('charge', async () => source.transaction(async (own) => pay(own, 'charge')));
           await locks.run('uploads', async () => addInvoice(manager), { permits: 2 });
         });
         expect(database.warned()).toEqual([]);
@@ -204,6 +224,22 @@ describeWithRedis('A data source without any set-up', () => {
         [EARLIER_READ, 'UPDATE invoice SET number = number + 1'],
       ])('there is none after %s, or for %s', async (before, under) => {
         expect(await readThenLock(before, under)).toEqual([]);
+      });
+
+      test.each([
+        ['SELECT * FROM invoice WHERE id = 7', []],
+        ['SELECT * FROM invoice WHERE number = 1', ['STALE_SNAPSHOT']],
+        ['SELECT * FROM payment WHERE id = 7', ['STALE_SNAPSHOT']],
+      ])('right after a write under the lock, %s warns of %j', async (sql, expected) => {
+        const { source, locks } = await node({ holdsLocks: true });
+        await source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          await locks.run('invoice', async () => {
+            await manager.query('INSERT INTO invoice VALUES (7, 1)');
+            await manager.query(sql);
+          });
+        });
+        expect(database.warned()).toEqual(expected);
       });
 
       test("goes by the server's default", async () => {
@@ -285,6 +321,17 @@ describeWithRedis('A data source without any set-up', () => {
         await source.initialize();
         fixture.closeLater(async () => source.destroy());
         expect(await misuse(source, app.get(LockService))).toEqual(['RELEASED_BEFORE_COMMIT']);
+      });
+
+      test('and leaves the mocks and spies of a test alone', async () => {
+        const [partial, mocked, spied] = [database.create(), database.create(), await database.source()];
+        Object.assign(partial, { manager: {} });
+        const mock = jest.spyOn(mocked.manager, 'transaction');
+        await fixture.module({ providers: [{ provide: 'SOURCES', useValue: { partial, mocked, spied } }] });
+        expect(Reflect.get(mocked.manager, 'transaction')).toBe(mock);
+        const spy = jest.spyOn(EntityManager.prototype, 'transaction').mockResolvedValue('spied');
+        fixture.closeLater(() => spy.mockRestore());
+        expect(await spied.transaction(addInvoice)).toBe('spied');
       });
 
       test('in a testing module that is only compiled', async () => {

@@ -26,10 +26,11 @@ export class PoolWaiters {
     const waiting = [...new Set([...this.all.values()].flat())];
     for (const database of new Set(waiting.map((each) => each.database))) {
       const { length } = waiting.filter((each) => each.database === database);
-      if (length < (database?.poolSize ?? Infinity)) continue;
+      // The last connection may be the holder's, which can need a second one.
+      if (length < (database?.poolSize ?? Infinity) - 1) continue;
       const text =
-        'Transactions that wait for a lock hold every connection of the database pool, so a holder that needs one ' +
-        `can't finish, and other queries stall. ${REMEDY}`;
+        `Transactions that wait for a lock hold ${length} of the ${database?.poolSize} connections of the database pool, so a ` +
+        `holder that needs one can't finish, and other queries stall. ${REMEDY}`;
       this.warnings.warn('POOL_EXHAUSTED', `Lock "${key.text}": ${text}`, { once: labelOf(key) });
       return { text, isCertain: true };
     }

@@ -1,4 +1,5 @@
-import { openTransactions } from '../../engine/holding/scope.js';
+import { Enlistment } from '../../engine/holding/enlistment.js';
+import { openTransactions, runningScopes } from '../../engine/holding/scope.js';
 import { nextStep } from '../../engine/holding/steps.js';
 import { Transaction } from '../../engine/holding/transaction.js';
 import { runTransaction } from './hold-locks.js';
@@ -31,9 +32,15 @@ function holding(adapter: AdapterOptions): AdapterOptions {
   const wrapWithTransaction: Wrap = async (options, work, ...rest) => {
     const transaction = new Transaction({ holdsLocks: true });
     own.add(transaction);
-    return runTransaction(transaction, async () =>
+    const result = await runTransaction(transaction, async () =>
       adapter.wrapWithTransaction(options, verified(work, transaction), ...rest),
     );
+    // Its statements aren't seen, so the locks around it learn only here that part of their work is final.
+    for (const scope of runningScopes()) {
+      const enlistment = Enlistment.find(scope);
+      if (enlistment) enlistment.footprint.hasCommitted = true;
+    }
+    return result;
   };
   const wrapWithNestedTransaction: Wrap = async (...args) => {
     const savepoint = nextStep();

@@ -3,6 +3,8 @@ import { TransactionSubscriber } from './transaction-subscriber.js';
 import type { DataSourceLike, EntityManagerLike, QueryRunnerLike } from './typeorm-shapes.js';
 
 const subscribers = new WeakMap<DataSourceLike, TransactionSubscriber>();
+/** The managers that watching has wrapped. */
+const rootManagers = new WeakSet<EntityManagerLike>();
 
 /** Makes the transactions of a TypeORM data source visible to locks. Calling it again has no effect. */
 export function watchDataSource(dataSource: DataSourceLike): TransactionSubscriber {
@@ -11,7 +13,11 @@ export function watchDataSource(dataSource: DataSourceLike): TransactionSubscrib
   const subscriber = new TransactionSubscriber(new SqlDatabase(dataSource));
   subscribers.set(dataSource, subscriber);
   subscribe(dataSource, subscriber);
-  wrapTransactions(dataSource.manager, subscriber);
+  const { manager } = dataSource;
+  // A test may have put a mock there, which it wants to find again.
+  if (typeof manager?.transaction === 'function' && !Object.hasOwn(manager, 'transaction')) {
+    rootManagers.add(wrapTransactions(manager, subscriber));
+  }
   return subscriber;
 }
 
@@ -20,6 +26,7 @@ export function holdLocksIn(dataSource: DataSourceLike): void {
   const subscriber = watchDataSource(dataSource);
   if (subscriber.holdsLocks) return;
   subscriber.holdsLocks = true;
+  if (!rootManagers.has(dataSource.manager)) wrapTransactions(dataSource.manager, subscriber);
   // SQLite has one runner for everything.
   const runners = new WeakSet<QueryRunnerLike>();
   const create = dataSource.createEntityManager.bind(dataSource);
@@ -44,7 +51,10 @@ function subscribe(dataSource: DataSourceLike, subscriber: TransactionSubscriber
 }
 
 function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSubscriber): EntityManagerLike {
-  const transaction = manager.transaction.bind(manager);
+  // The prototype's method is looked up for each call, so that a spy or a tracer that is installed later sees it.
+  const owner = Object.hasOwn(manager, 'transaction') ? { ...manager } : (Object.getPrototypeOf(manager) as object);
+  const transaction = (...args: unknown[]): Promise<unknown> =>
+    (owner as EntityManagerLike).transaction.apply(manager, args);
   manager.transaction = (...args: unknown[]): Promise<unknown> => {
     // A savepoint commits nothing, so its locks belong to the transaction around it.
     if (manager.queryRunner?.isTransactionActive) return transaction(...args);
@@ -54,8 +64,7 @@ function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSub
 }
 
 function followRunner(runner: QueryRunnerLike, subscriber: TransactionSubscriber): void {
-  // A helper that connects before it starts the transaction leaves only this mark with its caller.
-  subscriber.mark(runner);
+  subscriber.onRunnerCreated(runner);
   // No hook tells of a runner that is released in mid-transaction, whose locks would be renewed forever.
   const release = runner.release.bind(runner);
   runner.release = (): Promise<void> => {

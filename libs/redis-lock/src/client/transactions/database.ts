@@ -1,5 +1,5 @@
 import type { Database } from '../../engine/holding/transaction.js';
-import { isPlainRead, normalizeLevel } from './sql.js';
+import { comparedColumns, isPlainRead, normalizeLevel, readTables } from './sql.js';
 import type { DataSourceLike, QueryRunnerLike } from './typeorm-shapes.js';
 
 /** A database whose plain reads come from a snapshot under `REPEATABLE READ`. */
@@ -48,6 +48,14 @@ export class SqlDatabase implements Database {
   /** Whether a statement that touches rows takes the transaction's snapshot, if there is none yet. */
   takesSnapshot(sql: string, isSelect: boolean): boolean {
     return this.dialect !== undefined && (this.dialect.snapshotsAtOnce || (isSelect && isPlainRead(sql)));
+  }
+
+  /** Whether a `SELECT` reads nothing but rows of this table, by their primary key. */
+  readsByPrimaryKey(select: string, table: string | undefined): boolean {
+    const entity = this.dataSource.entityMetadatas?.find(({ tableName }) => tableName.toLowerCase() === table);
+    const key = entity?.primaryColumns.map(({ databaseName }) => databaseName.toLowerCase()) ?? ['id'];
+    const columns = comparedColumns(select);
+    return readTables(select).every((each) => each === table) && key.every((each) => columns.includes(each));
   }
 
   /**

@@ -8,16 +8,13 @@ export class RunnerMark implements Mark {
   constructor(
     private readonly runner: QueryRunnerLike,
     private readonly transactions: WeakMap<QueryRunnerLike, WatchedTransaction>,
-    private readonly starting: WatchedTransaction | undefined,
+    private readonly starting?: WatchedTransaction,
+    readonly isPrivate = false,
   ) {}
 
   get transaction(): Transaction | undefined {
     const watched = this.starting ?? this.transactions.get(this.runner);
     return watched?.hasStarted && watched.transaction.isOpen ? watched.transaction : undefined;
-  }
-
-  get isStart(): boolean {
-    return this.starting !== undefined;
   }
 
   get isOver(): boolean {

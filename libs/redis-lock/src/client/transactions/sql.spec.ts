@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { classify, isPlainRead } from './sql.js';
+import { classify, comparedColumns, isPlainRead, readTables, writtenTable } from './sql.js';
 
 test.each([
   ['START TRANSACTION', { kind: 'begin', level: undefined, takesSnapshot: false }],
@@ -19,6 +19,7 @@ test.each([
   ['SET TRANSACTION ISOLATION LEVEL SERIALIZABLE', { kind: 'isolation', level: 'SERIALIZABLE' }],
   ['SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED', { kind: 'isolation', level: undefined }],
   ["SET tx_isolation = 'READ-COMMITTED'", { kind: 'isolation', level: undefined }],
+  ['SET autocommit = 0', { kind: 'begin', level: undefined, takesSnapshot: false }],
   ['SET NAMES utf8', { kind: 'setting' }],
   ['/* commit */ -- rollback\n (SELECT 1)', { kind: 'select' }],
   ['WITH a AS (SELECT 1) SELECT * FROM a', { kind: 'select' }],
@@ -42,4 +43,21 @@ test.each([
   ['SELECT 1 FROM dual', false],
 ])('%j reads from the snapshot: %s', (sql, expected) => {
   expect(isPlainRead(sql)).toBe(expected);
+});
+
+test.each([
+  ['INSERT INTO `shop`.`Stock`(`n`) VALUES (1)', 'stock'],
+  ['update "stock" set n = 1', 'stock'],
+  ['DELETE FROM stock', 'stock'],
+  ['CALL restock()', undefined],
+])('%j writes %s', (sql, table) => {
+  expect(writtenTable(sql)).toBe(table);
+});
+
+test('finds the tables and the compared columns of a read', () => {
+  const select = 'SELECT * FROM `a` `A` LEFT JOIN "public"."B" ON x = y WHERE (`A`.`id` = ?) AND login IN (?)';
+  expect([readTables(select), comparedColumns(select)]).toEqual([
+    ['a', 'b'],
+    ['id', 'login'],
+  ]);
 });

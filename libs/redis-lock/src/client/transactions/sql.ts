@@ -52,6 +52,7 @@ function parse(sql: string): Statement {
     case 'savepoint':
       return { kind: 'savepoint', name: savepointIn(rest) };
     case 'set':
+      if (/\bautocommit\s*=\s*(?:0|off|false)\b/i.test(rest)) return START;
       if (!/isolation/i.test(rest)) return SETTING;
       return { kind: 'isolation', level: /^\s+transaction\b/i.test(rest) ? levelIn(rest) : undefined };
     case 'release':
@@ -70,6 +71,30 @@ const QUOTES_AND_COMMENTS = /'[^'\\]*(?:\\.[^'\\]*)*'|"[^"]*"|`[^`]*`|\/\*.*?(?:
 export function isPlainRead(select: string): boolean {
   if (!READS_A_TABLE.test(select)) return false;
   return !LOCKS_OR_WRITES.test(select) || !LOCKS_OR_WRITES.test(select.replaceAll(QUOTES_AND_COMMENTS, ' '));
+}
+
+const NAME = String.raw`(?:["\x60]?\w+["\x60]?\.)?["\x60]?(\w+)`;
+const WRITTEN = new RegExp(
+  String.raw`^\s*(?:(?:insert|replace)\s+(?:ignore\s+)?into|update|delete\s+from)\s+${NAME}`,
+  'i',
+);
+const READ = new RegExp(String.raw`\b(?:from|join)\s+${NAME}`, 'gi');
+const COMPARED = /\b(\w+)["`]?(?:\s*=|\s+in\b)/gi;
+
+/** The table that a statement writes, in lower case; undefined if it's not a simple one. */
+export function writtenTable(sql: string): string | undefined {
+  return WRITTEN.exec(sql)?.[1]?.toLowerCase();
+}
+
+/** The tables that a `SELECT` reads, in lower case. */
+export function readTables(select: string): (string | undefined)[] {
+  return [...select.matchAll(READ)].map(([, table]) => table?.toLowerCase());
+}
+
+/** The columns that a `SELECT` compares with values, in lower case. */
+export function comparedColumns(select: string): (string | undefined)[] {
+  const [, where = ''] = select.split(/\bwhere\b/i);
+  return [...where.matchAll(COMPARED)].map(([, column]) => column?.toLowerCase());
 }
 
 /** Writes `repeatable-read` as `REPEATABLE READ`. */

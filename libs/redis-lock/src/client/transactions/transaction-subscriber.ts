@@ -1,7 +1,7 @@
 import { leaveMark, openTransactions } from '../../engine/holding/scope.js';
-import { enlistStatement } from '../../engine/holding/statements.js';
 import { Transaction } from '../../engine/holding/transaction.js';
 import type { SqlDatabase } from './database.js';
+import { enlistStatement } from './guards.js';
 import { runTransaction } from './hold-locks.js';
 import { RunnerMark } from './runner-mark.js';
 import { classify } from './sql.js';
@@ -21,6 +21,8 @@ export class TransactionSubscriber {
   private readonly open = new WeakMap<QueryRunnerLike, WatchedTransaction>();
   /** MySQL sets the isolation level before the transaction. */
   private readonly nextLevels = new WeakMap<QueryRunnerLike, string>();
+  /** The runners that were created since the last `await`. */
+  private readonly justCreated: QueryRunnerLike[] = [];
 
   constructor(private readonly database: SqlDatabase) {}
 
@@ -29,9 +31,10 @@ export class TransactionSubscriber {
     return runTransaction(this.newTransaction(), call);
   }
 
-  /** Lets the caller find the transactions of a runner that it has created, or the one that it's starting there. */
-  mark(runner: QueryRunnerLike, starting?: WatchedTransaction): void {
-    leaveMark(new RunnerMark(runner, this.open, starting));
+  /** A helper that connects before it starts the transaction leaves only this mark with its caller. */
+  onRunnerCreated(runner: QueryRunnerLike): void {
+    leaveMark(new RunnerMark(runner, this.open));
+    if (this.justCreated.push(runner) === 1) void Promise.resolve().then(() => (this.justCreated.length = 0));
   }
 
   hasTransaction(runner: QueryRunnerLike): boolean {
@@ -42,7 +45,11 @@ export class TransactionSubscriber {
     if (this.unsettled(queryRunner)) return;
     const innermost = openTransactions().at(-1);
     const isAnnounced = innermost?.database === this.database && !innermost.hasConnection;
-    this.begin(queryRunner, isAnnounced ? innermost : undefined);
+    const watched = this.begin(queryRunner, isAnnounced ? innermost : undefined);
+    // With a callback, the mark only hides older ones, which a watched transaction can do without.
+    if (isAnnounced && !this.holdsLocks) return;
+    const isPrivate = this.holdsLocks && !this.justCreated.includes(queryRunner);
+    leaveMark(new RunnerMark(queryRunner, this.open, watched, isPrivate));
   }
 
   afterTransactionStart({ queryRunner }: TransactionEvent): void {
@@ -75,13 +82,18 @@ export class TransactionSubscriber {
 
   beforeQuery({ queryRunner, query }: QueryEvent): Promise<void> | undefined {
     const statement = classify(query);
-    const watched = this.unsettled(queryRunner) ?? (statement.kind === 'begin' ? this.begin(queryRunner) : undefined);
+    let watched = this.unsettled(queryRunner);
+    if (!watched && statement.kind === 'begin') {
+      watched = this.begin(queryRunner);
+      watched.hasStarted = true;
+    }
     if (statement.kind === 'isolation') {
       if (statement.level === undefined) this.database.forgetDefaultLevels();
       else if (!watched) this.nextLevels.set(queryRunner, statement.level);
     }
     if (!watched) {
-      if (statement.kind === 'select' || statement.kind === 'other') enlistStatement(this.database, undefined);
+      const isSelect = statement.kind === 'select';
+      if (isSelect || statement.kind === 'other') enlistStatement(this.database, undefined, query, isSelect);
       return undefined;
     }
     // A rejection would go unhandled where this hook isn't awaited, so a commit in SQL can't wait for the store.
@@ -96,7 +108,6 @@ export class TransactionSubscriber {
     const { transaction } = watched;
     if (error?.errno === ER_LOCK_DEADLOCK) transaction.rolledBackTo(transaction.beganAt);
     const { kind } = classify(query);
-    if (kind === 'begin') watched.hasStarted = true;
     // After a failed statement, PostgreSQL replies to COMMIT with ROLLBACK and no error.
     if (kind === 'commit' && success) return this.end(queryRunner, rawResults?.command !== 'ROLLBACK');
     return kind === 'rollback' ? this.end(queryRunner, false) : undefined;
@@ -116,7 +127,6 @@ export class TransactionSubscriber {
     transaction.hasConnection = true;
     if (level) this.nextLevels.delete(runner);
     this.open.set(runner, watched);
-    if (this.holdsLocks) this.mark(runner, watched);
     return watched;
   }
 
@@ -133,7 +143,9 @@ export class TransactionSubscriber {
 
   private unsettled(runner: QueryRunnerLike): WatchedTransaction | undefined {
     const watched = this.open.get(runner);
-    return watched?.transaction.isSettled ? undefined : watched;
+    // Another subscriber may have kept it from starting.
+    const isActive = watched && (watched.hasStarted || runner.isTransactionActive) && !watched.transaction.isSettled;
+    return isActive ? watched : undefined;
   }
 
   private newTransaction(): Transaction {

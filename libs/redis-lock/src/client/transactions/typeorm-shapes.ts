@@ -21,6 +21,10 @@ export interface DataSourceLike {
   };
   readonly manager: EntityManagerLike;
   readonly subscribers?: object[];
+  readonly entityMetadatas?: readonly {
+    readonly tableName: string;
+    readonly primaryColumns: readonly { readonly databaseName: string }[];
+  }[];
   createEntityManager(runner?: QueryRunnerLike): EntityManagerLike;
 }
 

@@ -1,20 +1,23 @@
 import type { Enlistment } from '../../engine/holding/enlistment.js';
-import { enlistStatement } from '../../engine/holding/statements.js';
 import { nextStep } from '../../engine/holding/steps.js';
 import type { Transaction } from '../../engine/holding/transaction.js';
+import { warnOfEarlyRelease, warnOfStaleSnapshot } from '../../engine/holding/transaction-warnings.js';
 import type { SqlDatabase } from './database.js';
-import { isPlainRead, type Statement } from './sql.js';
+import { enlistStatement } from './guards.js';
+import { isPlainRead, readTables, writtenTable, type Statement } from './sql.js';
 import type { QueryRunnerLike } from './typeorm-shapes.js';
 
 /** Follows the statements of one transaction: its savepoints, its snapshot, and the locks that guard them. */
 export class WatchedTransaction {
-  /** Whether the database has started it. Until then, the code that asked for it is waiting, and acquires no lock. */
+  /** Whether it has started. Until then, the code that asked for it is waiting, and acquires no lock. */
   hasStarted = false;
   /** How many levels TypeORM has started, savepoints included. 0 for a transaction that was started in SQL. */
   depth = 0;
   /** Set while the isolation level is being asked for. Statements wait for it, so that they keep their order. */
   checking: Promise<void> | undefined;
   private snapshotAt: number | undefined;
+  /** The previous statement, if it was a write, and the locks that guarded it. */
+  private lastWrite: { readonly sql: string; readonly guards: readonly Enlistment[] } | undefined;
   private readonly savepoints = new Map<string, number>();
 
   /**
@@ -57,23 +60,35 @@ export class WatchedTransaction {
 
   private onRows(sql: string, isSelect: boolean): void {
     const { transaction, database, snapshotAt } = this;
-    const guards = enlistStatement(database, transaction);
-    if (snapshotAt === undefined) {
-      if (database.takesSnapshot(sql, isSelect)) this.snapshotAt = nextStep();
-      return;
+    const guards = enlistStatement(database, transaction, sql, isSelect);
+    if (snapshotAt === undefined && database.takesSnapshot(sql, isSelect)) this.snapshotAt = nextStep();
+    if (isSelect && snapshotAt !== undefined && guards.length > 0) this.checkRead(sql, guards, snapshotAt);
+    if (!isSelect && transaction.releasedReaders.length > 0) this.checkWrite(sql);
+    this.lastWrite = isSelect || guards.length === 0 ? undefined : { sql, guards };
+  }
+
+  private checkWrite(sql: string): void {
+    const { transaction } = this;
+    const table = writtenTable(sql);
+    for (const { scope, reads } of transaction.releasedReaders.splice(0)) {
+      if (reads.some((read) => readTables(read).includes(table))) warnOfEarlyRelease(scope, transaction, 'read');
+      else transaction.releasedReaders.push({ scope, reads });
     }
-    if (!isSelect || guards.length === 0) return;
+  }
+
+  private checkRead(sql: string, guards: readonly Enlistment[], snapshotAt: number): void {
+    const { transaction, lastWrite } = this;
     // The lock of an idempotent call or a task decides whether the work runs, and doesn't pass rows on.
     const stale = guards.filter(
       (guard) => !guard.scope.hold.settings.internal && guard.mayHaveChangedSince(snapshotAt, transaction),
     );
-    if (stale.length > 0 && isPlainRead(sql)) this.onStaleRead(stale);
-  }
-
-  /** Under `SERIALIZABLE`, MySQL locks what it reads and PostgreSQL refuses to commit a conflict. */
-  private onStaleRead(guards: readonly Enlistment[]): void {
+    if (stale.length === 0 || !isPlainRead(sql)) return;
+    // A transaction sees its own writes, and TypeORM reads a row again after it has written it.
+    const hasJustWritten = lastWrite && stale.every((guard) => lastWrite.guards.includes(guard));
+    if (hasJustWritten && this.database.readsByPrimaryKey(sql, writtenTable(lastWrite.sql))) return;
+    // Under `SERIALIZABLE`, MySQL locks what it reads and PostgreSQL refuses to commit a conflict.
     const warn = (): void => {
-      if (this.level === 'REPEATABLE READ') for (const guard of guards) guard.warnOfSnapshot(this.transaction);
+      if (this.level === 'REPEATABLE READ') for (const { scope } of stale) warnOfStaleSnapshot(scope, transaction);
     };
     if (this.level !== undefined) return warn();
     this.checking ??= this.askForLevel();

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { LockErrorCode, LockLossReason } from '../../shared/lock.errors.js';
-import type { LockWarning, Warnings } from '../../shared/warnings.js';
+import type { LockLogger } from '../../shared/logger.js';
+import { Warnings, type LockWarning } from '../../shared/warnings.js';
 
 interface LockEvent {
   readonly key: string;
@@ -69,9 +70,14 @@ export interface LockEvents {
  * called.
  */
 export class LockEventEmitter extends EventEmitter<LockEvents> {
+  private readonly warnings: Warnings;
+
+  constructor(logger: LockLogger);
   /** @internal */
-  constructor(private readonly warnings: Warnings) {
+  constructor(warnings: Warnings);
+  constructor(out: LockLogger | Warnings) {
     super();
+    this.warnings = out instanceof Warnings ? out : new Warnings(out);
   }
 
   /** @internal */

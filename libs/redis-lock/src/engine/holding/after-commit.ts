@@ -3,9 +3,14 @@ import { Enlistment } from './enlistment.js';
 import type { LockScope } from './lock-scope.js';
 import { nextStep } from './steps.js';
 import type { Transaction } from './transaction.js';
+import { warnOfEarlyRecord, warnOfMissingRecord } from './transaction-warnings.js';
 
 /** Stores that work is done, or that a rollback has undone it. */
 type Recorder = (isCommitted: boolean) => Promise<void>;
+
+const PARTLY_COMMITTED =
+  "recorded nothing, because its transaction was rolled back. Part of its work had committed on its own, and a retry repeats that part. If that's " +
+  'all of the work, call it in locks.detached().';
 
 /**
  * Records the work that has just succeeded under a lock, once no transaction can undo it, and before the lock ends.
@@ -16,17 +21,17 @@ export async function recordAfterCommit(scope: LockScope, record: Recorder): Pro
   const enlistment = Enlistment.find(scope);
   if (!enlistment) return record(true);
   workReturned(scope);
-  const { isRolledBack } = enlistment;
-  const awaited = isRolledBack ? undefined : unsettled(enlistment).find(({ holdsLocks }) => holdsLocks);
-  if (!awaited) return record(!isRolledBack);
-  awaited.whenSettled(async () => {
-    try {
-      await runOutsideContext(async () => recordAfterCommit(scope, record));
-    } catch (error) {
-      const what = `Lock "${scope.hold.key.text}": the outcome of the transaction wasn't recorded`;
-      scope.hold.owner.warnings.report('RESULT_NOT_RECORDED', `${what}, so the work may run again. ${String(error)}`);
-    }
-  });
+  if (isRolledBack(scope)) {
+    if (hasCommitted(enlistment)) warnOfMissingRecord(scope, PARTLY_COMMITTED);
+    return record(false);
+  }
+  const awaited = awaitedBy(enlistment);
+  if (!awaited) return record(true);
+  awaited.whenSettled(async () =>
+    runOutsideContext(async () => recordAfterCommit(scope, record)).catch((error: unknown) =>
+      warnOfMissingRecord(scope, `couldn't record its work after the commit, so it may run again. ${String(error)}`),
+    ),
+  );
 }
 
 /**
@@ -36,11 +41,13 @@ export async function recordAfterCommit(scope: LockScope, record: Recorder): Pro
  */
 export function workReturned(scope: LockScope): void {
   const enlistment = Enlistment.find(scope);
-  if (!enlistment) return;
   markReturn(scope);
-  const open = unsettled(enlistment);
-  if (open.some(({ holdsLocks }) => holdsLocks)) return;
-  for (const transaction of open) enlistment.warnOfRecord(transaction);
+  if (!enlistment || awaitedBy(enlistment)) return;
+  for (const transaction of dependenciesOf(enlistment)) {
+    if (transaction.isSettled) continue;
+    enlistment.hasWarned = true;
+    warnOfEarlyRecord(scope, transaction);
+  }
 }
 
 /** Like {@link workReturned}, where the lock is known to outlast the transactions. */
@@ -51,9 +58,35 @@ export function markReturn(scope: LockScope): void {
 
 /** Whether a rollback has undone the work under a lock. */
 export function isRolledBack(scope: LockScope): boolean {
-  return Enlistment.find(scope)?.isRolledBack ?? false;
+  const enlistment = Enlistment.find(scope);
+  return enlistment !== undefined && dependenciesOf(enlistment).some((each) => hasUndone(each, enlistment));
 }
 
-function unsettled({ transactions }: Enlistment): Transaction[] {
-  return [...transactions].filter(({ isSettled }) => !isSettled);
+/**
+ * The transactions that can undo the work. If it has written, those are the ones it has changed rows in, and those
+ * whose statements nobody sees. Otherwise its result only makes sense together with the transaction around it.
+ */
+function dependenciesOf({ footprint, enclosing }: Enlistment): Transaction[] {
+  const innermost = enclosing.findLastIndex(({ mayBeSavepoint }) => !mayBeSavepoint);
+  const around = enclosing.slice(Math.max(0, innermost));
+  return footprint.hasWritten
+    ? [...footprint.changed, ...around.filter(({ database }) => !database)]
+    : [...footprint.transactions, ...around];
+}
+
+/** The transaction to wait for. One that is only watched can be waited for only while another one keeps the lock. */
+function awaitedBy(enlistment: Enlistment): Transaction | undefined {
+  const open = dependenciesOf(enlistment).filter(({ isSettled }) => !isSettled);
+  if (open.length === 0) return undefined;
+  return open.find(({ holdsLocks }) => holdsLocks) ?? enlistment.keepers.find(({ isSettled }) => !isSettled);
+}
+
+/** A rollback that began and ended inside the work is the work's own business. */
+function hasUndone(transaction: Transaction, { scope, returnedAt = 0 }: Enlistment): boolean {
+  return transaction.hasRolledBack(scope.enteredAt) || transaction.hasRolledBack(returnedAt);
+}
+
+function hasCommitted(enlistment: Enlistment): boolean {
+  const { footprint } = enlistment;
+  return footprint.hasCommitted || footprint.changed.some((each) => each.isCommitted && !hasUndone(each, enlistment));
 }

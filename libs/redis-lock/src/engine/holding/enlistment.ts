@@ -1,16 +1,14 @@
-import { labelOf } from '../common/key-name.js';
 import type { LockSettings } from '../common/settings.js';
 import { modeOf } from '../common/shares.js';
+import { Footprint, type Effect } from './footprint.js';
 import type { LockScope } from './lock-scope.js';
 import { openMarks, openTransactions, presumedTransactions } from './scope.js';
 import { nextStep } from './steps.js';
 import type { Database, Transaction } from './transaction.js';
-import {
-  recordedBeforeCommit,
-  releasedBeforeCommit,
-  staleSnapshot,
-  type TransactionWarning,
-} from './transaction-warnings.js';
+import { warnOfEarlyRelease } from './transaction-warnings.js';
+
+/** Each write of a transaction is compared with this many of its `releasedReaders` at most. */
+const MOST_READERS = 16;
 
 const enlistments = new WeakMap<LockScope, Enlistment>();
 
@@ -21,17 +19,17 @@ export function guardsRows({ silent, share }: LockSettings): boolean {
 
 /** What one entry into a lock has to do with database transactions. Only a scope that meets one has it. */
 export class Enlistment {
-  /** The transactions that its work is part of, so that a rollback undoes it. */
-  readonly transactions = new Set<Transaction>();
+  footprint = new Footprint();
+  /** The transactions that it was entered in, outermost first: that of a private mark, and those with a callback. */
+  enclosing: readonly Transaction[] = [];
   /** When its work returned, if that work is to be recorded. */
   returnedAt: number | undefined;
-  /** The transactions in whose callbacks it was entered, outermost first. */
+  /** Whether a warning has already said that it doesn't outlast its transaction. */
+  hasWarned = false;
+  /** The transactions in whose callbacks it was entered. */
   private around: readonly Transaction[] = [];
-  /** The transaction that its caller seems to have started last, if any. It keeps the lock even without a statement. */
-  private started: readonly Transaction[] = [];
+  /** The same, with all that marks lead to. */
   private presumed: readonly Transaction[] = [];
-  private hasStatements = false;
-  private hasWarnedOfRecord = false;
   private endedAt = Infinity;
   /** The last call that re-entered the lock through this scope and sent statements. */
   private lastTurn: Enlistment | undefined;
@@ -56,29 +54,34 @@ export class Enlistment {
     enlistments.delete(scope);
   }
 
+  /** Ties a handle that is released inside a later transaction to it. `acquire` sets no context, so no statement has. */
+  static beforeRelease(scope: LockScope): void {
+    const { hold, enteredAt, isKept } = scope;
+    if (isKept || hold.settings.internal || !hold.owner.isEnabled || !guardsRows(hold.settings)) return;
+    for (const transaction of openTransactions()) {
+      if (transaction.beganAt > enteredAt) Enlistment.of(scope).footprint.add(transaction, 'query');
+    }
+  }
+
   /** Ties a scope that has just been entered to the transactions around its caller. */
   enter({ onLost }: LockSettings): void {
     this.around = openTransactions();
-    const newest = openMarks().at(-1);
-    this.started = newest?.isStart && newest.transaction ? [newest.transaction] : [];
     this.presumed = presumedTransactions();
     for (const { entered } of this.presumed) entered.add(this.scope);
-    for (const transaction of this.started) transaction.isStarterKnown = true;
-    for (const { holdsLocks, needed } of [...this.around, ...this.started]) {
+    const newest = openMarks().at(-1);
+    const started = newest?.isPrivate ? newest.transaction : undefined;
+    if (started) started.isStarterKnown = true;
+    this.enclosing = started ? [started, ...this.around] : this.around;
+    for (const { holdsLocks, needed } of this.enclosing) {
       if (holdsLocks && onLost === 'throw') needed.add(this.scope.hold);
-    }
-    // What happens in a transaction that is only watched is known from its statements.
-    for (const transaction of this.around.filter(({ holdsLocks }) => holdsLocks).reverse()) {
-      this.transactions.add(transaction);
-      if (!transaction.mayBeSavepoint) break;
     }
   }
 
   /** A statement is being sent under the scope, in a transaction or without one. */
-  onStatement(database: Database, transaction: Transaction | undefined): void {
-    this.hasStatements = true;
-    if (transaction && !this.transactions.has(transaction)) this.join(transaction);
-    for (const other of this.previousTurn?.transactions ?? []) {
+  onStatement(database: Database, transaction: Transaction | undefined, effect: Effect, sql: string): void {
+    if (transaction && !this.footprint.has(transaction)) this.join(transaction);
+    this.footprint.add(transaction, effect, sql);
+    for (const other of this.previousTurn?.footprint.transactions ?? []) {
       if (!other.isSettled && other.database === database && !this.isIn(other)) this.bypassed = other;
     }
   }
@@ -92,10 +95,9 @@ export class Enlistment {
     return isChanged || Enlistment.of(through).mayHaveChangedSince(step, transaction);
   }
 
-  /** Whether a rollback has undone its work. One that began and ended inside the work is the work's own business. */
-  get isRolledBack(): boolean {
-    const steps = [this.scope.enteredAt, this.returnedAt ?? 0];
-    return [...this.transactions].some((each) => steps.some((step) => each.hasRolledBack(step)));
+  /** The transactions that the lock has to outlast. The last one is the easiest for later calls to find. */
+  get keepers(): Transaction[] {
+    return [...this.footprint.transactions, ...this.enclosing].filter((each) => each.holdsLocks && each.isOpen);
   }
 
   /**
@@ -107,63 +109,40 @@ export class Enlistment {
     const { hold, through } = scope;
     this.endedAt = nextStep();
     for (const { entered } of this.presumed) entered.delete(scope);
-    if (through && this.hasStatements) Enlistment.of(through).lastTurn = this;
+    if (through && this.footprint.hasStatements) Enlistment.of(through).lastTurn = this;
     if (hold.checkLoss()) return false;
-    if (bypassed && !this.isIn(bypassed)) this.warn(releasedBeforeCommit(scope, 'passed'), bypassed);
+    if (bypassed && !this.isIn(bypassed)) warnOfEarlyRelease(scope, bypassed, 'passed');
     const keeper = this.keepers.findLast((each) => !this.isKeptByParent(each));
     if (keeper) {
       hold.isKeptWithoutCallback = !this.around.includes(keeper);
       keeper.keep(this.passTo(reopen()));
       return true;
     }
-    // One warning is enough for one mistake.
-    if (hold.entries > 0 || this.hasWarnedOfRecord) return false;
-    for (const open of this.transactions) {
-      if (open.isSettled) continue;
-      this.warn(releasedBeforeCommit(scope, open.beganAt < scope.enteredAt ? 'inside' : 'unawaited'), open);
-    }
+    if (hold.entries === 0 && !this.hasWarned) this.checkRelease();
     return false;
   }
 
-  /** Warns that a read in the transaction came from a snapshot that is older than the lock. */
-  warnOfSnapshot(transaction: Transaction): void {
-    this.warn(staleSnapshot(this.scope), transaction);
-  }
-
-  /**
-   * Warns that its work is recorded although the transaction can still roll back.
-   * @throws LockWarningError
-   */
-  warnOfRecord(transaction: Transaction): void {
-    this.hasWarnedOfRecord = true;
-    const error = this.warn(recordedBeforeCommit(this.scope), transaction);
-    if (error) throw error;
-  }
-
-  /** A warning that is set to `'throw'` fails the call, and also the commit, because a handle's release never throws. */
-  private warn({ code, message }: TransactionWarning, transaction: Transaction): Error | undefined {
-    const { hold, caller } = this.scope;
-    const error = hold.owner.warnings.report(code, message, { once: caller?.name ?? labelOf(hold.key) });
-    transaction.misuse ??= error;
-    if (!hold.settings.internal) this.scope.misuse ??= error;
-    return error;
+  private checkRelease(): void {
+    const { scope, footprint } = this;
+    const open = footprint.transactions.filter(({ isSettled }) => !isSettled);
+    for (const each of open) warnOfEarlyRelease(scope, each, each.beganAt < scope.enteredAt ? 'inside' : 'unawaited');
+    if (open.length > 0 || footprint.hasWritten || footprint.looseReads.length === 0) return;
+    // An entity listener has no manager, so it reads through the pool what its transaction is about to write.
+    for (const { releasedReaders } of this.presumed) {
+      if (releasedReaders.length < MOST_READERS) releasedReaders.push({ scope, reads: footprint.looseReads });
+    }
   }
 
   private join(transaction: Transaction): void {
     const { hold, enteredAt } = this.scope;
-    // A leader's scope sees any number of transactions.
-    for (const each of this.returnedAt === undefined ? this.transactions : []) {
-      if (each.isSettled && each.beganAt > enteredAt) this.transactions.delete(each);
-    }
-    this.transactions.add(transaction);
-    if (transaction === this.bypassed) this.bypassed = undefined;
+    if (this.returnedAt === undefined) this.footprint.forgetEnded(enteredAt);
     // `enter` has already gone by the options of the call, which may differ from those of the hold.
-    if (transaction.beganAt > enteredAt || [...this.around, ...this.started].includes(transaction)) return;
+    if (transaction.beganAt > enteredAt || this.enclosing.includes(transaction)) return;
     if (transaction.holdsLocks && hold.settings.onLost === 'throw') transaction.needed.add(hold);
   }
 
   private isIn(transaction: Transaction): boolean {
-    return this.transactions.has(transaction) || this.around.includes(transaction);
+    return this.footprint.has(transaction) || this.around.includes(transaction);
   }
 
   /** The call that had the turn before this one, if this is a nested call. */
@@ -173,15 +152,8 @@ export class Enlistment {
 
   /** When others could first see all that it has changed. */
   private get committedAt(): number {
-    return Math.max(
-      this.endedAt,
-      ...[...this.transactions].filter((each) => each.isSettled).map((each) => each.settledAt),
-    );
-  }
-
-  /** The transactions that the lock has to outlast. The last one is the easiest for later calls to find. */
-  private get keepers(): Transaction[] {
-    return [...this.transactions, ...this.started, ...this.around].filter((each) => each.holdsLocks && each.isOpen);
+    const settled = this.footprint.transactions.filter(({ isSettled }) => isSettled);
+    return Math.max(this.endedAt, ...settled.map(({ settledAt }) => settledAt));
   }
 
   /** A parent that was entered in the same transaction sees to it that the lock lasts. */
@@ -195,11 +167,9 @@ export class Enlistment {
 
   private passTo(scope: LockScope): LockScope {
     this.scope.passTo(scope);
-    const successor = Enlistment.of(scope);
-    for (const transaction of this.transactions) successor.transactions.add(transaction);
-    successor.around = this.around;
-    successor.started = this.started;
-    successor.lastTurn = this.hasStatements ? this : this.lastTurn;
+    const { footprint, enclosing, around, hasWarned } = this;
+    const lastTurn = footprint.hasStatements ? this : this.lastTurn;
+    Object.assign(Enlistment.of(scope), { footprint, enclosing, around, hasWarned, lastTurn });
     return scope;
   }
 }

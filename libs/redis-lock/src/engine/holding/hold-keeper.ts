@@ -86,6 +86,7 @@ export class HoldKeeper implements HoldOwner {
     scope.running = false;
     this.overlaps.check(scope);
     hold.entries--;
+    if (!scope.isCall) Enlistment.beforeRelease(scope);
     if (Enlistment.find(scope)?.end(() => this.open(hold, scope.through).scope)) return Promise.resolve('kept');
     scope.through?.inner.leave();
     if (hold.entries > 0) return Promise.resolve(hold.checkLoss() ? 'lost' : 'released');

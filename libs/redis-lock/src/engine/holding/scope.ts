@@ -1,4 +1,4 @@
-import { asyncContext } from '../../shared/async-context.js';
+import { asyncContext, enterContext } from '../../shared/async-context.js';
 import type { Hold, HoldOwner } from './hold.js';
 import type { LockScope } from './lock-scope.js';
 import { currentMarks, withMark, type Mark } from './marks.js';
@@ -112,7 +112,7 @@ export function runInTransaction<T>(transaction: Transaction, work: () => T): T 
 /** Adds a mark to the context of the caller, for the rest of its work. */
 export function leaveMark(mark: Mark): void {
   const frame = nextFrame();
-  asyncContext.enterWith({ ...frame, marks: withMark(frame.marks, mark) });
+  enterContext({ ...frame, marks: withMark(frame.marks, mark) });
 }
 
 function nextFrame(scope?: LockScope): Frame {

@@ -1,10 +1,7 @@
-import type { LockWarningCode } from '../../shared/warning-codes.js';
+import type { LockMisuseCode } from '../../shared/warning-codes.js';
+import { labelOf } from '../common/key-name.js';
 import type { LockScope } from './lock-scope.js';
-
-export interface TransactionWarning {
-  readonly code: LockWarningCode;
-  readonly message: string;
-}
+import type { Transaction } from './transaction.js';
 
 const HOLD = 'or call holdLocksUntilCommit(dataSource)';
 
@@ -18,31 +15,51 @@ const EARLY_RELEASES = {
   passed:
     "was re-entered while another call's database transaction was still open, so this call can read the old rows. " +
     'Await that commit first, or give each transaction its own holdLocks().',
+  read:
+    'was released after a read, and the database transaction around it then wrote that table, so the next caller can ' +
+    'read the old rows. Take the lock before the transaction begins, or wrap the transaction in holdLocks().',
 };
 
-export function releasedBeforeCommit(scope: LockScope, how: keyof typeof EARLY_RELEASES): TransactionWarning {
-  return { code: 'RELEASED_BEFORE_COMMIT', message: `${lockOf(scope)} ${EARLY_RELEASES[how]}` };
+export function warnOfEarlyRelease(scope: LockScope, transaction: Transaction, how: keyof typeof EARLY_RELEASES): void {
+  warn(scope, transaction, 'RELEASED_BEFORE_COMMIT', EARLY_RELEASES[how]);
 }
 
-export function staleSnapshot(scope: LockScope): TransactionWarning {
-  return {
-    code: 'STALE_SNAPSHOT',
-    message:
-      `${lockOf(scope)} guards a read from a REPEATABLE READ snapshot that is older than the lock, so the read misses ` +
-      "what the previous holder wrote. Take the lock before the transaction's first query, read with FOR UPDATE, or " +
-      'use READ COMMITTED.',
-  };
+export function warnOfStaleSnapshot(scope: LockScope, transaction: Transaction): void {
+  const what =
+    'guards a read from a REPEATABLE READ snapshot that is older than the lock, so the read misses what the previous ' +
+    "holder wrote. Take the lock before the transaction's first query, or use READ COMMITTED. Or read with FOR UPDATE " +
+    'and write with update(), since save() reads the row again.';
+  warn(scope, transaction, 'STALE_SNAPSHOT', what);
 }
 
-export function recordedBeforeCommit(scope: LockScope): TransactionWarning {
-  return {
-    code: 'RECORDED_BEFORE_COMMIT',
-    message:
-      `${lockOf(scope)} can record its work as done while its database transaction is still open, so after a rollback ` +
-      `a retry would skip the work. Begin the transaction inside the call, ${HOLD}.`,
-  };
+/** @throws LockWarningError */
+export function warnOfEarlyRecord(scope: LockScope, transaction: Transaction): void {
+  const what =
+    'can record its work as done while its database transaction is still open, so after a rollback a retry would ' +
+    `skip the work. Begin the transaction inside the call, ${HOLD}. If a rollback doesn't undo the work, call it in ` +
+    'locks.detached().';
+  const error = warn(scope, transaction, 'RECORDED_BEFORE_COMMIT', what);
+  if (error) throw error;
+}
+
+/** Says that work which is done, wholly or in part, will run again. */
+export function warnOfMissingRecord(scope: LockScope, what: string): void {
+  scope.hold.owner.warnings.report('RESULT_NOT_RECORDED', `${lockOf(scope)} ${what}`, { once: siteOf(scope) });
+}
+
+/** A warning that is set to `'throw'` fails the call, and also the commit, because a handle's release never throws. */
+function warn(scope: LockScope, transaction: Transaction, code: LockMisuseCode, what: string): Error | undefined {
+  const { owner, settings } = scope.hold;
+  const error = owner.warnings.report(code, `${lockOf(scope)} ${what}`, { once: siteOf(scope) });
+  transaction.misuse ??= error;
+  if (!settings.internal) scope.misuse ??= error;
+  return error;
 }
 
 function lockOf({ caller, hold }: LockScope): string {
   return caller ? `${caller.name}: the lock "${hold.key.text}"` : `Lock "${hold.key.text}"`;
+}
+
+function siteOf({ caller, hold }: LockScope): string {
+  return caller?.name ?? labelOf(hold.key);
 }

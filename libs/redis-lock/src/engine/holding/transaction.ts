@@ -31,6 +31,7 @@ export class Transaction {
   readonly beganAt = nextStep();
   /** When it committed or rolled back. */
   settledAt = Infinity;
+  isCommitted = false;
   /** Whether it can still keep a lock. It does so a little longer than it's unsettled. */
   isOpen = true;
   /** Whether a lock was tied to it by the code that started it; see `Mark`. */
@@ -41,6 +42,8 @@ export class Transaction {
   readonly waiters = new Set<Waiter>();
   /** The running scopes that were acquired inside it. */
   readonly entered = new Set<LockScope>();
+  /** The locks inside it that have ended after reading on another connection, with the SQL of those reads. */
+  readonly releasedReaders: { readonly scope: LockScope; readonly reads: readonly string[] }[] = [];
   /** The locks whose loss must prevent the commit. */
   readonly needed = new Set<Hold>();
   /** A warning that is set to `'throw'`. It prevents the commit. */
@@ -107,6 +110,7 @@ export class Transaction {
   settle(isCommitted: boolean): void {
     if (this.isSettled) return;
     if (!isCommitted) this.rolledBackTo(this.beganAt);
+    this.isCommitted = isCommitted;
     this.settledAt = nextStep();
   }
 

@@ -18,7 +18,7 @@ import { GRACE_MS, ResponseRecorder } from './response-recorder.js';
 import type { HttpResponse } from './response-writes.js';
 import { ownHeaders, snapshotOf, toStoredResponse, type StoredResponse } from './stored-response.js';
 import { isRolledBack, workReturned } from '../../engine/holding/after-commit.js';
-import { findScope } from '../../engine/holding/scope.js';
+import { findScope, runningScopes } from '../../engine/holding/scope.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 
 /** What one request to an idempotent handler needs. */
@@ -47,7 +47,8 @@ export class IdempotentExchange {
   private readonly routeStatus: number;
   /** Set if this request runs the handler. */
   private recorder: ResponseRecorder | undefined;
-  private scope: LockScope | undefined;
+  /** The locks of its keys, outermost first. */
+  private readonly scopes: LockScope[] = [];
   private answered: Promise<unknown> | undefined;
   private value: unknown;
 
@@ -81,7 +82,7 @@ export class IdempotentExchange {
 
   /** Whether a rollback has undone what the handler did. */
   get isRolledBack(): boolean {
-    return this.scope !== undefined && isRolledBack(this.scope);
+    return this.scopes.some(isRolledBack);
   }
 
   /** Stops waiting for a response to work that was rolled back. Resolves once the lock is free for another attempt. */
@@ -98,6 +99,7 @@ export class IdempotentExchange {
         key as LockKey,
         async (lock) => {
           asCall(lock, { name });
+          this.scopes.push(...runningScopes().filter(({ handle }) => handle === lock));
           return others.length > 0 ? once(others, signal) : this.work(lock, identity, passOn);
         },
         { ...options, signal },
@@ -121,7 +123,6 @@ export class IdempotentExchange {
     const { maxBytes = DEFAULT_MAX_BYTES } = options;
     const before = response.getHeaders();
     const ownScope = (): LockScope | undefined => findScope(({ handle }) => handle === lock);
-    this.scope = ownScope();
     this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined);
     const body: unknown = (this.value = await lastValueFrom(next.handle(), { defaultValue: undefined }));
     this.recorder.isHandled = true;
@@ -131,7 +132,7 @@ export class IdempotentExchange {
     const isOvertaken = isTimeout || (outside.closed && raw.headersSent);
     const status = isOvertaken && response.statusCode === sentStatus ? this.routeStatus : response.statusCode;
     if (status >= 400 || (body instanceof Response && body.status >= 400)) throw new NotToBeKept();
-    if (this.scope) workReturned(this.scope);
+    for (const scope of this.scopes) workReturned(scope);
     const headers = isOvertaken ? {} : ownHeaders(response.getHeaders(), before);
     const snapshot = raw.headersSent && !isOvertaken ? undefined : snapshotOf({ status, headers, body });
 
@@ -140,15 +141,13 @@ export class IdempotentExchange {
     const willRespond = !lock.lost && !outside.closed;
     if (willRespond) passOn();
     // A fixed lease must not end before anything is stored.
-    const limitMs = this.scope?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
+    const limitMs = ownScope()?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
     const recording = willRespond ? await this.recorder.recorded(limitMs) : 'unfinished';
-    // An interceptor around this one commits only now, before the response.
-    if (this.isRolledBack) throw new NotToBeKept();
     // The handler may have stopped reading the body halfway, and its response mustn't wait for the rest forever.
     const content = await withTimeout(identity.content(), GRACE_MS, Error).catch(() => undefined);
     const request = { fingerprint: identity.fingerprint, content: content ?? null };
     const stored = toStoredResponse(request, snapshot, recording, before, maxBytes);
-    if (stored.noResult && !stored.sent && !lock.lost) {
+    if (stored.noResult && !stored.sent && !lock.lost && !this.isRolledBack) {
       const why =
         stored.noResult === 'tooLarge'
           ? `It needs more than ${maxBytes} bytes: raise "maxBytes", or respond with an id`

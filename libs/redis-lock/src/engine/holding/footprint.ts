@@ -1,0 +1,50 @@
+import type { Transaction } from './transaction.js';
+
+/** What a statement does to rows. A `query` may change some, as a locking read or the call of a function does. */
+export type Effect = 'read' | 'query' | 'write';
+
+/** How many reads outside a transaction are remembered. */
+const MOST_READS = 8;
+
+/** Where the work under a lock has sent its statements. */
+export class Footprint {
+  hasStatements = false;
+  /** Whether it has written anything, in a transaction or without one. */
+  hasWritten = false;
+  /** Whether it has written something that no open transaction can undo. */
+  hasCommitted = false;
+  /** Its first reads outside a transaction, as SQL. */
+  readonly looseReads: string[] = [];
+  /** Its transactions, and whether it has done more than read in each. */
+  private readonly used = new Map<Transaction, boolean>();
+
+  get transactions(): Transaction[] {
+    return [...this.used.keys()];
+  }
+
+  /** The transactions in which it may have changed rows. */
+  get changed(): Transaction[] {
+    return this.transactions.filter((each) => this.used.get(each));
+  }
+
+  has(transaction: Transaction): boolean {
+    return this.used.has(transaction);
+  }
+
+  add(transaction: Transaction | undefined, effect: Effect, sql = ''): void {
+    this.hasStatements = true;
+    this.hasWritten ||= effect === 'write';
+    if (transaction) this.used.set(transaction, effect !== 'read' || this.used.get(transaction) === true);
+    else if (effect === 'write') this.hasCommitted = true;
+    else if (this.looseReads.length < MOST_READS) this.looseReads.push(sql);
+  }
+
+  /** Drops the transactions that began after a step and have ended. A leader's work has any number of them. */
+  forgetEnded(since: number): void {
+    for (const [transaction, hasChanged] of this.used) {
+      if (!transaction.isSettled || transaction.beganAt < since) continue;
+      this.hasCommitted ||= hasChanged && transaction.isCommitted;
+      this.used.delete(transaction);
+    }
+  }
+}
