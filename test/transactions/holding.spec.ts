@@ -223,7 +223,21 @@ describeWithRedis('holdLocksUntilCommit', () => {
       await expect(add(one, runner.manager)).rejects.toThrow(/started by hand.*holdLocks\(\)/);
       await runner.commitTransaction();
       await runner.release();
-      expect(await outcome()).toEqual(invoices(1));
+      expect(await outcome()).toEqual({ numbers: [1], warnings: ['KEPT_BY_TRANSACTION'] });
+    });
+
+    test('transactions that one function has started wait for each other', async () => {
+      const one = await node();
+      const runners = upTo(3).map(() => one.source.createQueryRunner());
+      for (const runner of runners) await runner.startTransaction();
+      await Promise.all(
+        runners.map(async (runner) => {
+          await add(one, runner.manager);
+          await runner.commitTransaction();
+          await runner.release();
+        }),
+      );
+      expect(await outcome()).toEqual(invoices(3));
     });
 
     describe('waiters that hold the connection pool', () => {

@@ -2,7 +2,7 @@ import { LockBusyError, LockTimeoutError, LockUnavailableError, type LockError }
 import { HOLDS_IT_ITSELF, type LockHolder, type TimeoutCause } from '../shared/holder-text.js';
 import type { HeldReply } from '../store/lock-store.js';
 import type { Hold } from './holding/hold.js';
-import type { KeyName } from './common/key-name.js';
+import { labelOf, type KeyName } from './common/key-name.js';
 import type { LockSettings } from './common/settings.js';
 import type { PoolWaiters } from './pool-waiters.js';
 import type { KeyQueue } from './waiting/key-queue.js';
@@ -63,12 +63,18 @@ export function lateIn(queue: KeyQueue, request: LockRequest, waitedMs: number, 
   return timedOut(request, request.around?.() ?? [], waitedMs, holder, queue.waitingFor(request), likeliest);
 }
 
-/** Points a caller to a transaction that it may be part of, without the library knowing. */
+/** Points a caller to a transaction that it may be part of, without the library knowing, and may warn of it. */
 export function keptByTransaction(hold: Hold | undefined): TimeoutCause | undefined {
-  if (!hold?.isKeptWithoutCallback) return undefined;
+  if (!hold?.keptBy || hold.keptBy === 'callback') return undefined;
   const text =
     'A transaction that this process started by hand keeps the lock until it ends. If this call is part of that ' +
     'transaction, wrap the transaction in holdLocks().';
+  // No call can re-enter it, and a 429 wouldn't show why.
+  if (hold.keptBy === 'statement') {
+    hold.owner.warnings.warn('KEPT_BY_TRANSACTION', `Lock "${hold.key.text}": a call timed out. ${text}`, {
+      once: labelOf(hold.key),
+    });
+  }
   return { text, isCertain: false };
 }
 

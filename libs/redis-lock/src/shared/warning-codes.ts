@@ -22,6 +22,7 @@ export const WARNING_CODES = {
   STALE_SNAPSHOT: 'misuse',
   RECORDED_BEFORE_COMMIT: 'misuse',
   POOL_EXHAUSTED: 'notice',
+  KEPT_BY_TRANSACTION: 'notice',
 
   // Idempotent calls
   DUPLICATE_IDEMPOTENT_KEY: 'misuse',

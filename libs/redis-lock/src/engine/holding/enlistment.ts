@@ -111,10 +111,11 @@ export class Enlistment {
     for (const { entered } of this.presumed) entered.delete(scope);
     if (through && this.footprint.hasStatements) Enlistment.of(through).lastTurn = this;
     if (hold.checkLoss()) return false;
+    this.enclosing = this.enclosing.filter((each) => !this.isMistaken(each));
     if (bypassed && !this.isIn(bypassed)) warnOfEarlyRelease(scope, bypassed, 'passed');
     const keeper = this.keepers.findLast((each) => !this.isKeptByParent(each));
     if (keeper) {
-      hold.isKeptWithoutCallback = !this.around.includes(keeper);
+      hold.keptBy = this.around.includes(keeper) ? 'callback' : this.presumed.includes(keeper) ? 'mark' : 'statement';
       keeper.keep(this.passTo(reopen()));
       return true;
     }
@@ -139,6 +140,14 @@ export class Enlistment {
     // `enter` has already gone by the options of the call, which may differ from those of the hold.
     if (transaction.beganAt > enteredAt || this.enclosing.includes(transaction)) return;
     if (transaction.holdsLocks && hold.settings.onLost === 'throw') transaction.needed.add(hold);
+  }
+
+  /** Code that has started several transactions has the mark of the last one, whichever of them a call uses. */
+  private isMistaken(marked: Transaction): boolean {
+    const { footprint, scope } = this;
+    const isOther = ({ database, beganAt }: Transaction): boolean =>
+      database === marked.database && beganAt < scope.enteredAt;
+    return !this.isIn(marked) && footprint.transactions.some(isOther);
   }
 
   private isIn(transaction: Transaction): boolean {

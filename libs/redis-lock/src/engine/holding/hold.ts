@@ -223,8 +223,8 @@ export class Hold {
   entries = 0;
   /** Whether it ends with a call. If not, somebody keeps its handle. */
   isCall = false;
-  /** Whether a transaction keeps it that its own calls may fail to find, because it has no callback. */
-  isKeptWithoutCallback = false;
+  /** How it's tied to the transaction that keeps it. Only with a callback are later calls sure to re-enter it. */
+  keptBy: 'callback' | 'mark' | 'statement' | undefined;
   minHoldMs: number;
   /** How long the key stays closed after its release for others to join, in ms. */
   keepMs = 0;
