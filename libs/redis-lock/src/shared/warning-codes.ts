@@ -10,6 +10,7 @@ export const WARNING_CODES = {
   TTL_TOO_SHORT: 'misuse',
   DUPLICATE_MODULE: 'misuse',
   SHUTDOWN_HOOKS_OFF: 'notice',
+  DEPENDENCY_CHANGED: 'notice',
 
   // Decorators and nested calls
   PARAMETER_RENAMED: 'misuse',
