@@ -4,7 +4,7 @@ import { CronTime } from 'cron';
 import { CronLocked } from 'nestjs-redis-lock';
 import type { Locator, Page } from 'playwright-core';
 import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/task-record.js';
-import { scheduleText } from '../../libs/redis-lock/src/client/tasks/tick-range.js';
+import { Schedule } from '../../libs/redis-lock/src/client/tasks/schedule.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { documentedRights, makeUser } from '../support/acl.js';
 import { rejection } from '../support/outcomes.js';
@@ -118,7 +118,7 @@ describeWithRedis('The page for locks', () => {
       const job = { cronTime: new CronTime(`0 ${hour.getUTCHours()} * * *`, 'UTC') };
       const dead = { tick: latest - 2 * DAY, attempt: 2 };
       const record: TaskRecord = {
-        schedule: scheduleText(job.cronTime),
+        schedule: Schedule.of(job.cronTime).text,
         since: 0,
         tick: dead.tick,
         open: dead,

@@ -17,7 +17,10 @@ import { splitIdempotentOptions, type IdempotentOptions } from './options/idempo
 import { resolveJoinSettings, type JoinOptions } from './options/join-options.js';
 import { runOutsideContext } from '../shared/async-context.js';
 import type { TryRunResult } from './running/try-run.js';
-import { TASK_PREFIX } from './tasks/scheduled-task.js';
+import type { PauseTaskOptions, ResumeTaskOptions, RunTaskOptions } from './tasks/control-options.js';
+import { TaskControl } from './tasks/task-control.js';
+import type { StartedTask } from './tasks/task-peers.js';
+import type { TaskStatus } from './tasks/task-status.js';
 
 /**
  * Acquires locks, renews their leases and releases them. Create one with `createLockClient`; in Nest, inject
@@ -27,6 +30,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   private readonly results: StoredResults;
   /** @internal */
   protected readonly elections = new Elections();
+  private readonly taskControl = new TaskControl(this);
   private draining: Promise<void> | undefined;
 
   /** @internal */
@@ -81,8 +85,8 @@ export class LockClient extends LockInspector implements AsyncDisposable {
 
   /**
    * Wraps a scheduled task so that one node runs each tick and the others skip it. It does what `@CronLocked` does, for
-   * jobs you create at runtime. Pass the returned function to a `CronJob` as `onTick`, so that it knows the job's
-   * schedule, or to `setInterval` with the option `every`.
+   * jobs you create at runtime. Pass the returned function to a `CronJob` as `onTick`, or to `setInterval` with the
+   * option `every`. If you wrap it, set `job`, or register the job in `SchedulerRegistry` under the task's name.
    * @param name the name of the task. Its key is `scheduler:<name>`.
    * @returns a function that returns the work's result, or undefined if this node skipped the run.
    * @throws LockArgumentError for an invalid name or option. The returned function rethrows the work's error unchanged,
@@ -103,19 +107,74 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   }
 
   /**
-   * Runs a scheduled task now, on this node, unless it's running anywhere. The run belongs to no tick and isn't retried.
-   * @param name the name that was passed to `@CronLocked` or {@link guard}.
-   * @returns the task's result, or the reason why it didn't run.
-   * @throws the same errors as `tryRun`. LockArgumentError if this client has no such task.
+   * Every scheduled task of all nodes, sorted by name: its schedule, next tick, last runs and pause. It's read from
+   * Redis, so no node has to be up. It scans all keys, without blocking Redis.
+   * @throws LockUnavailableError, LockShutdownError. LockArgumentError if the store keeps no records, as with `nodes`.
    */
-  async runTask(name: string): Promise<TryRunResult<unknown>> {
-    const key = TASK_PREFIX + LockKey.of(name).text;
-    const task = this.tasks.find(key);
-    if (task) return task.runNow();
-    throw new LockArgumentError(
-      `runTask: there is no task named "${name}". Use the name given to @CronLocked or guard, once the application has started.`,
-      key,
-    );
+  async listTasks(): Promise<TaskStatus[]> {
+    return this.describeTasks(await this.taskNames());
+  }
+
+  /**
+   * Runs a scheduled task now, unless it's running anywhere, and waits for its end. It runs on this node if that has the
+   * task, and else on one live node. It runs while the task is paused too, and isn't retried.
+   * @param name the name that was passed to `@CronLocked` or {@link guard}.
+   * @param options `tick`: the past tick to run, for `currentTask().tick`. `by`: who does it, for the record.
+   * @returns the task's result (undefined from another node), or the reason why it didn't run.
+   * @throws the same errors as `tryRun`; of an error on another node, its name and first line. LockArgumentError for an
+   * unknown name or tick, and if no node with the task is up.
+   */
+  async runTask(name: string, options: RunTaskOptions = {}): Promise<TryRunResult<unknown>> {
+    const started = await this.startTask(name, options);
+    return typeof started === 'string' ? { ran: false, reason: started } : { ran: true, value: await started.ended };
+  }
+
+  /**
+   * Keeps a scheduled task from starting on any node, through restarts. A run that has begun finishes. Paused ticks are
+   * neither caught up nor reported as missed. Nodes of releases without this method go on running the task.
+   * @param options `until`: when the pause ends by itself, such as `'8h'`. `by`: who does it, for the record.
+   * @throws LockUnavailableError, LockShutdownError. LockArgumentError for an unknown name or a bad time, and if the
+   * store keeps no records.
+   */
+  async pauseTask(name: string, options: PauseTaskOptions = {}): Promise<TaskStatus> {
+    return this.taskControl.pause(name, options);
+  }
+
+  /**
+   * Ends the pause of a task, which goes on with its next tick. Nothing happens to a task that isn't paused.
+   * @throws the same errors as {@link pauseTask}.
+   */
+  async resumeTask(name: string, options: ResumeTaskOptions = {}): Promise<TaskStatus> {
+    return this.taskControl.resume(name, options);
+  }
+
+  /**
+   * The first half of {@link runTask}: resolves once the run has begun.
+   * @internal
+   */
+  async startTask(name: string, options: RunTaskOptions = {}): Promise<StartedTask | 'busy' | 'timeout'> {
+    return this.taskControl.start(name, options);
+  }
+
+  /**
+   * The first half of {@link listTasks}, which scans all keys.
+   * @internal
+   */
+  async taskNames(): Promise<string[]> {
+    return this.taskControl.names();
+  }
+
+  /**
+   * The second half of {@link listTasks}. It leaves out the names that belong to no task.
+   * @internal
+   */
+  async describeTasks(names: readonly string[]): Promise<TaskStatus[]> {
+    return this.taskControl.describe(names);
+  }
+
+  /** @internal */
+  get keepsTaskRecords(): boolean {
+    return this.taskControl.keepsRecords;
   }
 
   /**
@@ -211,7 +270,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   /** Calls {@link drain}, then closes the connections that the client opened. Calling it again has no effect. */
   async close(): Promise<void> {
     this.closing ??= this.drain().then(async () => {
-      await this.engine.close();
+      await Promise.all([this.engine.close(), this.taskControl.close()]);
       if (this.parts.ownsStore) await this.parts.store.close();
     });
     return this.closing;

@@ -101,6 +101,13 @@ export const METRICS = {
     attributes: LOCK,
     description: 'Unix time of the last successful run that this node knows of',
   },
+  taskPaused: {
+    name: 'task.paused',
+    kind: 'gauge',
+    unit: '{task}',
+    attributes: LOCK,
+    description: '1 while the task is paused, else 0',
+  },
   renewalLag: {
     name: 'renewal.lag',
     kind: 'gauge',

@@ -65,8 +65,8 @@ export class OpenTelemetryClient implements ClientTelemetry {
     this.metrics?.series({ template: problem.template, mode: 'lock' }).task().problem(problem);
   }
 
-  taskRecorded({ template, lastSuccess }: TaskHistory): void {
-    this.metrics?.series({ template, mode: 'lock' }).task().recorded(lastSuccess);
+  taskRecorded(history: TaskHistory): void {
+    this.metrics?.series({ template: history.template, mode: 'lock' }).task().recorded(history);
   }
 
   answered(command: StoreCommand): void {

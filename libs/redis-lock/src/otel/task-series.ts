@@ -1,6 +1,6 @@
 import type { Attributes, BatchObservableResult } from '@opentelemetry/api';
 import type { LockErrorCode } from '../shared/lock.errors.js';
-import type { TaskProblemCount, TaskRun } from '../shared/telemetry.js';
+import type { TaskHistory, TaskProblemCount, TaskRun } from '../shared/telemetry.js';
 import { time } from '../shared/time.js';
 import type { Instruments } from './instruments.js';
 import { Count, SeriesMap } from './series.js';
@@ -14,7 +14,7 @@ export class TaskSeries {
   private readonly problems: Record<TaskProblemCount['kind'], Count>;
   /** In ms since 1970. */
   private lastSuccess: number | undefined;
-  private hasRecord = false;
+  private pausedUntil = 0;
 
   constructor(
     private readonly instruments: Instruments,
@@ -29,21 +29,21 @@ export class TaskSeries {
 
   due(run: TaskRun): void {
     this.runsOf(run).value++;
-    // Where there is a record, it decides: work that returns after losing its lock is no success.
-    if (run.outcome === 'run' && !this.hasRecord) this.lastSuccess = time.wallNow();
   }
 
   problem({ kind, count }: TaskProblemCount): void {
     this.problems[kind].value += count;
   }
 
-  recorded(lastSuccess: number | undefined): void {
-    this.hasRecord = true;
-    this.lastSuccess = lastSuccess ?? this.lastSuccess;
+  recorded({ lastSuccess, pausedUntil = 0 }: TaskHistory): void {
+    // A store that is full may have refused a later success of this node.
+    if (lastSuccess !== undefined) this.lastSuccess = Math.max(lastSuccess, this.lastSuccess ?? 0);
+    this.pausedUntil = pausedUntil;
   }
 
   observe(result: BatchObservableResult): void {
     for (const count of [...this.runs.values(), ...Object.values(this.problems)]) count.observe(result);
+    result.observe(this.instruments.taskPaused, Number(this.pausedUntil > time.wallNow()), this.attributes);
     if (this.lastSuccess === undefined) return;
     result.observe(this.instruments.taskLastSuccess, this.lastSuccess / 1_000, this.attributes);
   }

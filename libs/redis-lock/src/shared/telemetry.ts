@@ -31,9 +31,9 @@ export interface ClientTelemetry {
   renewed?(lock: ObservedLock, error: unknown): void;
   /** A scheduled task was due on this node. */
   taskDue?(run: TaskRun): void;
-  /** Ticks of a task with `catchUp` or `attempts` didn't run as planned. */
+  /** Ticks of a task didn't run as planned. */
   taskProblem?(problem: TaskProblemCount): void;
-  /** This node has read or written the record of such a task. */
+  /** This node has read or written the record of a task. */
   taskRecorded?(history: TaskHistory): void;
   /** The store has answered a command, or failed to. */
   answered?(command: StoreCommand): void;
@@ -152,6 +152,8 @@ export interface TaskHistory {
   readonly missed?: { readonly tick: number; readonly count: number } | undefined;
   /** The last few, the latest first. */
   readonly runs: readonly RecordedRun[];
+  /** Set while the task is paused: until when, in ms since 1970, or Infinity. */
+  readonly pausedUntil?: number;
 }
 
 /** One run of a scheduled task. */
@@ -167,7 +169,11 @@ export interface RecordedRun {
   readonly exhausted?: boolean;
   readonly host: string;
   readonly pid: number;
-  /** Absent for a run by hand, as is `attempt`. */
+  /** The name and the first line of its error. */
+  readonly error?: string;
+  /** Who started it by hand. */
+  readonly by?: string;
+  /** Absent for a run that belongs to no tick, as is `attempt`. */
   readonly tick?: number;
   readonly attempt?: number;
 }

@@ -37,6 +37,8 @@ export const WARNING_CODES = {
   TASK_NOT_SCHEDULED: 'misuse',
   MIN_HOLD_TOO_LONG: 'misuse',
   TASK_JOB_UNKNOWN: 'notice',
+  TASK_SCHEDULES_DIFFER: 'notice',
+  TASK_CALL_DROPPED: 'notice',
   TASK_SKIPPED: 'notice',
   TASK_MISSED: 'notice',
   TASK_ABANDONED: 'notice',

@@ -1,10 +1,13 @@
 import type { Warnings } from '../../shared/warnings.js';
 import type { LockKey } from '../key/lock-key.js';
-import type { TryRunResult } from './try-run.js';
-import { Lanes } from './lanes.js';
+import { Turns } from './turns.js';
 
+/** See TaskRunner. */
 interface Runnable {
-  runNow(): Promise<TryRunResult<unknown>>;
+  startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }>;
+  declared(): { readonly schedule?: string | undefined; readonly nextTick?: number | undefined } | undefined;
+  refresh(): void;
+  logFailure(error: unknown): void;
 }
 
 interface Named {
@@ -19,8 +22,9 @@ export class TaskNames {
   findJob: ((name: string) => { readonly cronTime: unknown } | undefined) | undefined;
   /** Whether the application's startup hooks are still running. No task recovers before they're done. */
   isStarting = false;
-  /** Hundreds of tasks that check their records at once would block the event loop and outlast their leases. */
-  readonly checks = new Lanes(16);
+  /** Called for each task that is added. */
+  onAdd: (() => void) | undefined;
+  readonly turns = new Turns();
   private readonly latest = new Map<string, Named>();
   private readonly dropped = new FinalizationRegistry<string>((text) => {
     if (!this.find(text)) this.latest.delete(text);
@@ -48,6 +52,7 @@ export class TaskNames {
     const own: Named = { runnable: new WeakRef(runnable), task, isReplaceable };
     this.latest.set(key.text, own);
     this.dropped.register(runnable, key.text);
+    this.onAdd?.();
     let hasWarned = false;
     return () => {
       const latest = this.latest.get(key.text);
@@ -61,6 +66,14 @@ export class TaskNames {
   /** The latest task with this key. */
   find(key: string): Runnable | undefined {
     return this.latest.get(key)?.runnable.deref();
+  }
+
+  keys(): string[] {
+    return [...this.latest.keys()];
+  }
+
+  all(): Runnable[] {
+    return this.keys().flatMap((key) => this.find(key) ?? []);
   }
 }
 

@@ -8,7 +8,7 @@ export interface CurrentTask {
   readonly name: string;
   /**
    * When the run was due, in ms since 1970. It's the same on every node and in every attempt. Undefined for an
-   * interval, and for a run by hand.
+   * interval, and for a run by hand that was given no tick.
    */
   readonly tick: number | undefined;
   /** The number of this attempt at the tick, starting at 1. */

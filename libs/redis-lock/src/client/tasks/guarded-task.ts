@@ -1,13 +1,15 @@
-import { isCronTime, NO_TICK, tickOf, periodsAfter, type CronTimeLike, type ScheduledCall } from './tick.js';
+import { findScope } from '../../engine/holding/scope.js';
+import { runOutsideContext } from '../../shared/async-context.js';
 import { parseDuration, type Duration } from '../../shared/duration.js';
-import type { LockRunner } from '../running/lock-runner.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseNoObject } from '../../shared/refuse.js';
-import { ScheduledTask } from './scheduled-task.js';
-import { now } from '../../shared/clock.js';
-import { RegisteredTask } from './registered-task.js';
+import { time } from '../../shared/time.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import { isCronTime, Schedule } from './schedule.js';
+import { TaskDefinition } from './task-definition.js';
+import { warnOfUnreadableJob, type CronJobLike } from './task-job.js';
 import { needsCron, type TaskOptions } from './task-options.js';
-import type { CronJobLike } from './task-watch.js';
+import { TaskRunner } from './task-runner.js';
 
 /** Options of `guard`, for a scheduled task that you create at runtime. */
 export interface GuardOptions extends TaskOptions {
@@ -17,19 +19,11 @@ export interface GuardOptions extends TaskOptions {
    */
   every?: Duration;
   /**
-   * Returns the task's `CronJob`. `catchUp` and `attempts` need it to recover after a restart, before the job has fired.
+   * Returns the task's `CronJob`. The task needs it to know its schedule before the job has fired, and if you wrap the
+   * function.
    * In Nest, the default is the job that `SchedulerRegistry` has under the task's name.
    */
   job?: () => CronJobLike | undefined;
-}
-
-/** How many periods of a schedule are checked to find the shortest one. */
-const PERIODS = 10;
-
-/** The shortest time between two upcoming ticks, in ms; undefined if fewer than two are left. */
-export function shortestPeriod(time: CronTimeLike): number | undefined {
-  const [, ...periods] = time.realDate ? [] : periodsAfter(time, now().wall, PERIODS + 1);
-  return periods.length > 0 ? Math.min(...periods) : undefined;
 }
 
 /** `SchedulerRegistry.getCronJob` throws for a job that isn't there yet, or that has been deleted, as on shutdown. */
@@ -54,41 +48,58 @@ export function guardTask<Args extends unknown[], Result>(
   }
   refuseNoObject(guardOptions, where);
   const { every, job, ...options } = guardOptions;
-  const task = new ScheduledTask(name, options, where);
-  const periodMs = every === undefined ? undefined : parseDuration(every, 'every', where, { min: 1 });
+  const task = new TaskDefinition(name, options, where);
+  const intervalMs = every === undefined ? undefined : parseDuration(every, 'every', where, { min: 1 });
   if (task.recovery && every !== undefined) throw new LockArgumentError(needsCron(where), where);
   if (job !== undefined && typeof job !== 'function') {
     throw new LockArgumentError(`${where}: option "job" must be a function that returns the CronJob.`, where);
   }
   let firedBy: CronJobLike | undefined;
+  const registeredJob = (): CronJobLike | undefined => (every === undefined ? locks.tasks.findJob?.(name) : undefined);
   // Once the task has been replaced, the job with its name belongs to its successor.
   const findJob = (): CronJobLike | undefined =>
-    locks.tasks.find(task.key.text) === registered ? (jobFrom(job) ?? firedBy ?? locks.tasks.findJob?.(name)) : firedBy;
-  const source = { called: where, job: findJob, work: (): unknown => Reflect.apply(work, findJob(), []) };
-  const tooLong = task.warnOfSkippedTicks(locks.warnings, where, periodMs);
+    locks.tasks.find(task.key.text) === runner ? (jobFrom(job) ?? firedBy ?? registeredJob()) : firedBy;
+  const tooLong = task.warnOfSkippedTicks(locks.warnings, where, () => intervalMs);
   if (tooLong) throw tooLong;
-  const registered: RegisteredTask = new RegisteredTask(locks, task, source, true);
-  let isKnown = false;
-  let hasWarned = false;
+  const source = { called: where, job: findJob, intervalMs, work: (): unknown => Reflect.apply(work, findJob(), []) };
+  const runner: TaskRunner = new TaskRunner(locks, task, source);
+  runner.register(true);
 
-  return async function (this: unknown, ...args: Args): Promise<Result | undefined> {
-    if (task.recovery && !hasWarned && !findJob()) {
-      hasWarned = true;
-      locks.warnings.warn(
+  let isChecked = false;
+  /** Never throws: a timer makes this call, and wouldn't handle its rejection. */
+  const checkSchedule = (found: CronJobLike | undefined, wasKnown: boolean): void => {
+    // While the application starts, the job may be yet to come.
+    if (isChecked || (!found && locks.tasks.isStarting)) return;
+    isChecked = true;
+    const { warnings } = locks;
+    const cron = found?.cronTime;
+    if (isCronTime(cron)) {
+      task.warnOfSkippedTicks(warnings, where, () => Schedule.of(cron).shortestPeriod(time.wallNow()));
+      if (wasKnown || !task.recovery) return;
+      const message = `${where} can't recover after a restart, because it doesn't know its CronJob. Set the option "job".`;
+      warnings.warn('TASK_JOB_UNKNOWN', message);
+    } else if (cron) {
+      warnOfUnreadableJob(warnings);
+    } else if (task.recovery || (every === undefined && options.minHold === undefined)) {
+      warnings.warn(
         'TASK_JOB_UNKNOWN',
-        `${where} can't recover after a restart, because it doesn't know its CronJob. Set the option "job".`,
+        `${where} doesn't know its CronJob, so several nodes can run it for the same tick. Set the option "job", or ` +
+          '"every" for setInterval, or "minHold" if it has no schedule.',
       );
     }
-    let tick: ScheduledCall = { ...NO_TICK, periodMs };
-    const caller = this as CronJobLike | null | undefined;
-    if (isCronTime(caller?.cronTime)) firedBy = caller;
-    const time = caller?.cronTime ?? (task.recovery || job ? findJob()?.cronTime : undefined);
-    if (isCronTime(time)) {
-      // Never thrown: a timer makes this call, and wouldn't handle its rejection.
-      if (!isKnown) task.warnOfSkippedTicks(locks.warnings, where, shortestPeriod(time));
-      isKnown = true;
-      tick = tickOf(time, now().wall);
-    }
-    return registered.call(tick, () => work.apply(this, args));
+  };
+
+  return async function (this: unknown, ...args: Args): Promise<Result | undefined> {
+    const caller = (this as CronJobLike | null | undefined)?.cronTime ? (this as CronJobLike) : undefined;
+    // A job can fire while it's being created. It's assigned or registered right after that.
+    if (!findJob()) await Promise.resolve();
+    const known = findJob();
+    // A replaced task still has the job that it was given.
+    const found = (isCronTime(caller?.cronTime) ? caller : undefined) ?? known ?? jobFrom(job) ?? caller;
+    if (caller && found === caller) firedBy = caller;
+    checkSchedule(found, known !== undefined);
+    const call = async (): Promise<Result | undefined> => runner.call(() => work.apply(this, args), found);
+    // An interval that was set inside a lock fires inside it.
+    return every !== undefined && findScope(() => true) ? runOutsideContext(call) : call();
   };
 }

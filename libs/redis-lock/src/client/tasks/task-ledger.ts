@@ -1,88 +1,149 @@
-import { hostname } from 'node:os';
+import type { LockSettings } from '../../engine/common/settings.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import { backoffDelay } from '../../shared/backoff.js';
 import { RETENTION } from '../../shared/duration.js';
+import { LockLostError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
-import type { LockKey } from '../key/lock-key.js';
+import { withTimeout } from '../../shared/timeout.js';
+import { LockKey } from '../key/lock-key.js';
 import { StoredResults } from '../kinds/stored-results.js';
 import type { LockRunner } from '../running/lock-runner.js';
+import { historyKey, settingsKey, taskKey } from './task-keys.js';
 import {
-  historyKey,
+  isRunning,
   KEPT_MS,
-  KEPT_RUNS,
-  lastSuccessOf,
   NO_RECORD,
   parseHistory,
   parseRecord,
-  type Attempt,
+  type Declared,
   type TaskRecord,
 } from './task-record.js';
+import { NO_SETTINGS, parseSettings, type TaskSettings } from './task-settings.js';
 
-/** The pauses between the attempts at a tick. */
-const BACKOFF = { initialMs: 1_000, maxMs: 60_000 };
+/** A lock that is held for a few commands. If its node dies, it delays the task no longer than this lease. */
+export const BRIEF = {
+  ttlMs: 4_000,
+  waitMs: 0,
+  minHoldMs: 0,
+  maxHoldMs: Infinity,
+  reentrant: false,
+  silent: true,
+  internal: true,
+} satisfies Partial<LockSettings>;
 
-/** Reads and writes a task's record. It's stored like the result of an idempotent call: only by the lock's owner. */
+/** All that a store has about a task. */
+export interface TaskState {
+  readonly record: TaskRecord;
+  readonly settings: TaskSettings;
+}
+
+export const NO_STATE: TaskState = { record: NO_RECORD, settings: NO_SETTINGS };
+
+/** Reads and writes what is stored about one task. Like the result of an idempotent call, it's written under a lock. */
 export class TaskLedger {
-  private readonly results: StoredResults;
+  /** Stands in for the record where the store keeps none. */
+  private local: TaskRecord | undefined;
 
-  /** @param neededMs how long from now the record may be needed to catch up the next tick. */
   constructor(
     private readonly locks: LockRunner,
-    private readonly key: LockKey,
-    private readonly neededMs: () => number,
-  ) {
-    this.results = new StoredResults(locks.parts, locks.engine);
+    private readonly name: string,
+  ) {}
+
+  /**
+   * Returns undefined if the store knows nothing about the task.
+   * @throws LockUnavailableError
+   */
+  async read(): Promise<TaskState | undefined> {
+    const [stored, settings] = await Promise.all([this.readText(taskKey(this.name)), this.readSettings()]);
+    const record = parseRecord(stored) ?? (await this.readHistory()) ?? this.local;
+    return (record ?? settings) && { record: record ?? NO_RECORD, settings: settings ?? NO_SETTINGS };
   }
 
-  /** @throws LockUnavailableError */
-  async read(): Promise<TaskRecord> {
-    const { text } = this.key;
-    const { engine } = this.locks;
-    const record = parseRecord(await engine.ask(text, async ({ answers }) => answers?.read(text)));
-    if (record !== NO_RECORD) return this.publish(record);
-    const runs = parseHistory(await engine.ask(text, async (store) => store.readTrace?.(historyKey(text))));
-    return this.publish({ ...record, runs, lastSuccess: lastSuccessOf(runs) });
+  /**
+   * Retries for as long as the lock is held. If it's lost, the record stays as it is, and `lock.lost` says so.
+   * @param neededMs how long from now the record is needed at least.
+   * @throws LockUnavailableError if the store refuses for good.
+   */
+  async write(lock: ScopeHandle, record: TaskRecord, neededMs: number): Promise<void> {
+    const { parts, engine } = this.locks;
+    await new StoredResults(parts, engine).write(lock, JSON.stringify(record), retentionFor(neededMs));
   }
 
-  /** Retries for as long as the lock is held. If it's lost, the record stays as it is, and `lock.lost` says so. */
-  async write(lock: ScopeHandle, record: TaskRecord): Promise<TaskRecord> {
-    const keepMs = Math.ceil(Math.min(KEPT_MS + this.neededMs(), RETENTION.max ?? Infinity));
-    await this.results.write(lock, JSON.stringify(record), keepMs);
-    return lock.lost ? record : this.publish(record);
-  }
-
-  /** Records the start of an attempt, or without one, of a run by hand. */
-  async start(lock: ScopeHandle, record: TaskRecord, attempt: Attempt | undefined): Promise<TaskRecord> {
-    const run = { at: time.wallNow(), failed: false, host: hostname(), pid: process.pid, ...attempt };
-    return this.write(lock, {
-      ...record,
-      ...(attempt && { tick: Math.max(record.tick, attempt.tick), open: attempt }),
-      runs: [run, ...record.runs].slice(0, KEPT_RUNS),
-    });
-  }
-
-  /** Records the end of the run that {@link start} added. */
-  async end(lock: ScopeHandle, record: TaskRecord, outcome: 'succeeded' | 'failed' | 'exhausted'): Promise<void> {
-    const now = time.wallNow();
-    const failed = outcome !== 'succeeded';
-    const runs = record.runs.map((run, index) =>
-      index === 0
-        ? { ...run, ms: Math.max(0, now - run.at), failed, ...(outcome === 'exhausted' && { exhausted: true }) }
-        : run,
+  /** Like {@link write}, for a task that runs without its record too. Returns whether it was written. */
+  async tryWrite({ key, hold, remainingMs }: ScopeHandle, record: TaskRecord, neededMs: number): Promise<boolean> {
+    const { engine, parts } = this.locks;
+    const { answers } = parts.store;
+    const keepMs = retentionFor(neededMs);
+    if (!answers) return this.writeHistory(record, keepMs);
+    const command = { key, member: hold.lease.member, token: hold.lease.token, answer: JSON.stringify(record), keepMs };
+    const writing = engine.ask(key, async () => answers.keep(command));
+    // Work that has finished in time must not lose its lock over this.
+    const late = (): Error => new LockUnavailableError(key, 'the record was not written in time');
+    return withTimeout(writing, Math.min(remainingMs / 2, 3 * parts.settings.commandTimeoutMs), late).catch(
+      () => false,
     );
-    let { open } = record;
-    if (open && runs[0]?.tick !== undefined) {
-      open =
-        outcome === 'failed'
-          ? { ...open, retryAt: Math.round(now + backoffDelay(open.attempt - 1, BACKOFF)) }
-          : undefined;
-    }
-    await this.write(lock, { ...record, open, runs, lastSuccess: failed ? record.lastSuccess : now });
   }
 
-  private publish(record: TaskRecord): TaskRecord {
-    const { lastSuccess, missed, runs } = record;
-    this.locks.engine.monitor.taskRecorded({ template: this.key.template, lastSuccess, missed, runs });
-    return record;
+  /**
+   * Changes the settings, under a lock of their own.
+   * @param waitMs how long to wait for that lock.
+   * @throws LockBusyError, LockTimeoutError, LockUnavailableError, LockShutdownError, LockLostError
+   */
+  async changeSettings(change: (settings: TaskSettings) => TaskSettings, waitMs: number): Promise<void> {
+    const { locks } = this;
+    const key = settingsKey(this.name);
+    const lock = await locks.takeTick(LockKey.of(key), { ...BRIEF, waitMs });
+    try {
+      const before = (await this.readSettings()) ?? NO_SETTINGS;
+      const settings = change(before);
+      if (settings === before) return;
+      const { member, token } = lock.hold.lease;
+      const pauseEnds = settings.pauses.map(({ until }) => until ?? Infinity);
+      const keepMs = retentionFor(Math.max(settings.declared?.nextTick ?? 0, ...pauseEnds) - time.wallNow());
+      const command = { key, member, token, answer: JSON.stringify(settings), keepMs };
+      const isKept = await locks.engine.ask(key, async ({ answers }) => answers?.keep(command));
+      if (!isKept) throw new LockLostError(key, 'taken', token);
+    } finally {
+      await lock.release();
+    }
   }
+
+  private async readSettings(): Promise<TaskSettings | undefined> {
+    return parseSettings(await this.readText(settingsKey(this.name)));
+  }
+
+  private async readText(key: string): Promise<string | undefined> {
+    const { engine, parts } = this.locks;
+    const { answers } = parts.store;
+    return answers && engine.ask(key, async () => answers.read(key));
+  }
+
+  /** The runs that are stored without a record. No decision depends on them, so a failure only leaves them out. */
+  async readHistory(): Promise<TaskRecord | undefined> {
+    const { engine, parts } = this.locks;
+    if (!parts.store.readTrace) return undefined;
+    const key = historyKey(this.name);
+    return parseHistory(await engine.ask(key, async (store) => store.readTrace?.(key), true).catch(() => undefined));
+  }
+
+  /** Nothing orders these writes, so they leave out a run until it has ended. */
+  private writeHistory(record: TaskRecord, keepMs: number): boolean {
+    if (record.runs.some(isRunning)) return true;
+    const { runs, lastSuccess, lastFailure } = record;
+    this.local = { ...NO_RECORD, runs, lastSuccess, lastFailure };
+    const command = { key: historyKey(this.name), text: JSON.stringify(runs), keepMs };
+    this.locks.parts.store.keepTrace?.(command).catch(() => undefined);
+    return true;
+  }
+}
+
+/** The latest that any node has told about the schedule. Nodes of earlier releases only tell the record's own. */
+export function latestDeclared({ record, settings }: TaskState): Declared | undefined {
+  const [one, other] = [record.declared, settings.declared];
+  const latest = (one?.at ?? 0) >= (other?.at ?? 0) ? one : other;
+  const isOutdated = record.schedule && record.schedule !== latest?.schedule && record.since > (latest?.at ?? 0);
+  return isOutdated ? { at: record.since, schedule: record.schedule } : latest;
+}
+
+function retentionFor(neededMs: number): number {
+  return Math.ceil(Math.min(KEPT_MS + Math.max(0, neededMs), RETENTION.max ?? Infinity));
 }

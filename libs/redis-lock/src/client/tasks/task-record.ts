@@ -1,10 +1,15 @@
+import { inspect } from 'node:util';
+import { printable } from '../../shared/printable.js';
 import type { RecordedRun } from '../../shared/telemetry.js';
 
 /** How many runs of a task are remembered. */
-export const KEPT_RUNS = 5;
+export const KEPT_RUNS = 20;
 
 /** How long they stay in the store, in ms. A monthly task is still there after a deployment. */
 export const KEPT_MS = 35 * 24 * 3_600_000;
+
+/** How many characters of an error are kept. */
+const ERROR_LENGTH = 200;
 
 /** One attempt at a tick. */
 export interface Attempt {
@@ -12,59 +17,106 @@ export interface Attempt {
   readonly attempt: number;
 }
 
-/** What all nodes know about a task. Only the holder of its lock can write it. Times are in ms since 1970. */
+/** What a node has told the others about a task's schedule. Times are in ms since 1970. */
+export interface Declared {
+  readonly at: number;
+  /** Names the task's code: `Jobs.report`. */
+  readonly called?: string | undefined;
+  /** Undefined if the node knows none. */
+  readonly schedule?: string | undefined;
+  readonly nextTick?: number | undefined;
+}
+
+/** What all nodes know about a task's runs. Only the holder of its lock can write it. Times are in ms since 1970. */
 export interface TaskRecord {
-  /** The schedule's expression and time zone. */
+  /** The schedule whose ticks `catchUp` and `attempts` follow; empty if no node with these options has seen the task. */
   readonly schedule: string;
-  /** Since when that schedule has been running. Earlier ticks never happened. */
+  /** Since when they've followed it. Earlier ticks never happened. */
   readonly since: number;
-  /** The latest tick that was started or reported as missed; 0 if there is none. */
+  /** The latest tick that was started, paused or reported as missed; 0 if there is none. */
   readonly tick: number;
-  /** The attempt that is running, or that has failed and is followed by another at `retryAt`. */
-  readonly open?: (Attempt & { readonly retryAt?: number }) | undefined;
+  /**
+   * With `catchUp` or `attempts`: the attempt that is running, or that has failed and is followed by another at
+   * `retryAt`. `attempts` is the limit of the node that started it.
+   */
+  readonly open?: (Attempt & { readonly attempts?: number | undefined; readonly retryAt?: number }) | undefined;
   readonly lastSuccess?: number | undefined;
+  readonly lastFailure?: RecordedRun | undefined;
   /** The latest report of missed ticks. */
   readonly missed?: { readonly tick: number; readonly count: number } | undefined;
   /** The latest first. */
   readonly runs: readonly RecordedRun[];
+  readonly declared?: Declared | undefined;
 }
 
 /** The record of a task that the store doesn't know. */
 export const NO_RECORD: TaskRecord = { schedule: '', since: 0, tick: 0, runs: [] };
 
 /** Reads a stored record. A damaged one counts as lost, so that it can't stop the task for good. */
-export function parseRecord(text: string | undefined): TaskRecord {
+export function parseRecord(text: string | undefined): TaskRecord | undefined {
   const record = parseJson(text) as TaskRecord | null | undefined;
-  if (typeof record?.schedule !== 'string') return NO_RECORD;
-  const { since, tick, open, lastSuccess = 0 } = record;
+  if (typeof record?.schedule !== 'string') return undefined;
+  const { since, tick, open, lastSuccess = 0, lastFailure, missed, declared } = record;
   const numbers = [since, tick, lastSuccess, ...(open ? [open.tick, open.attempt, open.retryAt ?? 0] : [])];
-  return numbers.every(Number.isFinite) ? { ...record, runs: runsIn(record.runs) } : NO_RECORD;
+  if (!numbers.every(isTime)) return undefined;
+  return {
+    ...record,
+    runs: runsIn(record.runs),
+    lastFailure: runsIn([lastFailure])[0],
+    missed: isTime(missed?.tick) ? missed : undefined,
+    declared: declaredIn(declared),
+  };
 }
 
-/** Where the dashboard keeps the runs of a task that has no record: with the traces, under a name that is no lock's. */
-export function historyKey(key: string): string {
-  return `${key}:runs`;
+/** Reads a list of runs that is stored without a record; undefined if there are none. */
+export function parseHistory(text: string | undefined): TaskRecord | undefined {
+  const runs = runsIn(parseJson(text));
+  const success = runs.find(({ ms, failed }) => ms !== undefined && !failed);
+  const lastSuccess = success && success.at + (success.ms ?? 0);
+  return runs.length > 0 ? { ...NO_RECORD, runs, lastSuccess } : undefined;
 }
 
-/** Reads what is stored under {@link historyKey}. */
-export function parseHistory(text: string | undefined): RecordedRun[] {
-  return runsIn(parseJson(text));
+/** Marks the runs that never ended. Only whoever has the task's lock, or finds it free, knows that they never will. */
+export function withoutRunning(record: TaskRecord): TaskRecord {
+  const running = record.runs.findIndex(isRunning);
+  if (running < 0) return record;
+  const runs = record.runs.map((run) => (isRunning(run) ? { ...run, failed: true, abandoned: true } : run));
+  return { ...record, runs, lastFailure: runs[running] };
 }
 
-/** When the latest of these runs that succeeded ended. */
-export function lastSuccessOf(runs: readonly RecordedRun[]): number | undefined {
-  const run = runs.find(({ ms, failed }) => ms !== undefined && !failed);
-  return run && run.at + (run.ms ?? 0);
+export function isRunning({ ms, abandoned }: RecordedRun): boolean {
+  return ms === undefined && !abandoned;
 }
 
-function runsIn(list: unknown): RecordedRun[] {
-  return Array.isArray(list) ? (list as RecordedRun[]).filter((run) => Number.isFinite(run?.at)) : [];
+/** An error's name and first line, short and safe to print. */
+export function errorText(error: unknown): string {
+  const { name, message } = Object(error) as Partial<Error>;
+  const text =
+    typeof message === 'string'
+      ? `${typeof name === 'string' ? name : 'Error'}: ${message.trimStart()}`
+      : inspect(error, { depth: 0, breakLength: Infinity });
+  const line = printable(text.slice(0, ERROR_LENGTH + 1).split(/\r?\n/, 1)[0] ?? '');
+  return (line.length > ERROR_LENGTH ? `${line.slice(0, ERROR_LENGTH - 1)}…` : line).toWellFormed();
 }
 
-function parseJson(text = 'null'): unknown {
+export function declaredIn(value: Declared | undefined): Declared | undefined {
+  const isSound = isTime(value?.at) && typeof (value.schedule ?? '') === 'string' && isTime(value.nextTick ?? 0);
+  return isSound ? value : undefined;
+}
+
+/** Whether a `Date` can hold it. */
+export function isTime(value: unknown): value is number {
+  return typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
+}
+
+export function parseJson(text = 'null'): unknown {
   try {
     return JSON.parse(text);
   } catch {
     return undefined;
   }
+}
+
+function runsIn(list: unknown): RecordedRun[] {
+  return Array.isArray(list) ? (list as RecordedRun[]).filter((run) => isTime(run?.at) && isTime(run.tick ?? 0)) : [];
 }

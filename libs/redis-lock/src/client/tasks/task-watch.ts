@@ -1,37 +1,26 @@
 import { runOutsideContext } from '../../shared/async-context.js';
 import { backoffDelay } from '../../shared/backoff.js';
 import { time } from '../../shared/time.js';
-import type { LocalView } from './task-plan.js';
-import { lastTick, nextTick } from './tick-range.js';
-import { isCronTime, TICK_WINDOW_MS, type CronTimeLike } from './tick.js';
-import type { Lanes } from '../running/lanes.js';
-
-/** The part of a `CronJob` that the library reads. */
-export interface CronJobLike {
-  readonly cronTime: unknown;
-  /** Whether the job is started. */
-  readonly isActive?: boolean;
-  /** The same before version 4 of `cron`. */
-  readonly running?: boolean;
-  /** When it last fired. */
-  readonly lastExecution?: Date | null;
-}
+import type { LockRunner } from '../running/lock-runner.js';
+import type { CronJobLike, LocalView, TaskJob } from './task-job.js';
 
 /** The pauses between checks while a tick isn't settled. The longest bounds the time to recover. */
 const PAUSES = { initialMs: 500, maxMs: 5_000 };
 
-/** How long after a tick the watch steps in, in ms. Normally, the job has fired by then. */
+/** How long after a tick the record is checked, in ms. Normally, some node has started the tick by then. */
 const AFTER_TICK_MS = 500;
 
 /** What a watch needs from its task. */
 export interface Watched {
-  /** Shared by all tasks of a client. */
-  readonly lanes: Lanes;
-  job(): CronJobLike | undefined;
-  /** Does what is due. Resolves to whether there's nothing more to do until the next tick. */
-  check(view: LocalView): Promise<boolean>;
-  failed(error: unknown): void;
-  isOver(): boolean;
+  readonly job: TaskJob;
+  /** Whether the task recovers ticks, and so has to notice a job that appears or starts later. */
+  readonly recovers: boolean;
+  findJob(): CronJobLike | undefined;
+  /**
+   * Does what is due. Resolves to whether there's nothing more to do until the next tick, and never rejects.
+   * @param view undefined without a job that is started.
+   */
+  check(view: LocalView | undefined): Promise<boolean>;
 }
 
 /**
@@ -39,82 +28,60 @@ export interface Watched {
  * knows the schedule, so there is nothing to ask the store in between.
  */
 export class TaskWatch {
-  private view: LocalView | undefined;
-  /** Since when this node has known the schedule, in ms since 1970. */
-  private knownSince = 0;
+  /** Whether it has stopped, because there is no job to follow. */
+  isIdle = false;
   /** When the next check is due, in ms since 1970; 0 for the next time the timer fires. */
   private dueAt = 0;
-  /** The upcoming tick; undefined until it's computed for the current schedule. */
-  private next: number | undefined;
+  private view: LocalView | undefined;
   private wokeAt = time.wallNow();
   private rounds = 0;
   private timer: NodeJS.Timeout | undefined;
 
-  constructor(private readonly task: Watched) {
+  constructor(
+    private readonly locks: LockRunner,
+    private readonly task: Watched,
+  ) {
     this.sleep(1);
   }
 
-  /** What this node has seen of a schedule. A changed schedule starts afresh. */
-  viewOf(cron: CronTimeLike): LocalView {
-    if (this.view?.cron === cron) return this.view;
-    this.knownSince = time.wallNow();
-    this.dueAt = 0;
-    this.next = undefined;
-    return (this.view = { cron, started: 0, stoppedAt: 0 });
-  }
-
-  /** The tick that the job has just fired for, however late a paused process is. Undefined if it hasn't just fired. */
-  firedTick(): number | undefined {
-    const { cronTime, lastExecution } = this.task.job() ?? {};
-    const firedAt = lastExecution?.getTime() ?? -Infinity;
-    if (!isCronTime(cronTime) || time.wallNow() - firedAt >= TICK_WINDOW_MS) return undefined;
-    this.viewOf(cronTime);
-    // An earlier tick can't be the reason: `runOnInit` fires a job too.
-    return lastTick(cronTime, this.knownSince, firedAt);
-  }
-
   /** Checks again soon. */
-  hurry(): void {
+  hurry(withinMs = AFTER_TICK_MS): void {
+    const isSoon = this.timer && this.dueAt === 0 && this.rounds === 0;
     this.dueAt = this.rounds = 0;
-    this.sleep(AFTER_TICK_MS);
+    this.isIdle = false;
+    if (!isSoon) this.sleep(withinMs);
   }
 
   private async wake(): Promise<void> {
-    if (this.task.isOver()) return;
-    try {
-      await this.task.lanes.run(async () => this.look());
-    } catch (error) {
-      this.dueAt = 0;
-      this.task.failed(error);
-    }
-    if (this.dueAt > 0) this.rounds = 0;
+    const { locks, task } = this;
+    this.timer = undefined;
+    await locks.tasks.turns.next();
+    if (locks.engine.isShuttingDown) return;
+    if (!locks.tasks.isStarting) await this.look();
+    // It has been told to hurry meanwhile.
+    if (this.timer) return;
+    const isSettled = this.dueAt > 0;
+    this.isIdle = isSettled && !this.view && !task.recovers;
+    if (this.isIdle) return;
+    if (isSettled && this.view) this.rounds = 0;
+    const pauseMs = isSettled && this.view ? PAUSES.maxMs : backoffDelay(this.rounds++, PAUSES);
     // An idle watch wakes too, without a command: the job may have been stopped or given another schedule.
-    this.sleep(
-      this.dueAt > 0 ? Math.min(PAUSES.maxMs, this.dueAt - time.wallNow()) : backoffDelay(this.rounds++, PAUSES),
-    );
+    const now = time.wallNow();
+    const times = [this.dueAt, task.job.view?.next ?? 0].filter((at) => at > this.wokeAt);
+    this.sleep(Math.min(pauseMs, ...times.map((at) => at - now)));
   }
 
   private async look(): Promise<void> {
+    const { task } = this;
     const [before, now] = [this.wokeAt, time.wallNow()];
     this.wokeAt = now;
-    const job = this.task.job();
-    if (!isCronTime(job?.cronTime)) {
-      this.dueAt = 0;
-      return;
-    }
-    const view = this.viewOf(job.cronTime);
-    const hasPassed = this.next !== undefined && this.next <= now;
-    if (this.next === undefined || hasPassed || now < before) this.next = nextTick(view.cron, now);
-    const { next } = this;
-    // A job for a single date stops by itself when it fires.
-    if ((job.isActive ?? job.running) === false && !(view.cron.realDate && job.lastExecution)) {
-      if (hasPassed) view.stoppedAt = now;
-      view.fired = undefined;
-      this.dueAt = next - now <= PAUSES.maxMs ? next : 0;
-    } else if (now >= this.dueAt || now < before) {
-      this.dueAt = 0;
-      if (await this.task.check(view)) this.dueAt = next + AFTER_TICK_MS;
-    }
+    const view = task.job.seeActive(task.findJob());
+    const hasChanged = view !== this.view || now < before;
+    this.view = view;
+    if (!hasChanged && now < this.dueAt) return;
+    const dueAt = (view?.next ?? Infinity) + AFTER_TICK_MS;
+    this.dueAt = dueAt;
+    if (!(await task.check(view))) this.dueAt = 0;
   }
 
   private sleep(ms: number): void {

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import type { LockClient } from '../../client/lock-client.js';
-import { TASK_PREFIX } from '../../client/tasks/scheduled-task.js';
+import { TASK_PREFIX } from '../../client/tasks/task-keys.js';
 import type {
   Acquired,
   AcquireTelemetry,

@@ -1,6 +1,6 @@
 import type { TraceStore } from '../../store/lock-store.js';
 import type { TaskRow, TaskRun } from '../frames.js';
-import { historyKey, KEPT_MS, KEPT_RUNS, lastSuccessOf, parseHistory } from '../../client/tasks/task-record.js';
+import { KEPT_MS, KEPT_RUNS, parseHistory } from '../../client/tasks/task-record.js';
 import type { TaskHistory } from '../../shared/telemetry.js';
 
 /** How many tasks are remembered. Their names may come from the data of an application. */
@@ -31,9 +31,9 @@ export class TaskLog {
   /** There is such a task, which may not have run in this process yet. */
   async knows(key: string): Promise<void> {
     const log = this.of(key);
-    const text = await this.store.readTrace?.(historyKey(key));
-    log.runs = latestOf([...log.runs, ...parseHistory(text)], KEPT_RUNS);
-    log.lastSuccess ??= lastSuccessOf(log.runs);
+    const text = await this.store.readTrace?.(`${key}:runs`);
+    log.runs = latestOf([...log.runs, ...(parseHistory(text)?.runs ?? [])], KEPT_RUNS);
+    log.lastSuccess ??= parseHistory(text)?.lastSuccess;
   }
 
   /** The task keeps its own record, which takes the place of this log. */
@@ -75,7 +75,7 @@ export class TaskLog {
     if (Date.now() - log.writtenAt < WRITTEN_EVERY_MS) return;
     log.writtenAt = Date.now();
     const text = JSON.stringify(log.runs);
-    this.store.keepTrace?.({ key: historyKey(key), text, keepMs: KEPT_MS }).catch(() => undefined);
+    this.store.keepTrace?.({ key: `${key}:runs`, text, keepMs: KEPT_MS }).catch(() => undefined);
   }
 
   private of(key: string): Log {

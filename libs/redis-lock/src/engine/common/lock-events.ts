@@ -45,12 +45,12 @@ export interface LockEvents {
   /**
    * This node skipped a run of a scheduled task, because another one has it or because Redis was unreachable; `code`
    * says which. `tick` is the tick that was already taken, in ms since 1970, or undefined if an earlier run still holds
-   * the lock.
+   * the lock. A paused task is skipped with `LOCK_BUSY` and `paused`.
    */
-  skipped: [LockEvent & { readonly code: LockErrorCode; readonly tick: number | undefined }];
+  skipped: [LockEvent & { readonly code: LockErrorCode; readonly tick: number | undefined; readonly paused?: true }];
   /**
-   * No node started the ticks from `firstTick` to `tick`, and none will. `count` stops at 100. Like `abandoned` and
-   * `exhausted`, it's emitted on one node, for tasks with `catchUp` or `attempts`.
+   * No node started the ticks from `firstTick` to `tick`, and none will. `count` stops at 100. Like `exhausted`, it's
+   * emitted on one node, for tasks with `catchUp` or `attempts`.
    */
   missed: [LockEvent & { readonly tick: number; readonly firstTick: number; readonly count: number }];
   /** The node that ran this attempt at a tick died or lost its lock. */

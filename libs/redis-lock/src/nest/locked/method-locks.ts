@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import { LockKey } from '../../client/key/lock-key.js';
-import type { ScheduledTask } from '../../client/tasks/scheduled-task.js';
+import type { TaskDefinition } from '../../client/tasks/task-definition.js';
 import type { LockService } from '../service/lock.service.js';
 import type { DecoratedMethod } from './decorated-method.js';
 
@@ -21,7 +21,7 @@ export interface MethodLock {
   /** Whether class defaults apply to it. */
   readonly hasClassDefaults: boolean;
   /** The scheduled task, if it's the lock of one. */
-  readonly task?: ScheduledTask;
+  readonly task?: TaskDefinition;
   /** What runs instead of the original method; absent if an interceptor does the locking. */
   readonly call?: LockedCall;
 }

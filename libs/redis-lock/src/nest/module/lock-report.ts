@@ -9,14 +9,13 @@ import type { LockService } from '../service/lock.service.js';
 import { callerWithoutInterceptors } from '../locked/without-interceptors.js';
 import { sharedResultWarnings } from '../idempotent/shared-results.js';
 import { isMock } from '../service/mocked-service.js';
-import { isScheduled } from '../schedule/schedule.js';
 
 /** The decorators that work through an interceptor. */
 const INTERCEPTORS = ['@LockedHandler', '@IdempotentHandler'];
 
 /**
  * Logs at startup, at debug level, which methods are locked, with their keys and options, and tells the telemetry. Logs a warning for methods
- * that Nest calls without the interceptor that would lock them, and for tasks without a schedule.
+ * that Nest calls without the interceptor that would lock them.
  */
 export class LockReport {
   private readonly logger = new Logger('RedisLock');
@@ -41,13 +40,6 @@ export class LockReport {
           for (const doubt of lock.doubts ?? []) warnings.warn('PARAMETER_RENAMED', doubt, { once: doubt });
           const isTask = lock.task !== undefined;
           const options: LockOptions = lock.options;
-          if (isTask && !options.minHold && !isScheduled(type.prototype as object, name)) {
-            warnings.warn(
-              'TASK_NOT_SCHEDULED',
-              `${placeOf(lock.decorator, type, name)}: the method has no @Cron, @Interval or @Timeout, so several nodes can run it ` +
-                'for the same tick. Move @CronLocked to the scheduled method, or set "minHold".',
-            );
-          }
           const mode = options.mode ?? (options.permits === undefined ? 'lock' : 'semaphore');
           for (const template of templatesOf(lock, lockDefaultsOf(type)))
             this.locks.engine.monitor.expect({ template, mode, isTask });

@@ -1,11 +1,11 @@
-import { ScheduledTask } from '../../client/tasks/scheduled-task.js';
+import { TaskDefinition } from '../../client/tasks/task-definition.js';
 import { findTask } from '../../client/tasks/current-task.js';
 import { promiseOf } from '../locked/locked-kinds.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/locked-method.js';
 import { overrides } from '../locked/method-locks.js';
 import { checkOptions, type LockedDecorator, type LockedOptions } from '../locked/locked.decorator.js';
-import { tickNow } from './cron-times.js';
+import { isMock } from '../service/mocked-service.js';
 import { RECOVERY_OPTIONS, type TaskOptions } from '../../client/tasks/task-options.js';
 import { TaskMethod } from './task-method.js';
 
@@ -20,11 +20,11 @@ export interface CronLockedOptions extends TaskOptions, Pick<LockedOptions, 'ins
  * - `@Cron`: one run per tick, however short the work, as long as the nodes' clocks are less than a minute apart.
  * - `@Interval`: one run in nine tenths of the period. There's no common tick, because every node counts from its own
  *   start.
- * - `@Timeout`: one node at a time. The task is due once on every node that starts. With `minHold`, nodes that start
- *   within that time skip it.
+ * - `@Timeout`: due on every node that starts. With `minHold`, nodes that start within that time skip it. With `wait`,
+ *   they run it in turn.
  *
- * If you call the method yourself within a minute after a tick, the call belongs to that tick. Otherwise, it runs
- * unless the task is already running. `LockService.runTask` runs it at any time, and tells you whether it ran.
+ * To run the task outside its schedule, use `LockService.runTask`. If you call the method yourself, the call may count
+ * as the last tick and be skipped, which logs a warning.
  *
  * With `catchUp`, a tick that no node started runs late. With `attempts`, a run that throws or whose node dies is retried.
  *
@@ -44,7 +44,7 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
     const method = decoratedMethod('@CronLocked', target, property, descriptor);
     const { called, where } = method;
     const { instance, ...checked } = checkOptions(options, where, ['instance', ...RECOVERY_OPTIONS], 'task');
-    const task = new ScheduledTask(name, checked, where);
+    const task = new TaskDefinition(name, checked, where);
     lockMethod(method, {
       key: task.key.text,
       options: task.options,
@@ -55,10 +55,8 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
         const work = async (): Promise<unknown> => promiseOf(call, called);
         // `super.method()` in an override is part of the run that the override has started.
         if (findTask()?.name === name && overrides(self, property, prototype)) return work();
-        // A job can fire while it's being created. Its schedule is registered right after that.
-        await Promise.resolve();
-        const due = tickNow(locks, self, property);
-        return TaskMethod.of(locks, task)?.call(due, work) ?? task.call(locks, called, due, work);
+        if (isMock(locks)) return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), work);
+        return TaskMethod.of(locks, task, Object.getPrototypeOf(self) as object, property).call(work);
       },
     });
   };

@@ -4,6 +4,8 @@ import 'reflect-metadata';
 const CRON = 'SCHEDULE_CRON_OPTIONS';
 const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';
 const TIMEOUT = 'SCHEDULE_TIMEOUT_OPTIONS';
+const TYPE = 'SCHEDULER_TYPE';
+const CRON_TYPE = 1;
 
 /** What was passed to `@Cron`. */
 export interface CronMetadata {
@@ -16,21 +18,22 @@ export interface CronMetadata {
 }
 
 /** When a method is due. */
-export interface Schedule {
-  readonly cron: CronMetadata | undefined;
-  readonly intervalMs: number | undefined;
+export interface MethodSchedule {
+  /** Undefined if @nestjs/schedule doesn't call the method. */
+  readonly decorator?: '@Cron' | '@Interval' | '@Timeout';
+  readonly cron?: CronMetadata;
+  readonly intervalMs?: number | undefined;
 }
 
-/** What `@Cron` and `@Interval` say about a method, whether they're above or below this library's decorators. */
-export function scheduleOf(target: object, name: PropertyKey): Schedule {
+/** What the decorators of @nestjs/schedule say about a method, whether they're above or below this library's. */
+export function scheduleOf(target: object, name: PropertyKey): MethodSchedule {
   const method: unknown = Reflect.get(target, name);
-  if (typeof method !== 'function') return { cron: undefined, intervalMs: undefined };
+  if (typeof method !== 'function') return {};
+  const cron = Reflect.getMetadata(CRON, method) as CronMetadata | undefined;
   const interval = Reflect.getMetadata(INTERVAL, method) as { timeout?: number } | undefined;
-  return { cron: Reflect.getMetadata(CRON, method) as CronMetadata | undefined, intervalMs: interval?.timeout };
-}
-
-/** Whether @nestjs/schedule calls a method itself. */
-export function isScheduled(target: object, name: PropertyKey): boolean {
-  const method: unknown = Reflect.get(target, name);
-  return typeof method === 'function' && [CRON, INTERVAL, TIMEOUT].some((key) => Reflect.hasMetadata(key, method));
+  // Of several decorators on one method, the scheduler follows only the topmost.
+  const type: unknown = Reflect.getMetadata(TYPE, method);
+  if (cron && (type === CRON_TYPE || !interval)) return { decorator: '@Cron', cron };
+  if (interval) return { decorator: '@Interval', intervalMs: interval.timeout };
+  return Reflect.hasMetadata(TIMEOUT, method) ? { decorator: '@Timeout' } : {};
 }

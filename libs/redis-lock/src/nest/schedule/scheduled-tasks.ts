@@ -1,35 +1,22 @@
 import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { methodName } from '../locked/decorated-method.js';
-import { methodLocksOf } from '../locked/method-locks.js';
-import { scheduleOf, type Schedule } from './schedule.js';
-import { shortestPeriod } from '../../client/tasks/guarded-task.js';
-import type { ScheduledTask } from '../../client/tasks/scheduled-task.js';
-import { CronTimes, cronTimesOf } from './cron-times.js';
-import { classesIn, providersIn } from '../service/classes-in.js';
-import type { LockService } from '../service/lock.service.js';
+import { isCronTime, Schedule } from '../../client/tasks/schedule.js';
+import type { CronJobLike } from '../../client/tasks/task-job.js';
 import { needsCron } from '../../client/tasks/task-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { isMock } from '../service/mocked-service.js';
-import { TaskMethod } from './task-method.js';
-import type { CronJobLike } from '../../client/tasks/task-watch.js';
+import { time } from '../../shared/time.js';
 import { injectedService } from '../locked/locked-method.js';
+import { methodLocksOf } from '../locked/method-locks.js';
+import { classesIn, providersIn } from '../service/classes-in.js';
+import type { LockService } from '../service/lock.service.js';
+import { isMock } from '../service/mocked-service.js';
+import { CronJobs, cronJobsOf } from './cron-jobs.js';
+import { TaskMethod } from './task-method.js';
 
-interface Task {
-  readonly task: ScheduledTask;
-  /** `Jobs.report`. */
-  readonly method: string;
-  readonly schedule: Schedule;
-  readonly type: Type;
-  readonly name: PropertyKey;
-}
-
-/**
- * Lets the locks of an instance know when its scheduled tasks are due. Logs a warning at startup if a task's name or
- * `minHold` looks like a mistake.
- */
+/** Registers the `@CronLocked` methods of an instance, and checks at startup that they can run as their author means. */
 export class ScheduledTasks {
-  private readonly times: CronTimes;
+  private readonly jobs: CronJobs;
+  private readonly methods: TaskMethod[] = [];
 
   constructor(
     private readonly modules: ModulesContainer,
@@ -37,62 +24,80 @@ export class ScheduledTasks {
     /** The name of the instance. */
     private readonly instance: string | undefined,
   ) {
-    this.times = new CronTimes(modules);
-    cronTimesOf.set(locks, this.times);
+    this.jobs = new CronJobs(modules);
+    cronJobsOf.set(locks, this.jobs);
+    if (!isMock(locks)) locks.tasks.findJob = (name): CronJobLike | undefined => this.jobs.named(name);
   }
 
-  /** @throws LockArgumentError */
+  /** @throws LockArgumentError, LockWarningError */
   start(): void {
-    if (isMock(this.locks)) return;
-    this.locks.tasks.findJob = (name): CronJobLike | undefined => this.times.jobNamed(name);
-    for (const task of this.tasks()) this.register(task);
-  }
-
-  /**
-   * Call it once @nestjs/schedule has created its jobs.
-   * @throws LockWarningError
-   */
-  checkPeriods(): void {
-    if (isMock(this.locks)) return;
-    for (const { task, method, schedule } of this.tasks()) {
-      const time = schedule.cron && this.times.of(schedule.cron);
-      const periods = [schedule.intervalMs, time && shortestPeriod(time)];
-      const tooLong = periods.map((ms) => task.warnOfSkippedTicks(this.locks.warnings, method, ms)).find(Boolean);
-      if (tooLong) throw tooLong;
+    const { locks, modules, instance } = this;
+    if (isMock(locks)) return;
+    for (const type of classesIn(modules)) {
+      for (const [name, own] of methodLocksOf(type)) {
+        for (const task of own.flatMap((lock) => (lock.instance === instance && lock.task) || [])) {
+          const singletons = this.singletonsOf(type);
+          // Modules that aren't global can each have a service of the same name.
+          const owner = singletons.find((each) => (injectedService(each, instance) ?? locks) === locks);
+          if (!owner && singletons.length > 0) continue;
+          const method = TaskMethod.of(locks, task, type.prototype as object, name);
+          method.register(owner);
+          this.methods.push(method);
+        }
+      }
     }
   }
 
-  private register({ task, method, schedule: { cron }, type, name }: Task): void {
-    if (task.recovery && !cron) throw new LockArgumentError(needsCron(method), task.key.text);
-    const singletons = this.singletonsOf(type);
-    // Modules that aren't global can each have a service of the same name.
-    const owner = singletons.find((each) => (injectedService(each, this.instance) ?? this.locks) === this.locks);
-    if (!owner && singletons.length > 0) return;
-    let isDelayed = Boolean(cron?.initialDelay) && !cron?.disabled;
-    const job = (): CronJobLike | undefined => {
-      const found = cron && this.times.jobOf(cron);
-      // A job in its initial delay isn't stopped: its ticks are missed, like those before the node started.
-      isDelayed &&= !(found?.isActive ?? found?.running);
-      return isDelayed ? undefined : found;
-    };
-    TaskMethod.register(this.locks, task, { called: method, job, name, owner });
+  /**
+   * Call it once the application has created its jobs.
+   * @throws LockArgumentError, LockWarningError
+   */
+  checkSchedules(): void {
+    const { locks, methods, jobs } = this;
+    if (isMock(locks)) return;
+    // A task of `guard` may have looked for its job before that was there.
+    for (const task of locks.tasks.all()) task.refresh();
+    if (methods.length === 0) return;
+    const { warnings } = locks;
+    for (const method of methods) this.checkSchedule(method);
+    jobs.checkMembers(warnings);
+    const waiting = methods.filter(({ schedule }) => schedule.decorator).map(({ called }) => called);
+    if (jobs.hasScheduler || waiting.length === 0) return;
+    warnings.warn(
+      'TASK_NOT_SCHEDULED',
+      `${waiting.join(', ')} will never run here, because no module imports ScheduleModule.forRoot() from ` +
+        '@nestjs/schedule. To keep tasks off a node on purpose, import it with { cronJobs: false, intervals: false, timeouts: false }.',
+    );
+  }
+
+  private checkSchedule(method: TaskMethod): void {
+    const { task, called, schedule } = method;
+    const { warnings } = this.locks;
+    const cron = method.job()?.cronTime;
+    if (task.recovery && !schedule.cron && !cron) throw new LockArgumentError(needsCron(called), task.key.text);
+    const shortestPeriod = (): number | undefined =>
+      isCronTime(cron) ? Schedule.of(cron).shortestPeriod(time.wallNow()) : schedule.intervalMs;
+    const tooLong = task.warnOfSkippedTicks(warnings, called, shortestPeriod);
+    if (tooLong) throw tooLong;
+    if (task.options.minHold !== undefined || cron) return;
+    if (!schedule.decorator) {
+      warnings.warn(
+        'TASK_NOT_SCHEDULED',
+        `@CronLocked on ${called}: the method has no @Cron, @Interval or @Timeout, so several nodes can run it ` +
+          'for the same tick. Move @CronLocked to the scheduled method, or set "minHold".',
+      );
+    } else if (schedule.decorator === '@Timeout' && task.waitMs === 0) {
+      warnings.warn(
+        'TASK_NOT_SCHEDULED',
+        `@CronLocked on ${called}: @Timeout is due on every node that starts, so it's chance how many of them run it. ` +
+          'Set "minHold" to run it once per deployment, or "wait" to run it on each node in turn.',
+      );
+    }
   }
 
   private singletonsOf(type: Type): object[] {
     return [...providersIn(this.modules)]
       .filter(([its, wrapper]) => its === type && wrapper.isDependencyTreeStatic() && !wrapper.isTransient)
       .map(([, { instance }]) => instance as object);
-  }
-
-  private *tasks(): Generator<Task> {
-    for (const type of classesIn(this.modules)) {
-      for (const [name, locks] of methodLocksOf(type)) {
-        for (const { task, instance } of locks) {
-          if (!task || instance !== this.instance) continue;
-          const schedule = scheduleOf(type.prototype as object, name);
-          yield { task, method: methodName(type, name), schedule, type, name };
-        }
-      }
-    }
   }
 }

@@ -1,61 +1,110 @@
 import { currentTask, findTask, runsByLock, type CurrentTask } from '../../client/tasks/current-task.js';
-import { RegisteredTask } from '../../client/tasks/registered-task.js';
-import type { ScheduledTask } from '../../client/tasks/scheduled-task.js';
-import type { TaskSource } from '../../client/tasks/recorded-task.js';
-import type { ScheduledCall } from '../../client/tasks/tick.js';
+import type { TaskDefinition } from '../../client/tasks/task-definition.js';
+import type { CronJobLike } from '../../client/tasks/task-job.js';
+import { TaskRunner } from '../../client/tasks/task-runner.js';
 import { markReturn } from '../../engine/holding/after-commit.js';
 import { findScope } from '../../engine/holding/scope.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import { methodName } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
+import { cronJobsOf } from './cron-jobs.js';
+import { scheduleOf, type MethodSchedule } from './schedule.js';
 
-interface MethodSource extends Omit<TaskSource, 'work'> {
-  /** The provider; undefined if it has no single instance. */
-  readonly owner: object | undefined;
-  readonly name: PropertyKey;
-}
+/** The runs that the library has started, each with the method's own result once the call has reached it. */
+const started = new WeakMap<CurrentTask, Promise<unknown> | undefined>();
 
-/** A `@CronLocked` method of a running application. */
+/** A `@CronLocked` method of one class, with one lock service. */
 export class TaskMethod {
-  private static readonly all = new WeakMap<LockService, Map<ScheduledTask, TaskMethod>>();
-  private readonly registered: RegisteredTask;
-  /** The runs that the library has started, each with the method's own result once the call has reached it. */
-  private readonly started: WeakMap<CurrentTask, Promise<unknown> | undefined>;
+  private static readonly all = new WeakMap<LockService, Map<TaskDefinition, Map<object, TaskMethod>>>();
+  /** `Jobs.report`. */
+  readonly called: string;
+  readonly schedule: MethodSchedule;
+  private readonly runner: TaskRunner;
+  private owner: object | undefined;
+  private isDelayed: boolean;
+  /** When the method was last called, or else a time before its timer was set, on the monotonic clock. */
+  private calledAt: number;
 
-  private constructor(locks: LockService, task: ScheduledTask, source: MethodSource) {
-    // Subclasses that inherit the method share its task, and their calls all reach the last one.
-    this.started = TaskMethod.of(locks, task)?.started ?? new WeakMap();
-    this.registered = new RegisteredTask(locks, task, {
-      ...source,
-      work: async (): Promise<unknown> => this.invoke(source),
+  private constructor(
+    private readonly locks: LockService,
+    readonly task: TaskDefinition,
+    prototype: object,
+    private readonly name: PropertyKey,
+  ) {
+    this.called = methodName(prototype, name);
+    this.schedule = scheduleOf(prototype, name);
+    const { cron, intervalMs } = this.schedule;
+    this.isDelayed = Boolean(cron?.initialDelay) && !cron?.disabled;
+    this.calledAt = cronJobsOf.get(locks)?.createdAt ?? -Infinity;
+    const job = (): CronJobLike | undefined => {
+      const found = this.job();
+      // A job in its initial delay isn't stopped: its ticks are missed, like those before the node started.
+      this.isDelayed &&= !(found?.isActive ?? found?.running);
+      return this.isDelayed && task.recovery ? undefined : found;
+    };
+    this.runner = new TaskRunner(locks, task, {
+      called: this.called,
+      job,
+      intervalMs,
+      work: async () => this.invoke(),
     });
   }
 
-  /** @throws LockArgumentError if the store doesn't support the task's options. */
-  static register(locks: LockService, task: ScheduledTask, source: MethodSource): void {
-    const methods = TaskMethod.all.get(locks) ?? new Map<ScheduledTask, TaskMethod>();
-    TaskMethod.all.set(locks, methods.set(task, new TaskMethod(locks, task, source)));
+  static of(locks: LockService, task: TaskDefinition, prototype: object, name: PropertyKey): TaskMethod {
+    const tasks = TaskMethod.all.get(locks) ?? new Map<TaskDefinition, Map<object, TaskMethod>>();
+    const methods = tasks.get(task) ?? new Map<object, TaskMethod>();
+    const method = methods.get(prototype) ?? new TaskMethod(locks, task, prototype, name);
+    TaskMethod.all.set(locks, tasks.set(task, methods.set(prototype, method)));
+    return method;
   }
 
-  /** Undefined until the application has started, and outside an application. */
-  static of(locks: LockService, task: ScheduledTask): TaskMethod | undefined {
-    return TaskMethod.all.get(locks)?.get(task);
+  /**
+   * @param owner the provider; undefined if it has no single instance.
+   * @throws LockArgumentError if the store doesn't support the task's options, LockWarningError.
+   */
+  register(owner: object | undefined): void {
+    this.owner = owner;
+    this.runner.register();
+  }
+
+  /** The job of `@Cron`. A method without a schedule may have one that the application registers under the task's name. */
+  job(): CronJobLike | undefined {
+    const { cron, intervalMs } = this.schedule;
+    const jobs = cronJobsOf.get(this.locks);
+    if (cron) return jobs?.of(cron);
+    return intervalMs === undefined ? jobs?.named(this.task.name) : undefined;
   }
 
   /** Handles a call of the method. One that the library has made already has the lock. */
-  async call(call: ScheduledCall, work: () => Promise<unknown>): Promise<unknown> {
+  async call(work: () => Promise<unknown>): Promise<unknown> {
     const run = findTask();
-    if (!run || !this.started.has(run) || this.started.get(run)) return this.registered.call(call, work);
+    if (run?.name !== this.task.name || !started.has(run) || started.get(run)) {
+      // A job can fire while it's being created. It's registered right after that.
+      await Promise.resolve();
+      const { cron } = this.schedule;
+      const job = this.job() ?? (cron && cronJobsOf.get(this.locks)?.standInFor(cron));
+      return this.runner.call(work, job, this.isEarly());
+    }
     const scope = findScope(({ handle }) => runsByLock.get(handle) === run);
     // A transaction decorator above this one commits later, and one above that may swallow its failure.
     const result = Promise.resolve()
       .then(work)
       .finally(() => scope && markReturn(scope));
-    this.started.set(run, result);
+    started.set(run, result);
     return result;
   }
 
+  /** Whether a call follows the last one too soon for both to come from the timer of `@Interval`. */
+  private isEarly(): boolean {
+    const [before, now] = [this.calledAt, time.now()];
+    this.calledAt = now;
+    return now - before < (this.schedule.intervalMs ?? 0) / 2;
+  }
+
   /** Calls the method as the scheduler would, through the decorators above `@CronLocked` too. */
-  private async invoke({ owner, name, called }: MethodSource): Promise<unknown> {
+  private async invoke(): Promise<unknown> {
+    const { owner, name, called } = this;
     if (!owner) {
       throw new LockArgumentError(
         `runTask can't call ${called}, because its provider isn't a singleton. Call the method instead.`,
@@ -63,9 +112,9 @@ export class TaskMethod {
       );
     }
     const run = currentTask();
-    this.started.set(run, undefined);
+    started.set(run, undefined);
     const result: unknown = await (Reflect.get(owner, name) as () => unknown).call(owner);
-    if (!this.started.get(run)) {
+    if (!started.get(run)) {
       throw new LockArgumentError(
         `${called} did not run, because a decorator above @CronLocked did not pass the call on. Move that decorator ` +
           'below @CronLocked. To keep the task off some nodes, use the "disabled" option of @Cron.',
@@ -73,7 +122,7 @@ export class TaskMethod {
       );
     }
     // One of those decorators may have swallowed the error.
-    await this.started.get(run);
+    await started.get(run);
     return result;
   }
 }

@@ -17,6 +17,10 @@ export class KeptValues<Value> {
     return entry && entry.endsAt > leaseNow() ? entry.value : undefined;
   }
 
+  keys(): Iterable<string> {
+    return this.entries.keys();
+  }
+
   /** Replaces any earlier value. */
   put(key: string, value: Value, keepMs: number): void {
     time.clearTimeout(this.entries.get(key)?.timer);

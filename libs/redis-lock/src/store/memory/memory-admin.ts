@@ -22,6 +22,7 @@ interface MemoryAdminParts {
   readonly queues: MemoryQueues;
   readonly shares: MemoryShares;
   readonly inboxes: MemoryInboxes;
+  readonly storedKeys: () => Iterable<string>;
   /** Grants a free plain lock to the next member in the queue. */
   readonly grantNext: (key: string) => void;
 }
@@ -34,17 +35,13 @@ export class MemoryAdmin implements LockAdmin {
     return this.look(key);
   }
 
-  /** In the order of the keys, so that the last one says where to continue. */
-  async list({ match = '*', limit, cursor }: ListCommand): Promise<ListReply> {
-    const [after] = cursor === undefined ? [] : readCursor(cursor, (parts) => parts.length === 1);
-    const keys = [...new Set([...this.parts.holds.keys(), ...this.parts.shares.keys()])].sort();
-    const found = keys.filter((key) => (after === undefined || key > after) && matchesGlob(key, match));
-    const page = found.slice(0, limit);
-    const last = found.length > limit ? page.at(-1) : undefined;
-    return {
-      locks: page.map((key) => this.look(key)),
-      cursor: last === undefined ? undefined : cursorOf([last]),
-    };
+  async list(command: ListCommand): Promise<ListReply> {
+    const { keys, cursor } = pageOf([...this.parts.holds.keys(), ...this.parts.shares.keys()], command);
+    return { locks: keys.map((key) => this.look(key)), cursor };
+  }
+
+  async listStored(command: ListCommand): Promise<Page> {
+    return pageOf(this.parts.storedKeys(), command);
   }
 
   async force(command: ForceCommand): Promise<ForceReply> {
@@ -90,6 +87,22 @@ export class MemoryAdmin implements LockAdmin {
       })),
     };
   }
+}
+
+interface Page {
+  readonly keys: string[];
+  readonly cursor: string | undefined;
+}
+
+/** In the order of the keys, so that the last one says where to continue. */
+function pageOf(all: Iterable<string>, { match = '*', limit, cursor }: ListCommand): Page {
+  const [after] = cursor === undefined ? [] : readCursor(cursor, (parts) => parts.length === 1);
+  const found = [...new Set(all)]
+    .sort()
+    .filter((key) => (after === undefined || key > after) && matchesGlob(key, match));
+  const keys = found.slice(0, limit);
+  const last = found.length > limit ? keys.at(-1) : undefined;
+  return { keys, cursor: last === undefined ? undefined : cursorOf([last]) };
 }
 
 function describeHold(hold: StoredHold | undefined): Pick<LockDescription, 'holders' | 'restMs' | 'handedOff'> {

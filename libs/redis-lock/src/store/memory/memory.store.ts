@@ -60,6 +60,7 @@ export class MemoryLockStore implements LockStore {
     queues: this.queues,
     shares: this.shares,
     inboxes: this.inboxes,
+    storedKeys: () => this.kept.keys(),
     grantNext: (key) => this.grantNext(key),
   });
 

@@ -19,6 +19,12 @@ export interface LockAdmin {
   list(command: ListCommand): Promise<ListReply>;
 
   /**
+   * Like {@link list}, for the keys that have a stored result or a trace. A key may come twice. `listTasks` needs it.
+   * @throws LockArgumentError for a cursor that isn't from an earlier page.
+   */
+  listStored?(command: ListCommand): Promise<{ readonly keys: readonly string[]; readonly cursor: string | undefined }>;
+
+  /**
    * Takes the lock away from its holders, or from one member, and grants it to the next in the queue in the same step.
    * The inbox of each member that loses something hears about it (`forced`), if it's open.
    */

@@ -1,6 +1,6 @@
 /** The optional part of a store that keeps the results of idempotent calls and the records of scheduled tasks. */
 export interface ResultStore {
-  /** Needed for idempotent calls, and for tasks with `catchUp` or `attempts`. */
+  /** Needed for idempotent calls, and for the records of tasks: `catchUp`, `attempts`, `listTasks` and `pauseTask`. */
   readonly answers?: LockAnswers;
 }
 

@@ -2,7 +2,7 @@ import type { LockAdmin, ForceCommand, ForceReply, ListCommand, ListReply, LockD
 import { isAboutForeign } from './connection/foreign-keys.js';
 import type { Keeper } from './connection/redis-connection.js';
 import type { Servers } from './connection/servers.js';
-import { nextLocks } from './listing/lock-names.js';
+import { nextLocks, type NamedLocks } from './listing/lock-names.js';
 import { tellAgain, withListeners, type Inboxes } from './notices.js';
 import { namesOf, physicalKey } from './physical-key.js';
 import { describeAllScript, describeScript, type NodeDescription } from './scripts/describe.js';
@@ -38,11 +38,8 @@ export class RedisAdmin implements LockAdmin {
   }
 
   async list(command: ListCommand): Promise<ListReply> {
-    const { servers, prefix, commandTimeoutMs } = this.parts;
-    const { match = '*' } = command;
-    if (this.keepers.length === 0) await servers.untilReady(match, commandTimeoutMs, physicalKey(prefix, match));
-    const byName = new Map(this.keepers.map(({ name, server }) => [name, server]));
-    const { keys, cursor, scans } = await nextLocks(byName, prefix, command);
+    const { servers, prefix } = this.parts;
+    const { keys, cursor, scans } = await nextLocks(await this.serversByName(command), prefix, command);
     const found = await Promise.all(batchesOf(keys).map(async (batch) => this.describeAll(batch)));
     const described = servers.isOne ? batchesOf(keys).length : keys.length;
     const listeners = found.flat().some(({ queued }) => queued > 0) ? this.keepers.length : 0;
@@ -51,6 +48,10 @@ export class RedisAdmin implements LockAdmin {
       cursor,
       commands: scans + described + listeners,
     };
+  }
+
+  async listStored(command: ListCommand): Promise<Pick<NamedLocks, 'keys' | 'cursor'>> {
+    return nextLocks(await this.serversByName(command), this.parts.prefix, command, ['answer', 'trace']);
   }
 
   async force({ key, member = '', by }: ForceCommand): Promise<ForceReply> {
@@ -63,6 +64,12 @@ export class RedisAdmin implements LockAdmin {
     const removed = taken.wasQueued ? [member] : [];
     await Promise.all(removed.map(async (who) => tell(who, true)));
     return { released: await Promise.all(released), removed, limit: taken.limit, reopened: taken.reopened };
+  }
+
+  private async serversByName({ match = '*' }: ListCommand): Promise<Map<string, Keeper['server']>> {
+    const { servers, prefix, commandTimeoutMs } = this.parts;
+    if (this.keepers.length === 0) await servers.untilReady(match, commandTimeoutMs, physicalKey(prefix, match));
+    return new Map(this.keepers.map(({ name, server }) => [name, server]));
   }
 
   private get inboxes(): Inboxes {

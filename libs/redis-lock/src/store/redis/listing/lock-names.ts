@@ -1,6 +1,6 @@
 import type { ListCommand } from '../../lock-store.js';
 import type { RedisConnection } from '../connection/redis-connection.js';
-import { escape, keyOf, physicalKey } from '../physical-key.js';
+import { escape, keyOf, partOf, physicalKey } from '../physical-key.js';
 import { literalIn, matchesGlob } from '../../../shared/glob.js';
 import { fromPosition, toPosition, type Position } from './position.js';
 
@@ -15,6 +15,8 @@ export interface NamedLocks {
   readonly scans: number;
 }
 
+type Part = Parameters<typeof partOf>[1];
+
 /** How many keys of Redis one SCAN looks at. That takes well under a millisecond. */
 const SCANNED = 500;
 
@@ -23,18 +25,20 @@ const NO_SCAN = 'this user may not run SCAN, which is needed to list locks; gran
 /**
  * Finds the next locks, with one or a few SCANs of one server after another. What is locked all the time is found
  * exactly once, unless Redis resizes its table at that moment.
+ * @param parts finds the keys that have one of these parts, instead of those that are locked.
  * @throws LockArgumentError for an invalid cursor. LockUnavailableError if SCAN isn't allowed, or fails.
  */
 export async function nextLocks(
   servers: ReadonlyMap<string, RedisConnection>,
   prefix: string,
   { match = '*', limit, cursor }: ListCommand,
+  parts: readonly Part[] = ['lock'],
 ): Promise<NamedLocks> {
   const names = [...servers.keys()].sort();
   const from = cursor === undefined ? startOf(names[0] ?? '') : toPosition(cursor);
   const server = servers.get(from.server);
   const found =
-    from.left.length > 0 || !server ? { ...from, scans: 0 } : await scan(server, prefix, match, limit, from);
+    from.left.length > 0 || !server ? { ...from, scans: 0 } : await scan(server, prefix, match, limit, from, parts);
   const rest: Position = { ...found, left: found.left.slice(limit) };
   const following = names.find((name) => name > from.server);
   const isDone = rest.left.length === 0 && (rest.scan === undefined || !server);
@@ -54,15 +58,17 @@ async function scan(
   match: string,
   limit: number,
   from: Position,
+  parts: readonly Part[],
 ): Promise<Position & Pick<NamedLocks, 'scans'>> {
-  const like = `${prefix}:{*${escapeGlob(escape(literalIn(match)))}*}`;
+  const like = `${prefix}:{*${escapeGlob(escape(literalIn(match)))}*}${parts.includes('lock') ? '' : ':*'}`;
   for (let [count, scans] = [SCANNED, 1]; ; scans++) {
     const command = ['SCAN', from.scan ?? '0', 'MATCH', like, 'COUNT', String(count)] as const;
     const [next, names] = (await server.call(match, command, NO_SCAN)) as [string, string[]];
     const keys = [...new Set(names)].flatMap((name) => {
-      const key = keyOf(prefix, name);
+      const key = keyOf(prefix, name.slice(0, name.lastIndexOf('}') + 1));
       // Somebody else's key may begin and end like a lock.
-      return physicalKey(prefix, key) === name && matchesGlob(key, match) ? [key] : [];
+      const isOurs = parts.some((part) => partOf(physicalKey(prefix, key), part) === name);
+      return isOurs && matchesGlob(key, match) ? [key] : [];
     });
     if (keys.length <= limit || count === 1)
       return { ...from, scan: next === '0' ? undefined : next, left: keys, scans };

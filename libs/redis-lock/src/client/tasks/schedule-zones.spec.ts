@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, jest } from '@jest/globals';
 import { CronTime } from 'cron';
 import fc from 'fast-check';
-import { tickOf } from './tick.js';
+import { Schedule } from './schedule.js';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -62,7 +62,7 @@ describe('around a clock change', () => {
           if (next > change.at + 4 * HOUR) return;
           fired = next;
           clock.mockReturnValue(fired + lateMs);
-          expect(tickOf(time, fired + lateMs).tick).toBe(fired);
+          expect(Schedule.of(time).recent(fired + lateMs)).toBe(fired);
         }
       }),
       { seed: Number(process.env['PROPERTY_SEED'] ?? 1), numRuns: 12 },
@@ -72,13 +72,13 @@ describe('around a clock change', () => {
   it("a run that starts just after Troll's clocks have gone back by two hours has its tick", () => {
     const tick = Date.parse('2025-10-26T02:59:59+02:00');
     jest.spyOn(Date, 'now').mockReturnValue(tick + 1_500);
-    expect(tickOf(new CronTime('59 59 2 * * *', 'Antarctica/Troll'), tick + 1_500).tick).toBe(tick);
+    expect(Schedule.of(new CronTime('59 59 2 * * *', 'Antarctica/Troll')).recent(tick + 1_500)).toBe(tick);
   });
 
   it('a skipped 02:30 in Sydney has its tick at 03:30, for one minute', () => {
-    const time = new CronTime('30 2 * * *', 'Australia/Sydney');
+    const schedule = Schedule.of(new CronTime('30 2 * * *', 'Australia/Sydney'));
     const tick = Date.parse('2025-10-05T03:30:00+11:00');
-    expect(tickOf(time, tick)).toEqual({ tick, periodMs: 23 * HOUR });
-    expect([tick - 1, tick + MINUTE].map((now) => tickOf(time, now).tick)).toEqual([undefined, undefined]);
+    expect([schedule.recent(tick), schedule.periodAfter(tick)]).toEqual([tick, 23 * HOUR]);
+    expect([tick - 1, tick + MINUTE].map((now) => schedule.recent(now))).toEqual([undefined, undefined]);
   });
 });

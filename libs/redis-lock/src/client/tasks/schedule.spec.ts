@@ -1,9 +1,16 @@
 import { describe, expect, it } from '@jest/globals';
 import { CronTime } from 'cron';
-import { isCronTime, NO_TICK, tickOf, periodsAfter } from './tick.js';
+import { isCronTime, Schedule } from './schedule.js';
 
 const at = (text: string): number => Date.parse(text);
 const MINUTE = 60_000;
+const NO_TICK = { tick: undefined, periodMs: undefined };
+
+function tickOf(time: CronTime, now: number): { tick: number | undefined; periodMs: number | undefined } {
+  const schedule = Schedule.of(time);
+  const tick = schedule.recent(now);
+  return { tick, periodMs: tick && schedule.periodAfter(tick) };
+}
 
 describe('the tick of a call', () => {
   it.each([
@@ -45,8 +52,7 @@ describe('the tick of a call', () => {
     const time = new CronTime('30 2 * * *', 'Europe/Berlin');
     expect(tickOf(time, at('2026-03-28T01:30:00.100Z')).tick).toBe(at('2026-03-28T01:30:00.000Z'));
     for (const day of ['2026-03-29', '2026-10-25']) {
-      const [first = 0] = periodsAfter(time, at(`${day}T00:00:00.000Z`), 1);
-      const tick = at(`${day}T00:00:00.000Z`) + first;
+      const tick = Schedule.of(time).next(at(`${day}T00:00:00.000Z`));
       expect(tickOf(time, tick + 100).tick).toBe(tick);
     }
   });

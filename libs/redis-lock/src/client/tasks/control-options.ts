@@ -1,0 +1,90 @@
+import { inspect } from 'node:util';
+import { isDate } from 'node:util/types';
+import { processName } from '../../engine/common/process-name.js';
+import { parseDuration, RETENTION } from '../../shared/duration.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
+import { refuseUnknown } from '../../shared/refuse.js';
+import { time } from '../../shared/time.js';
+import { TICK_WINDOW_MS } from './schedule.js';
+import { isTime } from './task-record.js';
+
+/** A time: ms since 1970, a `Date`, or ISO 8601 text with its offset, such as `'2026-03-01T02:00Z'`. */
+export type TaskTime = number | Date | string;
+
+/** Options for resuming a task. */
+export interface ResumeTaskOptions {
+  /**
+   * Who does it, for the task's record.
+   * @default `<hostname>-<pid>` of this process
+   */
+  by?: string | undefined;
+}
+
+/** Options for running a task by hand. */
+export interface RunTaskOptions extends ResumeTaskOptions {
+  /** The past tick to run, which the work gets as `currentTask().tick`. If the run succeeds, that tick is done. */
+  tick?: TaskTime | undefined;
+}
+
+/** Options for pausing a task. */
+export interface PauseTaskOptions extends ResumeTaskOptions {
+  /** When the pause ends by itself: a time, or a duration from now as text, such as `'8h'`. A tick at that time runs. */
+  until?: TaskTime | undefined;
+}
+
+const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+-]\d\d:\d\d)$/;
+const A_TIME = "a Date, ms since 1970, or text with an offset such as '2026-03-01T02:00Z'";
+
+/** Any earlier time is seconds since 1970, or a duration. */
+const EARLIEST = Date.UTC(2000, 0);
+
+const BY_LENGTH = 200;
+
+/** @throws LockArgumentError */
+export function resolveRunOptions(options: RunTaskOptions, key: string): { tick: number | undefined; by: string } {
+  const by = resolveBy(options, ['tick'], 'runTask', key);
+  if (options.tick === undefined) return { tick: undefined, by };
+  const tick = parseTime(options.tick) ?? refuse('runTask', 'tick', options.tick, A_TIME, key);
+  // The clock of the node that ran it may be ahead of this one.
+  if (tick > time.wallNow() + TICK_WINDOW_MS) refuse('runTask', 'tick', options.tick, 'in the past', key);
+  return { tick, by };
+}
+
+/** @throws LockArgumentError */
+export function resolvePauseOptions(options: PauseTaskOptions, key: string): { until: number | undefined; by: string } {
+  const by = resolveBy(options, ['until'], 'pauseTask', key);
+  const given = options.until;
+  if (given === undefined) return { until: undefined, by };
+  const now = time.wallNow();
+  const isDuration = typeof given === 'string' && /^\d+(\.\d+)? ?(ms|s|m|h|d)$/.test(given);
+  const until = isDuration ? now + parseDuration(given, 'until', key, RETENTION) : parseTime(given);
+  if (until === undefined) return refuse('pauseTask', 'until', given, `a duration such as '8h', ${A_TIME}`, key);
+  if (until <= now) refuse('pauseTask', 'until', given, 'in the future', key);
+  return { until, by };
+}
+
+/** @throws LockArgumentError */
+export function resolveBy(options: ResumeTaskOptions, others: readonly string[], call: string, key: string): string {
+  refuseUnknown(options, [...others, 'by'], call);
+  const { by = processName() } = options;
+  if (typeof by === 'string' && by !== '' && by.length <= BY_LENGTH && by.isWellFormed()) return by;
+  return refuse(call, 'by', by, `a name of up to ${BY_LENGTH} characters`, key);
+}
+
+function parseTime(value: unknown): number | undefined {
+  const at = typeof value === 'string' ? parseText(value.trim()) : isDate(value) ? value.getTime() : value;
+  return isTime(at) && Number.isInteger(at) && at >= EARLIEST ? at : undefined;
+}
+
+function parseText(text: string): number {
+  if (/^\d+$/.test(text)) return Number(text);
+  const [, day, clock, offset] = ISO_TIME.exec(text) ?? [];
+  // `Date` takes February 30 for a day in March.
+  const isDay = day !== undefined && new Date(`${day}T00:00Z`).getUTCDate() === Number(day.slice(-2));
+  return isDay ? Date.parse(`${day}T${clock}${offset}`) : NaN;
+}
+
+function refuse(call: string, option: string, value: unknown, expected: string, key: string): never {
+  const given = inspect(value, { depth: 0, maxStringLength: 100 });
+  throw new LockArgumentError(`${call}: option "${option}" must be ${expected} (got ${given}).`, key);
+}

@@ -1,0 +1,186 @@
+/** A luxon date, which the `cron` package calculates with. */
+interface DateLike {
+  readonly hour?: number;
+  readonly zoneName?: string | null;
+  minus?(ms: number): DateLike;
+  toMillis(): number;
+}
+
+/** The part of `CronTime` that we use. It comes from the `cron` package, with which @nestjs/schedule runs its jobs. */
+export interface CronTimeLike {
+  /** Whether it's a single date instead of an expression. */
+  readonly realDate?: boolean;
+  readonly source?: unknown;
+  readonly timeZone?: string | undefined;
+  readonly utcOffset?: number | undefined;
+  /** The next time of the schedule, in its zone. */
+  sendAt?(): DateLike;
+  /** The first time of the schedule after `start`, in whole seconds. */
+  getNextDateFrom(start: Date, timeZone?: string): DateLike;
+}
+
+/** Consecutive ticks, in ms since 1970. */
+export interface TickRange {
+  readonly firstTick: number;
+  /** The last of them. */
+  readonly tick: number;
+  /** How many there are, up to 100. */
+  readonly count: number;
+}
+
+/** How long the lock of a tick stays closed, in ms. Clocks and timers are less late than that. */
+export const TICK_WINDOW_MS = 60_000;
+
+const HOUR_MS = 3_600_000;
+
+/** The largest clock change, in Antarctica/Troll. */
+const LONGEST_CHANGE_MS = 2 * HOUR_MS;
+
+/** Counting stops here: a task that runs every second may have been down for weeks. */
+const MOST_COUNTED = 100;
+
+/** How many schedules are shared, and how many results each of them remembers. */
+const [MOST_SHARED, MOST_RESULTS] = [1_000, 32];
+
+export function isCronTime(value: unknown): value is CronTimeLike {
+  return typeof (value as Partial<CronTimeLike> | null | undefined)?.getNextDateFrom === 'function';
+}
+
+/**
+ * The ticks of a cron schedule, in ms since 1970. It uses the scheduler's own arithmetic, so that every node finds the
+ * same ones. One calculation can take milliseconds, so equal schedules share their results.
+ */
+export class Schedule {
+  private static readonly byTime = new WeakMap<CronTimeLike, Schedule>();
+  private static readonly byText = new Map<string, Schedule>();
+  /** The next tick, by the second after which it was asked for. */
+  private readonly results = new Map<number, number | undefined>();
+
+  private constructor(
+    private readonly time: CronTimeLike,
+    private readonly zone: string | undefined,
+    /** Differs between schedules whose ticks differ: `0 2 * * * Europe/Paris`. */
+    readonly text: string,
+  ) {}
+
+  static of(time: CronTimeLike): Schedule {
+    let schedule = Schedule.byTime.get(time);
+    if (schedule) return schedule;
+    const { realDate, source, timeZone, utcOffset } = time;
+    const zone = realDate ? undefined : (timeZone ?? zoneOf(time));
+    const text = realDate ? String(Number(source)) : `${String(source)} ${timeZone ?? utcOffset ?? zone}`;
+    const name = `${text} ${zone}`;
+    schedule = Schedule.byText.get(name) ?? new Schedule(time, zone, text);
+    if (typeof source === 'string') remember(Schedule.byText, name, schedule, MOST_SHARED);
+    Schedule.byTime.set(time, schedule);
+    return schedule;
+  }
+
+  /** Whether it's a single date instead of an expression. */
+  get isOneDate(): boolean {
+    return this.time.realDate === true;
+  }
+
+  /** The first tick after a time; Infinity if there is none. */
+  next(after: number): number {
+    if (this.isOneDate) return Number(this.time.source) > after ? Number(this.time.source) : Infinity;
+    // When the clocks go back, the arithmetic may stand still for an hour.
+    return this.calculate(after) ?? this.calculate(after + HOUR_MS) ?? Infinity;
+  }
+
+  /** The last tick that is later than `after` and no later than `until`. Found by bisection: `cron` only looks ahead. */
+  last(after: number, until: number): number | undefined {
+    let last = after < until ? this.next(after) : Infinity;
+    if (last > until) return undefined;
+    for (let end = until; this.next(last) <= end;) {
+      const middle = Math.floor((last + end) / 2);
+      const next = this.next(middle);
+      if (next <= end) last = next;
+      else end = middle;
+    }
+    return last;
+  }
+
+  /** The ticks that are later than `after` and no later than `until`; undefined if there are none. */
+  between(after: number, until: number): TickRange | undefined {
+    const tick = this.last(after, until);
+    if (tick === undefined) return undefined;
+    const firstTick = this.next(after);
+    let count = 1;
+    for (let at = firstTick; at < tick && count < MOST_COUNTED; at = this.next(at)) count++;
+    return { firstTick, tick, count };
+  }
+
+  /**
+   * The last tick in the minute up to a time.
+   * @param expected the tick that was due next, if the caller knows it. That saves calculations.
+   */
+  recent(now: number, expected = Infinity): number | undefined {
+    const isRecent = (tick: number): boolean => tick <= now && now - tick < TICK_WINDOW_MS;
+    if (isRecent(expected) && this.next(expected) > now) return expected;
+    // Nearly every call comes within a second, which leaves few ticks to go through even if there's one every second.
+    const tick = this.last(now - 1_000, now) ?? this.last(now - TICK_WINDOW_MS, now);
+    if (tick !== undefined || this.isOneDate) return tick;
+    // A tick that a clock change has moved, such as a skipped 02:30 that fires at 03:30, is only found when asked for
+    // from just before the change. Clocks change on a quarter hour, by two hours at most.
+    const quarterMs = HOUR_MS / 4;
+    for (let back = 0; back <= LONGEST_CHANGE_MS / quarterMs; back++) {
+      const moved = this.next((Math.floor(now / quarterMs) - back) * quarterMs - 1);
+      if (moved === Infinity) break;
+      if (isRecent(moved)) return moved;
+    }
+    return undefined;
+  }
+
+  /** The time from a tick to the next, in ms; undefined if there is no next. */
+  periodAfter(tick: number): number | undefined {
+    const next = this.next(tick);
+    return next === Infinity ? undefined : next - tick;
+  }
+
+  /** The shortest of the next ten periods, in ms; undefined if fewer than two ticks are left. */
+  shortestPeriod(now: number): number | undefined {
+    const periods: number[] = [];
+    for (let tick = this.next(now); tick < Infinity && periods.length < 10; tick = this.next(tick)) {
+      periods.push(this.next(tick) - tick);
+    }
+    const shortest = Math.min(...periods);
+    return shortest === Infinity ? undefined : shortest;
+  }
+
+  private calculate(after: number): number | undefined {
+    const second = Math.floor(after / 1_000);
+    if (!this.results.has(second)) remember(this.results, second, this.ask(after), MOST_RESULTS);
+    return this.results.get(second);
+  }
+
+  /** Returns undefined if no later date is found, as for February 30. */
+  private ask(after: number): number | undefined {
+    try {
+      const date = this.time.getNextDateFrom(new Date(after), this.zone);
+      const earlier = date.toMillis() - LONGEST_CHANGE_MS;
+      // Of a local time that occurs twice, `cron` only finds the first if the clocks went back by an hour or less.
+      const isRepeated = earlier > after && date.minus && date.minus(LONGEST_CHANGE_MS).hour === date.hour;
+      const next = isRepeated ? earlier : date.toMillis();
+      return next > after ? next : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+/** Each version of `cron` stores a zone or an offset in its own way, but all of them return their dates in it. */
+function zoneOf(time: CronTimeLike): string | undefined {
+  try {
+    return time.sendAt?.().zoneName ?? undefined;
+  } catch {
+    // No date ever matches.
+    return undefined;
+  }
+}
+
+/** Adds an entry, and drops the oldest one beyond a limit. */
+function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, limit: number): void {
+  map.set(key, value);
+  if (map.size > limit) map.delete(map.keys().next().value as Key);
+}

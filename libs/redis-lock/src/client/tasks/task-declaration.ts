@@ -1,0 +1,65 @@
+import { time } from '../../shared/time.js';
+import type { Warnings } from '../../shared/warnings.js';
+import type { TaskJob } from './task-job.js';
+import type { Declared } from './task-record.js';
+
+/** At how many of its own ticks a node must have found another schedule before it warns. */
+const DISAGREEMENTS = 3;
+
+/** How long the same code may have two schedules, in ms. A rolling deployment that changes it is over by then. */
+const DEPLOYMENT_MS = 10 * 60_000;
+
+/** What this node tells the others about a task's schedule, compared with what they tell. */
+export class TaskDeclaration {
+  private calls = 0;
+  private disagreement: { schedule: string; since: number; count: number; atCall: number } | undefined;
+
+  constructor(
+    private readonly warnings: Warnings,
+    private readonly name: string,
+    private readonly source: { readonly called: string; readonly intervalMs: number | undefined },
+    private readonly job: TaskJob,
+  ) {}
+
+  own(): Declared {
+    const { called, intervalMs } = this.source;
+    const at = time.wallNow();
+    if (intervalMs !== undefined) return { at, called, schedule: `every ${intervalMs} ms` };
+    const nextTick = this.job.upcoming(at);
+    return { at, called, schedule: this.job.view?.schedule.text, nextTick };
+  }
+
+  /** @param isActive whether this node follows its schedule. If not, it only fills a gap. */
+  isNewerThan(stored: Declared | undefined, isActive: boolean): boolean {
+    const { schedule, nextTick = 0 } = this.own();
+    if (stored?.schedule === undefined) return !stored || schedule !== undefined;
+    return isActive && (schedule !== stored.schedule || nextTick > (stored.nextTick ?? 0));
+  }
+
+  /** The scheduler has called the task on this node. */
+  countCall(): void {
+    this.calls++;
+  }
+
+  /** Warns if other nodes keep telling another schedule. */
+  compare(theirs: Declared | undefined): void {
+    if (theirs?.schedule === undefined || this.calls === 0) return;
+    const { at, schedule, called } = this.own();
+    if (schedule === undefined || schedule === theirs.schedule) return;
+    // Such as `* * * * *` in two time zones.
+    if (theirs.nextTick !== undefined && theirs.nextTick === this.job.view?.schedule.next(theirs.at)) return;
+    if (this.disagreement?.schedule !== schedule) this.disagreement = { schedule, since: at, count: 0, atCall: 0 };
+    const { disagreement } = this;
+    if (disagreement.atCall === this.calls) return;
+    disagreement.atCall = this.calls;
+    const isOtherCode = theirs.called !== undefined && theirs.called !== called;
+    if (++disagreement.count < DISAGREEMENTS || (!isOtherCode && at - disagreement.since < DEPLOYMENT_MS)) return;
+    this.warnings.warn(
+      'TASK_SCHEDULES_DIFFER',
+      `Nodes disagree about the schedule of the task "${this.name}": ${called} has "${schedule}" here, and ` +
+        `${theirs.called ?? 'another node'} has "${theirs.schedule}". Each loses ticks to the other, or runs them a second time. ` +
+        'Give each application its own "prefix" and each task its own name, and set "timeZone".',
+      { once: `${this.name} ${schedule}` },
+    );
+  }
+}

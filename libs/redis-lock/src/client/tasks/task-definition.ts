@@ -1,0 +1,55 @@
+import type { Warnings } from '../../shared/warnings.js';
+import { LockKey } from '../key/lock-key.js';
+import type { LockOptions } from '../options/lock-options.js';
+import { DEFAULT_SETTINGS, resolveLockSettings } from '../options/lock-settings.js';
+import { taskKey, tickKey } from './task-keys.js';
+import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } from './task-options.js';
+import { RETRY_MS } from './task-timing.js';
+
+/** The name and the checked options of a scheduled task. It belongs to no client. */
+export class TaskDefinition {
+  readonly key: LockKey;
+  /** Undefined without `catchUp` and `attempts`. */
+  readonly recovery: Recovery | undefined;
+  readonly options: LockOptions;
+  readonly minHoldMs: number;
+  readonly waitMs: number;
+
+  /**
+   * @param where names the task in messages: `@CronLocked on Jobs.report`.
+   * @throws LockArgumentError for an invalid name or option.
+   */
+  constructor(
+    readonly name: string,
+    options: TaskOptions,
+    where: string,
+  ) {
+    this.key = LockKey.compose([taskKey(LockKey.of(name).text)], []);
+    LockKey.of(tickKey(name, 0));
+    const settings = resolveLockSettings(options, DEFAULT_SETTINGS, where, {
+      at: 'task',
+      where,
+      extra: RECOVERY_OPTIONS,
+    });
+    const { catchUp, attempts, ...lockOptions } = options;
+    this.options = lockOptions;
+    this.minHoldMs = settings.minHoldMs;
+    this.waitMs = options.wait === undefined ? 0 : settings.waitMs;
+    this.recovery = resolveRecovery({ catchUp, attempts }, Math.max(RETRY_MS, settings.waitMs), where);
+  }
+
+  /**
+   * Warns if `minHold` is longer than the shortest time between two ticks, because then ticks are skipped.
+   * @param shortestPeriod in ms; undefined if nobody knows it. Only asked for with a `minHold`, because it's slow.
+   * @returns the error to throw if the warning is set to `'throw'`.
+   */
+  warnOfSkippedTicks(warnings: Warnings, called: string, shortestPeriod: () => number | undefined): Error | undefined {
+    const periodMs = this.minHoldMs > 0 ? shortestPeriod() : undefined;
+    if (periodMs === undefined || this.minHoldMs <= periodMs) return undefined;
+    return warnings.report(
+      'MIN_HOLD_TOO_LONG',
+      `${called}: "minHold" is ${this.minHoldMs} ms, and the next tick comes after ${periodMs} ms: ` +
+        'some ticks will be skipped. Make "minHold" shorter than the period, or remove it.',
+    );
+  }
+}

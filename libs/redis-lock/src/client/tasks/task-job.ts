@@ -1,0 +1,164 @@
+import { runOutsideContext } from '../../shared/async-context.js';
+import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
+import { time } from '../../shared/time.js';
+import type { Notices } from '../../shared/warnings.js';
+import { isCronTime, Schedule, TICK_WINDOW_MS } from './schedule.js';
+import type { Timing } from './task-timing.js';
+
+/** The part of a `CronJob` that the library reads. */
+export interface CronJobLike {
+  readonly cronTime: unknown;
+  /** Whether the job is started. */
+  readonly isActive?: boolean;
+  /** The same before version 4 of `cron`. */
+  readonly running?: boolean;
+  /** When it last fired. */
+  lastDate?(): Date | null | undefined;
+  /** The same as a property. */
+  readonly lastExecution?: Date | null;
+}
+
+/** What one node has seen of a schedule. Times are in ms since 1970. */
+export interface LocalView {
+  readonly schedule: Schedule;
+  /** The job got that schedule at some time between these two. */
+  readonly knownSince: number;
+  readonly noticedAt: number;
+  /** The upcoming tick when the node last looked, and the one that was upcoming before it. */
+  next: number;
+  last?: number;
+  /** The first and last tick that fired here and aren't in the record yet. The last may start until `startBy`. */
+  fired?: { readonly firstTick: number; readonly tick: number; readonly startBy: number } | undefined;
+  /** The latest tick whose lock showed that a node had started it, which may be one that keeps no record. */
+  started: number;
+  /** Ticks up to this time passed while the job was stopped. */
+  stoppedAt: number;
+}
+
+/** What a call of a task's function is for. */
+export interface TaskCall extends Timing {
+  /** Whether the application has made it, and not the scheduler. */
+  readonly isDirect: boolean;
+}
+
+/** `cron` fires at once for a tick that has passed while the job was starting, up to this long ago, in ms. */
+const STARTING_MS = 1_000;
+
+/** The jobs that fire outside of all locks. */
+const detached = new WeakSet<object>();
+
+/** Follows the cron job of a task on this node, and tells the job's calls from those of the application. */
+export class TaskJob {
+  /** Undefined until a job has been seen. */
+  view: LocalView | undefined;
+  private previous: LocalView | undefined;
+  private lookedAt = time.wallNow();
+  private hasBeenActive = false;
+  /** The firings that a call has been taken for. `cron` makes a new `Date` for each. */
+  private readonly claimed = new WeakSet<Date>();
+
+  /** Catches up with the job's schedule. Returns undefined if it has none. */
+  see(job: CronJobLike | undefined): LocalView | undefined {
+    if (!isCronTime(job?.cronTime)) return undefined;
+    detach(job);
+    const schedule = Schedule.of(job.cronTime);
+    const [knownSince, now] = [this.lookedAt, time.wallNow()];
+    this.lookedAt = now;
+    // Somebody has set the clock back.
+    if (this.view && now < knownSince) this.view.next = -Infinity;
+    if (this.view?.schedule.text === schedule.text) return this.view;
+    this.previous = this.view;
+    return (this.view = { schedule, knownSince, noticedAt: now, next: -Infinity, started: 0, stoppedAt: 0 });
+  }
+
+  /**
+   * Like {@link see}, and notes the ticks that pass while the job is stopped. Call it at each tick.
+   * Returns undefined for a stopped job.
+   */
+  seeActive(job: CronJobLike | undefined): LocalView | undefined {
+    const view = this.see(job);
+    if (!job || !view) return undefined;
+    const now = this.lookedAt;
+    const hasPassed = view.next > -Infinity && view.next <= now;
+    if (hasPassed) view.last = view.next;
+    view.next = this.upcoming(now) ?? Infinity;
+    // A job for a single date stops by itself when it fires.
+    if (!isStopped(job) || (view.schedule.isOneDate && lastFiring(job))) {
+      this.hasBeenActive = true;
+      return view;
+    }
+    // A job that is stopped from the start may have been stopped before the restart too.
+    if (hasPassed || !this.hasBeenActive) view.stoppedAt = now;
+    view.fired = undefined;
+    return undefined;
+  }
+
+  /** The first tick after a time; undefined if there is none. */
+  upcoming(now: number): number | undefined {
+    if (!this.view) return undefined;
+    const { schedule } = this.view;
+    let { next } = this.view;
+    // The tick after the last one is known already, and is usually the upcoming one.
+    if (next <= now && next > -Infinity) next = schedule.next(next);
+    if (next <= now) next = schedule.next(now);
+    return next === Infinity ? undefined : next;
+  }
+
+  /** The first call after the job has fired is the job's. For that call, returns when it fired. */
+  claimFiring(job: CronJobLike | undefined): number | undefined {
+    const firing = job && this.see(job) && lastFiring(job);
+    if (!firing || this.claimed.has(firing)) return undefined;
+    this.claimed.add(firing);
+    return firing.getTime();
+  }
+
+  /**
+   * The job's call belongs to the tick that it fired for, however late that is. Any other call belongs to a tick of the
+   * last minute, because that tick must not run twice.
+   * @returns undefined if the job has no schedule.
+   */
+  identify(job: CronJobLike | undefined, firedAt: number | undefined): TaskCall | undefined {
+    const view = this.see(job);
+    if (!job || !view) return undefined;
+    const now = time.wallNow();
+    let fired = firedAt && tickOfFiring(view, firedAt);
+    // The caller may have given the job another schedule since it fired.
+    if (firedAt && this.previous && firedAt <= view.noticedAt) fired ??= tickOfFiring(this.previous, firedAt);
+    const tick = fired ?? view.schedule.recent(now, view.next);
+    // A firing may have led to no call at all. A job that doesn't tell when it fires gets the benefit of the doubt.
+    const isOwn = firedAt && fired ? now - firedAt < TICK_WINDOW_MS : !job.lastDate && job.lastExecution === undefined;
+    return { tick, periodMs: tick && view.schedule.periodAfter(tick), isDirect: !isOwn };
+  }
+}
+
+export function isStopped({ isActive, running }: CronJobLike): boolean {
+  return (isActive ?? running) === false;
+}
+
+function lastFiring(job: CronJobLike): Date | null | undefined {
+  return job.lastDate?.() ?? job.lastExecution;
+}
+
+/** For a job whose `cronTime` isn't what we know, as before version 2.2 of `cron`. */
+export function warnOfUnreadableJob(warnings: Notices): void {
+  const consequence = "a task doesn't know its ticks, and several nodes can run the same one";
+  warnOfChangedDependency(warnings, { dependency: 'cron', member: 'CronTime.getNextDateFrom', consequence });
+}
+
+/** A tick from before the job had its schedule can't be the reason: `runOnInit` fires a job too. */
+function tickOfFiring({ schedule, knownSince, next, last }: LocalView, firedAt: number): number | undefined {
+  const after = Math.min(knownSince, firedAt - STARTING_MS);
+  const tick = schedule.recent(firedAt, next <= firedAt ? next : last) ?? schedule.last(after, firedAt);
+  return tick !== undefined && tick > after ? tick : undefined;
+}
+
+/**
+ * A timer runs in the context that set it. So a job that is started or given a new time inside a lock would fire inside
+ * that lock, and its runs would re-enter it. `SchedulerRegistry` wraps the same method.
+ */
+function detach(job: object): void {
+  const fire: unknown = Reflect.get(job, 'fireOnTick');
+  if (typeof fire !== 'function' || detached.has(job)) return;
+  detached.add(job);
+  Reflect.set(job, 'fireOnTick', (...args: unknown[]): unknown => runOutsideContext(() => fire.apply(job, args)));
+}

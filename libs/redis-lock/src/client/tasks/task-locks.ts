@@ -1,0 +1,93 @@
+import { mayPass } from '../../engine/common/retries.js';
+import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import { time } from '../../shared/time.js';
+import { LockKey } from '../key/lock-key.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import { TICK_WINDOW_MS } from './schedule.js';
+import { despiteSplitVote } from './split-vote.js';
+import type { TaskDefinition } from './task-definition.js';
+import { tickKey } from './task-keys.js';
+import { BRIEF } from './task-ledger.js';
+import { cooldownOf, type Timing } from './task-timing.js';
+
+/** A run that this node tries to start. */
+export interface Due extends Timing {
+  /** Who starts it by hand. */
+  readonly by?: string | undefined;
+  /** Set if the node starts it by itself, for `catchUp` or `attempts`. */
+  readonly attempt?: number | undefined;
+  /** Until when it's retried while Redis is unavailable, in ms since 1970. */
+  readonly retryUntil?: number | undefined;
+}
+
+/** Whether a run belongs to a tick or an interval of the schedule. */
+export function isTimed({ tick, periodMs, by }: Due): boolean {
+  return by === undefined && (tick ?? periodMs) !== undefined;
+}
+
+/**
+ * The two locks of a run. That of the tick is named after the tick's nominal time and stays closed for a minute, so a
+ * node whose clock is behind finds it taken, however short the work was, and with or without a record. That of the task
+ * keeps runs from overlapping.
+ */
+export class TaskLocks {
+  constructor(
+    private readonly locks: LockRunner,
+    private readonly task: TaskDefinition,
+    /** Whether other nodes take a tick over if this one dies before it has started it. */
+    private readonly recovers: boolean,
+  ) {}
+
+  /** @throws LockBusyError if the tick is taken, and what else `acquire` throws. */
+  async takeTick(tick: number, due: Due): Promise<ScopeHandle> {
+    const { locks } = this;
+    const key = LockKey.of(tickKey(this.task.name, tick));
+    const lease = this.recovers ? BRIEF : { ...BRIEF, ttlMs: TICK_WINDOW_MS };
+    return despiteSplitVote(locks, key, async () => locks.takeTick(key, { ...lease, retryMs: retryMsOf(due) }));
+  }
+
+  /** Releases the lock of a tick that has started. If it can't stay closed, the record still excludes who reads it. */
+  async closeTick(tickLock: ScopeHandle): Promise<void> {
+    if (this.recovers) await tickLock.extend(TICK_WINDOW_MS).catch(() => undefined);
+    tickLock.hold.minHoldMs = TICK_WINDOW_MS;
+    await tickLock.release();
+  }
+
+  /** Whether a node has started a tick in the last minute: its lock then rests, with the token 0. */
+  async isTickClosed(tick: number): Promise<boolean> {
+    const key = tickKey(this.task.name, tick);
+    const state = await this.locks.ask(key, async (store) => store.inspect(key));
+    return state.status === 'held' && state.token === 0;
+  }
+
+  /** @throws what `acquire` throws. */
+  async takeTask(due: Due): Promise<ScopeHandle> {
+    const { locks, task } = this;
+    // Only a plain call may re-enter a lock that it finds itself in. No cooldown follows a run by hand.
+    const options = { ...task.options, ...((isTimed(due) || due.by) && { reentrant: false }) };
+    const cooldown = (minHoldMs: number): number => (due.by ? 0 : cooldownOf(minHoldMs, due));
+    const wait = due.attempt === undefined ? (options.wait ?? 0) : 0;
+    const acquire = async (within = wait): Promise<ScopeHandle> =>
+      locks.acquireTask(task.key, { ...options, wait: within }, cooldown, retryMsOf(due));
+    const isInterval = isTimed(due) && due.tick === undefined;
+    return (isInterval ? despiteSplitVote(locks, task.key, acquire) : acquire()).catch(async (error: unknown) => {
+      // The outage has outlasted `wait`, but not the tick.
+      if (wait !== 0 && mayRetry(due, error)) return acquire(0);
+      throw error;
+    });
+  }
+
+  async isTaskLocked(): Promise<boolean> {
+    const { text } = this.task.key;
+    return (await this.locks.ask(text, async (store) => store.inspect(text))).status === 'held';
+  }
+}
+
+/** Whether a run has the time to try again after an error. */
+export function mayRetry(due: Due, error: unknown): boolean {
+  return mayPass(error) && (retryMsOf(due) ?? 0) > 0;
+}
+
+function retryMsOf({ retryUntil }: Due): number | undefined {
+  return retryUntil === undefined ? undefined : retryUntil - time.wallNow();
+}

@@ -1,0 +1,193 @@
+import { hostname } from 'node:os';
+import { runOutsideContext } from '../../shared/async-context.js';
+import { LockArgumentError, LockShutdownError, LockUnavailableError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import { setTimeoutAfterIo } from '../../shared/timeout.js';
+import type { PeerSubscription } from '../../store/lock-store.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import { orNotObtained } from '../running/try-run.js';
+import { taskKey } from './task-keys.js';
+import { errorText, isTime, parseJson } from './task-record.js';
+
+/** A run by hand that has begun. */
+export interface StartedTask {
+  readonly host: string;
+  readonly pid: number;
+  /** Settles like the run. From another node, it has no value, and of an error only the name and the first line. */
+  readonly ended: Promise<unknown>;
+}
+
+/** Which run to start. */
+interface Order {
+  readonly name: string;
+  readonly tick: number | undefined;
+  readonly by: string;
+}
+
+/** What a node tells the client that has asked for a run. */
+type Reply =
+  | { readonly type: 'offer'; readonly node: string }
+  | { readonly type: 'alive' }
+  | { readonly type: 'started'; readonly host: string; readonly pid: number }
+  | { readonly type: 'busy'; readonly reason: 'busy' | 'timeout' }
+  | { readonly type: 'invalid'; readonly message: string }
+  | { readonly type: 'ended'; readonly error?: string | undefined };
+
+/** A client asks who has a task, and gives the run to the first node that offers. See docs/protocol.md. */
+type Message =
+  | { readonly type: 'changed'; readonly name: string }
+  | { readonly type: 'find'; readonly id: string; readonly name: string }
+  | (Order & { readonly type: 'run'; readonly id: string; readonly node: string })
+  | (Reply & { readonly id: string });
+
+const CHANNEL = 'tasks';
+
+/** How long nodes have to offer, how often the chosen one says that it's alive, and when it counts as gone, in ms. */
+const [OFFER_MS, ALIVE_MS, SILENCE_MS] = [3_000, 2_000, 30_000];
+
+/** Lets clients start each other's tasks, and tell each other of a pause. No tick depends on these messages. */
+export class TaskPeers {
+  private subscription: PeerSubscription | undefined;
+  /** Resolves to whether messages arrive. */
+  private isOpen: Promise<boolean> | undefined;
+  /** This client's requests, by their ID. */
+  private readonly requests = new Map<string, (reply: Reply | Error) => void>();
+  /** The requests that this node is serving. A message may arrive twice. */
+  private readonly serving = new Set<string>();
+
+  constructor(private readonly locks: LockRunner) {}
+
+  listen(): void {
+    const { peers } = this.locks.parts.store;
+    this.isOpen ??= new Promise((resolve) => {
+      this.subscription = peers?.listen([CHANNEL], {
+        heard: (text) => this.onMessage(parseJson(text) as Message | null | undefined),
+        opened: () => {
+          resolve(true);
+          // A pause may have begun or ended unheard.
+          for (const task of this.locks.tasks.all()) task.refresh();
+        },
+        refused: () => resolve(false),
+      });
+      if (!peers) resolve(false);
+    });
+  }
+
+  /** Tells all nodes to read a task's settings. One that doesn't hear it reads them before its next run anyway. */
+  async announceChange(name: string): Promise<void> {
+    this.locks.tasks.find(taskKey(name))?.refresh();
+    await this.send({ type: 'changed', name });
+  }
+
+  /** @throws LockArgumentError if no node has the task. LockUnavailableError, LockShutdownError. */
+  async startElsewhere(order: Order): Promise<StartedTask | 'busy' | 'timeout'> {
+    const { name } = order;
+    const key = taskKey(name);
+    const id = time.randomBytes(12).toString('hex');
+    let [ended, node]: [Promise<unknown> | undefined, string | undefined] = [undefined, undefined];
+    let timer: NodeJS.Timeout | undefined;
+    this.listen();
+    return new Promise((resolve, reject) => {
+      // Until the run has begun, its end is the end of this call.
+      let settle = (error?: Error): void => reject(error ?? lostContact(key));
+      const end = (error?: Error): void => {
+        time.clearTimeout(timer);
+        this.requests.delete(id);
+        settle(error);
+      };
+      const expectWithin = (ms: number, error: () => Error): void => {
+        time.clearTimeout(timer);
+        timer = setTimeoutAfterIo(() => end(error()), ms);
+      };
+      this.requests.set(id, (reply) => {
+        if (reply instanceof Error) return end(reply);
+        if (reply.type === 'offer' && node !== undefined) return;
+        expectWithin(SILENCE_MS, () => lostContact(key));
+        if (reply.type === 'offer') void this.send({ type: 'run', id, node: (node = reply.node), ...order });
+        if (reply.type === 'busy') resolve(reply.reason);
+        if (reply.type === 'busy') end();
+        if (reply.type === 'invalid') end(new LockArgumentError(reply.message, key));
+        if (reply.type === 'ended') end(reply.error === undefined ? undefined : errorFrom(reply.error));
+        if (reply.type !== 'started' || ended) return;
+        ended = new Promise<void>((done, fail) => (settle = (error) => (error ? fail(error) : done())));
+        resolve({ host: reply.host, pid: reply.pid, ended });
+      });
+      const noMessages = (): Error =>
+        new LockUnavailableError(key, 'the store passes no messages, so only a node that has the task can run it', {
+          retryable: false,
+        });
+      expectWithin(OFFER_MS + this.locks.parts.settings.commandTimeoutMs, noMessages);
+      void this.isOpen?.then(async (isOpen) => {
+        if (!isOpen) return end(noMessages());
+        if (!this.requests.has(id)) return;
+        expectWithin(OFFER_MS, () => noNode(name));
+        await this.send({ type: 'find', id, name });
+      });
+    });
+  }
+
+  async close(): Promise<void> {
+    for (const onReply of this.requests.values()) onReply(new LockShutdownError(CHANNEL));
+    await this.subscription?.close();
+  }
+
+  private onMessage(message: Message | null | undefined): void {
+    if (typeof message?.type !== 'string') return;
+    const { engine, tasks } = this.locks;
+    if (message.type === 'changed') return tasks.find(taskKey(message.name))?.refresh();
+    if (message.type === 'run') return void (message.node === engine.instance && this.serve(message.id, message));
+    if (message.type !== 'find') return this.requests.get(message.id)?.(message);
+    if (!tasks.find(taskKey(message.name)) || tasks.isStarting || engine.isShuttingDown) return;
+    void this.send({ type: 'offer', id: message.id, node: engine.instance });
+  }
+
+  private async serve(id: string, { name, tick, by }: Order): Promise<void> {
+    if (this.serving.has(id) || typeof by !== 'string' || by === '' || !isTime(tick ?? 0)) return;
+    this.serving.add(id);
+    const reply = async (message: Reply): Promise<void> => this.send({ ...message, id });
+    const alive = runOutsideContext(() => time.setInterval(() => void reply({ type: 'alive' }), ALIVE_MS).unref());
+    const task = this.locks.tasks.find(taskKey(name));
+    let hasStarted = false;
+    try {
+      if (!task) throw noNode(name);
+      const started = await orNotObtained(task.startByHand(tick, by));
+      if (typeof started === 'string') return await reply({ type: 'busy', reason: started });
+      hasStarted = true;
+      void reply({ type: 'started', host: hostname(), pid: process.pid });
+      await started.ended;
+      await reply({ type: 'ended' });
+    } catch (error) {
+      // Only this node's log can have the stack.
+      if (hasStarted) task?.logFailure(error);
+      const isInvalid = !hasStarted && error instanceof LockArgumentError;
+      await reply(isInvalid ? { type: 'invalid', message: error.message } : { type: 'ended', error: errorText(error) });
+    } finally {
+      time.clearInterval(alive);
+      time.setTimeout(() => this.serving.delete(id), SILENCE_MS).unref();
+    }
+  }
+
+  /** Whoever waits for a message that is lost runs into a time limit. */
+  private async send(message: Message): Promise<void> {
+    await this.locks.parts.store.peers?.say(CHANNEL, JSON.stringify(message)).catch(() => undefined);
+  }
+}
+
+function noNode(name: string): LockArgumentError {
+  return new LockArgumentError(
+    `runTask: no node that has the task "${name}" is up. Start the application, and try again. Nodes of earlier ` +
+      'releases do not reply.',
+    taskKey(name),
+  );
+}
+
+function lostContact(key: string): LockUnavailableError {
+  const what = 'the node that took the run no longer replies; listTasks shows what has become of it';
+  return new LockUnavailableError(key, what, { retryable: false, mayHaveRun: true });
+}
+
+/** Reverses `errorText`. */
+function errorFrom(text: string): Error {
+  const [, name = 'Error', message = text] = /^(\w+): (.*)$/s.exec(text) ?? [];
+  return Object.assign(new Error(message), { name });
+}

@@ -1,0 +1,108 @@
+import { inspect } from 'node:util';
+import { isLockError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import type { LockKey } from '../key/lock-key.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import type { TickRange } from './schedule.js';
+import type { Attempt, TaskRecord } from './task-record.js';
+import { currentPause, type TaskSettings } from './task-settings.js';
+
+/** A tick that didn't run as planned. */
+export type TaskProblem =
+  | (TickRange & { readonly kind: 'missed' })
+  | (Attempt & { readonly kind: 'abandoned' })
+  | (Attempt & { readonly kind: 'exhausted'; readonly cause: unknown });
+
+/** Why a node doesn't start a run. With none of these, another run comes first. */
+export interface Skipped {
+  readonly error?: LockError;
+  /** The tick, if some node has it or has had it. */
+  readonly takenTick?: number | undefined;
+  readonly isPaused?: true;
+}
+
+const CODES = { missed: 'TASK_MISSED', abandoned: 'TASK_ABANDONED', exhausted: 'TASK_EXHAUSTED' } as const;
+
+const SKIPS: readonly LockErrorCode[] = ['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_UNAVAILABLE', 'LOCK_SHUTDOWN', 'LOCK_LOST'];
+
+/** Whether an error means that this node can't have the task's lock now. */
+export function isReasonToSkip(error: unknown): error is LockError {
+  return isLockError(error) && SKIPS.includes(error.code);
+}
+
+/** Tells what becomes of a task's runs: in the log, as events, and to telemetry. */
+export class TaskReporter {
+  private pausedUntil: number | undefined;
+
+  /** @param called names the task in messages: `Jobs.report`. */
+  constructor(
+    private readonly locks: LockRunner,
+    private readonly key: LockKey,
+    private readonly called: string,
+  ) {}
+
+  ran(isSuccess: boolean): void {
+    this.locks.engine.monitor.taskDue({ template: this.key.template, outcome: isSuccess ? 'run' : 'failed' });
+  }
+
+  /** @param isDirect whether the application has made the call, and so counts on its work. */
+  skipped({ error, takenTick: tick, isPaused }: Skipped, isDirect: boolean): undefined {
+    const { locks, called } = this;
+    const { text, template } = this.key;
+    const code = error?.code === 'LOCK_LOST' ? 'LOCK_UNAVAILABLE' : (error?.code ?? 'LOCK_BUSY');
+    if (code === 'LOCK_UNAVAILABLE') {
+      locks.warnings.warn('TASK_SKIPPED', `${called} was skipped, because Redis is unavailable. ${error?.message}`);
+    } else if (isDirect && code !== 'LOCK_SHUTDOWN') {
+      const taken = tick === undefined ? undefined : `it counts as the tick of ${iso(tick)}, which is taken`;
+      const reason = isPaused ? 'the task is paused' : (taken ?? 'another run or its cooldown has the lock');
+      locks.warnings.warn(
+        'TASK_CALL_DROPPED',
+        `${called} was called directly and did not run, because ${reason}. To run a task outside its schedule, use ` +
+          'runTask, which tells you whether it ran.',
+      );
+    }
+    locks.engine.monitor.taskDue({ template, outcome: 'skipped', code });
+    locks.events.tell('skipped', { key: text, template, code, tick, ...(isPaused && { paused: true }) });
+  }
+
+  problems(problems: readonly TaskProblem[]): void {
+    const { locks } = this;
+    const { text, template } = this.key;
+    for (const problem of problems) {
+      const { kind, ...details } = problem;
+      locks.warnings.warn(CODES[kind], `${this.called} ${describe(problem)}`);
+      locks.engine.monitor.taskProblem({ template, kind, count: problem.kind === 'missed' ? problem.count : 1 });
+      locks.events.tell(kind, { key: text, template, ...details });
+    }
+  }
+
+  /** An error that no caller gets. */
+  failed(error: unknown): void {
+    this.locks.warnings.warn('TASK_FAILED', `${this.called} failed: ${inspect(error)}`);
+  }
+
+  /** This node has read or written the record. */
+  recorded({ lastSuccess, missed, runs }: TaskRecord, settings?: TaskSettings): void {
+    if (settings) {
+      const pause = currentPause(settings, time.wallNow());
+      this.pausedUntil = pause && (pause.until ?? Infinity);
+    }
+    const paused = this.pausedUntil === undefined ? {} : { pausedUntil: this.pausedUntil };
+    this.locks.engine.monitor.taskRecorded({ template: this.key.template, lastSuccess, missed, runs, ...paused });
+  }
+}
+
+function describe(problem: TaskProblem): string {
+  const at = iso(problem.tick);
+  if (problem.kind === 'missed') {
+    const ticks = problem.count === 1 ? `tick of ${at}` : `ticks from ${iso(problem.firstTick)} to ${at}`;
+    return `missed its ${ticks}: no node could start in time. Use runTask with that tick if the work is still needed.`;
+  }
+  return problem.kind === 'abandoned'
+    ? `did not finish attempt ${problem.attempt} at its tick of ${at}: the node died or lost the lock. The work may be partly done.`
+    : `gave up on its tick of ${at} after attempt ${problem.attempt}. Fix the cause, then use runTask with that tick.`;
+}
+
+function iso(at: number): string {
+  return new Date(at).toISOString();
+}

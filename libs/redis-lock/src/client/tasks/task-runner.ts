@@ -1,0 +1,392 @@
+import { asCall } from '../../engine/common/lock-handle.js';
+import { mayPass } from '../../engine/common/retries.js';
+import { recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
+import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import { warnOfSeconds } from '../options/lock-settings.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import { findTask, runsByLock } from './current-task.js';
+import { TICK_WINDOW_MS } from './schedule.js';
+import { TaskDeclaration } from './task-declaration.js';
+import type { TaskDefinition } from './task-definition.js';
+import { isStopped, TaskJob, type CronJobLike, type LocalView, type TaskCall } from './task-job.js';
+import { BRIEF, latestDeclared, NO_STATE, TaskLedger, type TaskState } from './task-ledger.js';
+import { isTimed, mayRetry, TaskLocks, type Due } from './task-locks.js';
+import type { Recovery } from './task-options.js';
+import { hasStarted, planTask, withEnd, withStart, type Plan } from './task-plan.js';
+import { isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
+import { errorText, type Declared, type TaskRecord } from './task-record.js';
+import { currentPause, isPausedTick } from './task-settings.js';
+import { retriedUntil } from './task-timing.js';
+import { TaskWatch } from './task-watch.js';
+
+/** The period assumed for a task whose schedule no node has told. */
+const UNKNOWN_PERIOD_MS = 366 * 24 * 3_600_000;
+
+/** The pause before a record is read again, in ms. */
+const READ_AGAIN_MS = 50;
+
+/** How a client reaches a task without a call from the scheduler. */
+export interface TaskSource {
+  /** Names the task in messages: `Jobs.report`. */
+  readonly called: string;
+  readonly job: () => CronJobLike | undefined;
+  /** The period of a task that runs at intervals. */
+  readonly intervalMs: number | undefined;
+  readonly work: () => unknown;
+}
+
+/** A run that this node has, with the record that has its start. */
+interface Started {
+  readonly lock: ScopeHandle;
+  readonly record: TaskRecord;
+}
+
+/**
+ * Runs one scheduled task on one client. Every run takes the same way, whether the scheduler calls for it, somebody
+ * starts it by hand, or the node catches up: it takes the locks, consults the record, and adds its start and its end.
+ */
+export class TaskRunner {
+  private readonly recovery: Recovery | undefined;
+  private readonly job = new TaskJob();
+  private readonly ledger: TaskLedger;
+  private readonly taskLocks: TaskLocks;
+  private readonly reporter: TaskReporter;
+  private readonly declaration: TaskDeclaration;
+  private watch: TaskWatch | undefined;
+  private warnIfReplaced: (() => void) | undefined;
+  /** How many calls are trying to start their run. */
+  private calling = 0;
+
+  constructor(
+    private readonly locks: LockRunner,
+    private readonly task: TaskDefinition,
+    private readonly source: TaskSource,
+  ) {
+    const { settings, store } = locks.parts;
+    this.recovery = settings.enabled && store.answers ? task.recovery : undefined;
+    this.ledger = new TaskLedger(locks, task.name);
+    this.taskLocks = new TaskLocks(locks, task, this.recovery !== undefined);
+    this.reporter = new TaskReporter(locks, task.key, source.called);
+    this.declaration = new TaskDeclaration(locks.warnings, task.name, source, this.job);
+  }
+
+  /**
+   * Makes the task known to its client, which holds it weakly, and to the other nodes.
+   * @throws LockArgumentError if the store doesn't support the task's options, LockWarningError.
+   */
+  register(isReplaceable = false): void {
+    const { locks, task, source } = this;
+    // Before any timer starts, and not at a tick, where nobody would handle the error.
+    warnOfSeconds(locks.warnings, task.options.ttl, task.key.text);
+    locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
+    if (task.recovery && !this.recovery && locks.parts.settings.enabled) {
+      throw new LockArgumentError(
+        `${source.called}: "catchUp" and "attempts" need a store that can keep a record of runs ("answers"). ` +
+          'Use a single Redis, Sentinel or Cluster instead of "nodes", or remove these options.',
+        task.key.text,
+      );
+    }
+    this.warnIfReplaced = locks.tasks.add(task.key, this, source.called, isReplaceable);
+    if (!locks.parts.settings.enabled) return;
+    this.watch = new TaskWatch(locks, {
+      job: this.job,
+      recovers: this.recovery !== undefined,
+      findJob: source.job,
+      check: async (view) => this.check(view),
+    });
+  }
+
+  /**
+   * Handles a call of the task's function. Returns undefined if this node skips it.
+   * @param job the job that may have made the call.
+   * @param isDirect set if it's known that no timer has made it.
+   */
+  async call<T>(
+    work: () => T | PromiseLike<T>,
+    job: CronJobLike | undefined,
+    isDirect = false,
+  ): Promise<T | undefined> {
+    const { locks, task, source } = this;
+    this.warnIfReplaced?.();
+    const firedAt = this.job.claimFiring(job);
+    if (firedAt !== undefined) await locks.tasks.turns.next();
+    const call = this.job.identify(job, firedAt) ?? { periodMs: source.intervalMs, isDirect };
+    if (!isTimed(call) && findTask()?.name === task.name) {
+      // A task that calls itself is still in the same run.
+      return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), async () => work());
+    }
+    const started = await this.startCall(call);
+    return 'lock' in started ? this.finish(started, work) : this.reporter.skipped(started, call.isDirect);
+  }
+
+  /**
+   * Starts a run outside the schedule, also while the task is paused. It isn't retried.
+   * @throws LockArgumentError if the task has no such tick, and what `acquire` throws.
+   */
+  async startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }> {
+    if (tick !== undefined) await this.refuseUnknownTick(tick);
+    const started = await this.start({ tick, by }, undefined);
+    if (!('lock' in started)) throw new LockShutdownError(this.task.key.text);
+    return { ended: this.finish(started, this.source.work) };
+  }
+
+  /** The schedule that this node follows; undefined if it follows none. */
+  declared(): Declared | undefined {
+    const job = this.source.job();
+    const isActive = job && this.job.see(job) && !isStopped(job);
+    return isActive || this.source.intervalMs !== undefined ? this.declaration.own() : undefined;
+  }
+
+  /** Another client has changed the task's settings, or may have. */
+  refresh(): void {
+    this.watch?.hurry(1);
+  }
+
+  /** Logs the error of a run that no caller on this node waits for. */
+  logFailure(error: unknown): void {
+    this.reporter.failed(error);
+  }
+
+  private async startCall(call: TaskCall): Promise<Started | Skipped> {
+    const { recovery, job } = this;
+    const { tick } = call;
+    const view = tick === undefined ? undefined : job.view;
+    if (recovery && view && tick !== undefined) {
+      const startBy = Math.max(tick + recovery.graceMs, time.wallNow() + BRIEF.ttlMs);
+      view.fired = { firstTick: view.fired?.firstTick ?? tick, tick, startBy };
+    }
+    if (!call.isDirect) this.declaration.countCall();
+    if (view && this.watch?.isIdle) this.watch.hurry();
+    this.calling++;
+    try {
+      const started = await this.start({ ...call, retryUntil: retriedUntil(call) }, view);
+      if (!('lock' in started) && recovery) this.watch?.hurry();
+      return started;
+    } catch (error) {
+      if (!isReasonToSkip(error)) throw error;
+      // No tick wakes the watch of an interval.
+      if (recovery || (tick === undefined && error instanceof LockBusyError)) this.watch?.hurry();
+      return { error };
+    } finally {
+      this.calling--;
+    }
+  }
+
+  /** @throws what `acquire` throws, and LockLostError. */
+  private async start(due: Due, view: LocalView | undefined): Promise<Started | Skipped> {
+    const { taskLocks } = this;
+    const { tick, attempt = 1 } = due;
+    if (isTimed(due)) this.refuseInShutdown();
+    let tickLock: ScopeHandle | undefined;
+    let lock: ScopeHandle | undefined;
+    let started: Started | Skipped | undefined;
+    try {
+      if (isTimed(due) && tick !== undefined && attempt === 1) tickLock = await taskLocks.takeTick(tick, due);
+      lock = await taskLocks.takeTask(due);
+      return (started = await this.begin(lock, tickLock, due, view));
+    } catch (error) {
+      if (error instanceof LockBusyError && error.key !== this.task.key.text) return { takenTick: tick };
+      throw error;
+    } finally {
+      const run = started && 'lock' in started ? started.record.runs[0] : undefined;
+      if (!run) await lock?.releaseUnused();
+      // Another node may still run a tick that hasn't started.
+      if (tickLock) await (run?.tick === tick ? taskLocks.closeTick(tickLock) : tickLock.releaseUnused());
+    }
+  }
+
+  /** Decides by the record, now that nobody else can change it. Without `due`, it only brings the record up to date. */
+  private async begin(
+    lock: ScopeHandle,
+    tickLock: ScopeHandle | undefined,
+    due: Due | undefined,
+    view: LocalView | undefined,
+  ): Promise<Started | Skipped> {
+    const { recovery, reporter } = this;
+    const state = await this.readForRun(due ?? {});
+    const plan = planTask(state, view, recovery, time.wallNow());
+    const run = due ? this.choose(due, state, plan) : {};
+    const isLate = (): boolean => due !== undefined && isTimed(due) && this.locks.engine.isShuttingDown;
+    const record =
+      'attempt' in run && !isLate() ? withStart(plan.record, run, recovery?.attempts, time.wallNow()) : plan.record;
+    lock.assertHeld();
+    tickLock?.assertHeld();
+    // Before the write, so that a crash in between repeats a report instead of losing it.
+    if (recovery) reporter.problems(plan.problems);
+    const written = isSame(record, state.record) ? undefined : await this.write(lock, record);
+    // A task that goes on without its record would repeat them at every run.
+    if (!recovery && written?.isStored) reporter.problems(plan.problems);
+    lock.assertHeld();
+    if (isLate()) {
+      // The write may have waited out an outage, and the shutdown has begun since.
+      if (record !== plan.record) await this.write(lock, plan.record);
+      this.refuseInShutdown();
+    }
+    return 'attempt' in run ? { lock, record: written?.record ?? record } : run;
+  }
+
+  /** The run to start, or why there is none. */
+  private choose(due: Due, { record, settings }: TaskState, { run }: Plan): (Due & { attempt: number }) | Skipped {
+    const { tick, by } = due;
+    if (by) return { tick, by, attempt: 1 };
+    if (currentPause(settings, time.wallNow())) return { isPaused: true };
+    if (tick === undefined) return { attempt: 1 };
+    // A retry comes first. Any other tick needs its own lock.
+    if (this.recovery && run && (run.attempt > 1 || (run.tick === tick && (due.attempt ?? 1) === 1))) return run;
+    if (isPausedTick(settings, tick)) return { isPaused: true };
+    if (this.recovery) return { takenTick: record.tick >= tick ? tick : undefined };
+    return this.locks.parts.store.answers && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
+  }
+
+  /** Does the work, records how it ended, and releases the lock. */
+  private async finish<T>({ lock, record }: Started, work: () => T | PromiseLike<T>): Promise<T> {
+    const { locks, task, source, reporter } = this;
+    const { tick, attempt = 1 } = record.runs[0] ?? {};
+    // In a transaction that holds the lock, the outcome is known only once that has ended.
+    const end = async (failure?: { readonly cause: unknown }): Promise<void> => {
+      const error = failure ? errorText(failure.cause) : lock.lost && errorText(lock.lost);
+      const ended = withEnd(record, error, time.wallNow());
+      if (tick !== undefined && ended.runs[0]?.exhausted && !lock.lost) {
+        reporter.problems([{ kind: 'exhausted', tick, attempt, cause: failure?.cause }]);
+      }
+      let isSuccess = false;
+      try {
+        await this.write(lock, ended);
+        isSuccess = !failure;
+      } catch (cause) {
+        if (!failure) throw cause;
+        reporter.failed(cause);
+      } finally {
+        reporter.ran(isSuccess);
+      }
+    };
+    const run = async (): Promise<T> => {
+      let result: T;
+      try {
+        lock.assertHeld();
+        result = await work();
+        workReturned(lock.scope);
+      } catch (cause) {
+        await end({ cause });
+        throw cause;
+      }
+      await recordAfterCommit(lock.scope, async (isCommitted) =>
+        end(isCommitted ? undefined : { cause: new Error('The transaction of the run was rolled back.') }),
+      );
+      return result;
+    };
+    runsByLock.set(lock, { name: task.name, tick, attempt });
+    try {
+      return await locks.complete(asCall(lock, { name: source.called }), run, task.options.onLost);
+    } finally {
+      if (this.recovery) this.watch?.hurry();
+    }
+  }
+
+  /** See {@link Watched.check}. */
+  private async check(view: LocalView | undefined): Promise<boolean> {
+    try {
+      const state = await this.read();
+      if (view && this.recovery && !(await this.recover(state, view))) return false;
+      await this.declare(state, view !== undefined || this.source.intervalMs !== undefined);
+      return true;
+    } catch (error) {
+      if (this.recovery && !isReasonToSkip(error)) this.reporter.failed(error);
+      return !this.recovery;
+    }
+  }
+
+  /** Starts the run that `catchUp` or `attempts` call for. Returns whether the task is settled until its next tick. */
+  private async recover(state: TaskState, view: LocalView): Promise<boolean> {
+    const { locks, task, taskLocks } = this;
+    const now = time.wallNow();
+    const { tick } = state.record;
+    if (view.fired && view.fired.tick <= tick && tick <= now) view.fired = undefined;
+    // The closed lock of its tick is all that a node of an earlier release may leave.
+    const recent = view.schedule.last(Math.max(view.started, tick, now - 2 * TICK_WINDOW_MS), now);
+    if (recent !== undefined && (await taskLocks.isTickClosed(recent))) view.started = Math.max(view.started, recent);
+
+    const { run, record, isSettled } = planTask(state, view, this.recovery, time.wallNow());
+    if (!run && isSame(record, state.record)) return isSettled;
+    // Asking for a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
+    // the arguments, and waits for the result or the error.
+    if ((await taskLocks.isTaskLocked()) || this.calling > 0) return false;
+    this.refuseInShutdown();
+    if (run) {
+      const started = await this.start({ ...run, periodMs: view.schedule.periodAfter(run.tick) }, view);
+      // No scheduler is there to log the error.
+      if ('lock' in started)
+        this.finish(started, this.source.work).catch((error: unknown) => this.reporter.failed(error));
+    } else {
+      const lock = await locks.takeTick(task.key, BRIEF);
+      await this.begin(lock, undefined, undefined, view).finally(async () => lock.release());
+    }
+    return false;
+  }
+
+  /** Tells the schedule without the task's lock, which would make a node skip its run. */
+  private async declare(state: TaskState, isActive: boolean): Promise<void> {
+    const { locks, declaration } = this;
+    if (!locks.parts.store.answers || !declaration.isNewerThan(latestDeclared(state), isActive)) return;
+    await this.ledger
+      .changeSettings((settings) => ({ ...settings, declared: declaration.own() }), 0)
+      // Another node is at it, or Redis is full. The next tick tells it too.
+      .catch(() => undefined);
+  }
+
+  private async read(): Promise<TaskState> {
+    const state = (await this.ledger.read()) ?? NO_STATE;
+    this.declaration.compare(latestDeclared(state));
+    this.reporter.recorded(state.record, state.settings);
+    return state;
+  }
+
+  /** A task without `catchUp` and `attempts` runs without a record that the store refuses to give, but not past a pause. */
+  private async readForRun(due: Due): Promise<TaskState> {
+    for (;;) {
+      try {
+        return await this.read();
+      } catch (error) {
+        if (!this.recovery && !mayPass(error)) return NO_STATE;
+        if (!mayRetry(due, error)) throw error;
+        await time.pause(READ_AGAIN_MS);
+      }
+    }
+  }
+
+  private async write(lock: ScopeHandle, changed: TaskRecord): Promise<{ record: TaskRecord; isStored: boolean }> {
+    const { ledger, recovery } = this;
+    const record = { ...changed, declared: this.declared() ?? changed.declared };
+    const periodMs = record.declared ? (record.declared.nextTick ?? 0) - time.wallNow() : undefined;
+    let isStored = true;
+    if (recovery) await ledger.write(lock, record, recovery.catchUpMs + Math.max(0, periodMs ?? UNKNOWN_PERIOD_MS));
+    else isStored = await ledger.tryWrite(lock, record, periodMs ?? 0);
+    if (!lock.lost) this.reporter.recorded(record);
+    return { record, isStored };
+  }
+
+  private async refuseUnknownTick(tick: number): Promise<void> {
+    const { source, task } = this;
+    const schedule = this.job.see(source.job())?.schedule;
+    if (schedule ? schedule.recent(tick) === tick : source.intervalMs === undefined) return;
+    // The schedule may have changed since.
+    const { record } = await this.read();
+    if (hasStarted(record, tick) || [record.missed?.tick, record.lastFailure?.tick].includes(tick)) return;
+    const before = schedule?.last(tick - UNKNOWN_PERIOD_MS, tick);
+    throw new LockArgumentError(
+      `runTask: ${new Date(tick).toISOString()} is no tick of the task "${task.name}", whose schedule is ` +
+        `"${this.declaration.own().schedule}".${before === undefined ? '' : ` The last tick before it is ${new Date(before).toISOString()}.`}`,
+      task.key.text,
+    );
+  }
+
+  private refuseInShutdown(): void {
+    if (this.locks.engine.isShuttingDown) throw new LockShutdownError(this.task.key.text);
+  }
+}
+
+function isSame(one: TaskRecord, other: TaskRecord): boolean {
+  return one === other || JSON.stringify(one) === JSON.stringify(other);
+}

@@ -1,0 +1,66 @@
+import { declaredIn, isTime, parseJson, type Declared } from './task-record.js';
+
+/** How many pauses are remembered, for nodes that were down all the while. */
+const KEPT_PAUSES = 20;
+
+/** A time in which no run starts, in ms since 1970. A tick at `until` runs. */
+export interface Pause {
+  readonly since: number;
+  /** Undefined until somebody resumes the task. */
+  readonly until?: number | undefined;
+  readonly by: string;
+  /** Who ended it by hand. */
+  readonly resumedBy?: string | undefined;
+}
+
+/** What is stored about a task apart from its record, because it must be writable during a run. */
+export interface TaskSettings {
+  /** The oldest first. They don't overlap. */
+  readonly pauses: readonly Pause[];
+  readonly declared?: Declared | undefined;
+}
+
+export const NO_SETTINGS: TaskSettings = { pauses: [] };
+
+export function parseSettings(text: string | undefined): TaskSettings | undefined {
+  const settings = parseJson(text) as TaskSettings | null | undefined;
+  if (!Array.isArray(settings?.pauses)) return undefined;
+  const pauses = (settings.pauses as readonly Pause[]).filter((each) => isTime(each?.since) && isTime(each.until ?? 0));
+  return { ...settings, pauses, declared: declaredIn(settings.declared) };
+}
+
+/** The pause that is in force. Its start doesn't matter: it comes from another clock. */
+export function currentPause({ pauses }: TaskSettings, now: number): Pause | undefined {
+  const last = pauses.at(-1);
+  return last && last.resumedBy === undefined && (last.until ?? Infinity) > now ? last : undefined;
+}
+
+export function isPausedTick({ pauses }: TaskSettings, tick: number): boolean {
+  return pauses.some(({ since, until = Infinity }) => since <= tick && tick < until);
+}
+
+/** What the pauses leave of a time span. Each span excludes its start and includes its end. */
+export function unpausedSpans({ pauses }: TaskSettings, start: number, end: number): [number, number][] {
+  const spans: [number, number][] = [];
+  let from = start;
+  for (const { since, until = Infinity } of pauses) {
+    spans.push([from, Math.min(end, since - 1)]);
+    from = Math.max(from, until - 1);
+  }
+  spans.push([from, end]);
+  return spans.filter(([after, until]) => after < until);
+}
+
+/** Starts a pause, or gives the current one another end. */
+export function paused(settings: TaskSettings, { since, until, by }: Pause): TaskSettings {
+  const current = currentPause(settings, since);
+  const earlier = settings.pauses.filter((pause) => pause !== current);
+  return { ...settings, pauses: [...earlier, { since: current?.since ?? since, until, by }].slice(-KEPT_PAUSES) };
+}
+
+/** Ends the current pause, if there is one. */
+export function resumed(settings: TaskSettings, now: number, by: string): TaskSettings {
+  const current = currentPause(settings, now);
+  if (!current) return settings;
+  return { ...settings, pauses: [...settings.pauses.slice(0, -1), { ...current, until: now, resumedBy: by }] };
+}

@@ -1,0 +1,85 @@
+import type { RecordedRun } from '../../shared/telemetry.js';
+import { time } from '../../shared/time.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import { taskKey } from './task-keys.js';
+import { latestDeclared, NO_STATE, TaskLedger, type TaskState } from './task-ledger.js';
+import { isRunning, isTime, KEPT_RUNS, withoutRunning, type TaskRecord } from './task-record.js';
+import { currentPause } from './task-settings.js';
+
+/** A scheduled task as all nodes know it. Times are in ms since 1970. */
+export interface TaskStatus {
+  readonly name: string;
+  /** Such as `0 2 * * * Europe/Paris` or `every 60000 ms`; undefined if no node has told it. */
+  readonly schedule: string | undefined;
+  /** Undefined for an interval. A time in the past means that no node has looked at the task since then. */
+  readonly nextTick: number | undefined;
+  /** The last 20, the latest first. One that has no `ms` and isn't `abandoned` is running now. */
+  readonly runs: readonly RecordedRun[];
+  /** When the last successful run ended. */
+  readonly lastSuccess: number | undefined;
+  /** The latest run that failed, even if it's no longer among `runs`. */
+  readonly lastFailure: RecordedRun | undefined;
+  /** With `catchUp` or `attempts`: the latest report of missed ticks. */
+  readonly missed: { readonly tick: number; readonly count: number } | undefined;
+  /** The attempt that follows a failed one, and when it's due. */
+  readonly retry: { readonly tick: number; readonly attempt: number; readonly at: number } | undefined;
+  /** Set while the task is paused. `until` is undefined for a pause that lasts until `resumeTask`. */
+  readonly pause: { readonly since: number; readonly until: number | undefined; readonly by: string } | undefined;
+  /** Set if somebody has ended the last pause by hand. */
+  readonly resumed: { readonly at: number; readonly by: string } | undefined;
+}
+
+/**
+ * Returns undefined for a task that neither the store nor this client knows.
+ * @throws LockUnavailableError
+ */
+export async function readStatus(locks: LockRunner, name: string): Promise<TaskStatus | undefined> {
+  const ledger = new TaskLedger(locks, name);
+  const local = locks.tasks.find(taskKey(name));
+  const [stored, history] = await Promise.all([readSettled(locks, ledger, name), ledger.readHistory()]);
+  if (!stored && !local) return undefined;
+  const state = stored ?? NO_STATE;
+  const { runs, lastSuccess, lastFailure, missed, open } = history ? merged(state.record, history) : state.record;
+  const { schedule, nextTick } = local?.declared() ?? latestDeclared(state) ?? {};
+  const pause = currentPause(state.settings, time.wallNow());
+  const { until, resumedBy } = state.settings.pauses.at(-1) ?? {};
+  return {
+    name,
+    // The schedule of a single date is stored as a number.
+    schedule: schedule && isTime(Number(schedule)) ? new Date(Number(schedule)).toISOString() : schedule,
+    nextTick,
+    runs,
+    lastSuccess,
+    lastFailure: [...runs.filter(({ failed }) => failed), ...(lastFailure ? [lastFailure] : [])].sort(latestFirst)[0],
+    missed,
+    retry: open?.retryAt === undefined ? undefined : { tick: open.tick, attempt: open.attempt + 1, at: open.retryAt },
+    pause: pause && { since: pause.since, until: pause.until, by: pause.by },
+    resumed: until === undefined || resumedBy === undefined ? undefined : { at: until, by: resumedBy },
+  };
+}
+
+/** A run whose node has died stays in the record as running until another node takes the task's lock. */
+async function readSettled(locks: LockRunner, ledger: TaskLedger, name: string): Promise<TaskState | undefined> {
+  const state = await ledger.read();
+  const running = state?.record.runs.find(isRunning);
+  if (!running) return state;
+  const key = taskKey(name);
+  const lock = await locks.ask(key, async (store) => store.inspect(key));
+  if (lock.status === 'held' && lock.token !== 0) return state;
+  // It may just have ended.
+  const later = await ledger.read();
+  const isDead = later?.record.runs.find(isRunning)?.at === running.at;
+  return later && isDead ? { ...later, record: withoutRunning(later.record) } : later;
+}
+
+/** Adds the runs of nodes of earlier releases that keep no record. */
+function merged(record: TaskRecord, history: TaskRecord): TaskRecord {
+  const isKnown = ({ at, pid }: RecordedRun): boolean => record.runs.some((run) => run.at === at && run.pid === pid);
+  const added = history.runs.filter((run) => !isKnown(run) && !isRunning(run));
+  const lastSuccess = Math.max(record.lastSuccess ?? 0, history.lastSuccess ?? 0) || undefined;
+  return { ...record, runs: [...record.runs, ...added].sort(latestFirst).slice(0, KEPT_RUNS), lastSuccess };
+}
+
+function latestFirst(one: RecordedRun, other: RecordedRun): number {
+  return other.at - one.at;
+}

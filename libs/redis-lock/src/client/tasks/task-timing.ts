@@ -1,0 +1,42 @@
+import { time } from '../../shared/time.js';
+import { TICK_WINDOW_MS } from './schedule.js';
+
+/** Where a run stands in its schedule. */
+export interface Timing {
+  /** In ms since 1970; undefined if the schedule has no fixed times, or if the run belongs to none of them. */
+  readonly tick?: number | undefined;
+  /** The time from this run to the next, in ms; undefined if unknown. */
+  readonly periodMs?: number | undefined;
+}
+
+/** How long a tick is retried at most, in ms. The other half of its window is for clocks that differ. */
+export const RETRY_MS = TICK_WINDOW_MS / 2;
+
+/** The part of each period in which a task isn't locked, because a timer can be later at one tick than at the next. */
+const FREE_SHARE = 0.1;
+/** The minimum of that part, in ms, if each tick has its own lock as well. */
+const FREE_MS = 500;
+
+/**
+ * Until when a run is retried while Redis is unavailable, in ms since 1970. Undefined for a call outside of a schedule.
+ * An interval that started any later would still be locked when it's due again.
+ */
+export function retriedUntil({ tick, periodMs }: Timing): number | undefined {
+  if (tick !== undefined) return tick + Math.min(RETRY_MS, (periodMs ?? Infinity) * (1 - FREE_SHARE));
+  return periodMs === undefined ? undefined : time.wallNow() + Math.min(RETRY_MS, periodMs * FREE_SHARE);
+}
+
+/**
+ * How long a task stays locked after a run has started. A `minHold` of up to one period ends before the next tick; a
+ * longer one skips ticks on purpose. Where nodes have no ticks in common, as with intervals that count from each node's
+ * start, this time alone limits them to one run per period. A run that starts late gets less of it, or the next tick
+ * would be skipped.
+ */
+export function cooldownOf(minHoldMs: number, { tick, periodMs }: Timing): number {
+  if (periodMs === undefined || minHoldMs > periodMs) return minHoldMs;
+  const freeMs = periodMs * FREE_SHARE;
+  if (tick === undefined) return Math.floor(periodMs - freeMs);
+  const lateMs = Math.max(0, time.wallNow() - tick);
+  const longestMs = periodMs - Math.max(freeMs, Math.min(FREE_MS, periodMs / 2)) - lateMs;
+  return Math.max(0, Math.floor(Math.min(minHoldMs, longestMs)));
+}

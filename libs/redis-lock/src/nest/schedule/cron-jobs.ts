@@ -1,0 +1,113 @@
+import type { ModulesContainer } from '@nestjs/core';
+import { isCronTime } from '../../client/tasks/schedule.js';
+import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/task-job.js';
+import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
+import { time } from '../../shared/time.js';
+import type { Notices } from '../../shared/warnings.js';
+import type { LockService } from '../service/lock.service.js';
+import type { CronMetadata } from './schedule.js';
+
+/** The part of `SchedulerRegistry` from @nestjs/schedule that we use. */
+interface JobRegistry {
+  getCronJobs(): ReadonlyMap<string, CronJobLike>;
+}
+
+/** The private part of its `SchedulerOrchestrator`, which alone knows the random name of a job that was given none. */
+interface JobOrchestrator {
+  readonly cronJobs?: Readonly<Record<string, { readonly options?: unknown }>>;
+}
+
+// Their methods identify the two, because bundlers rename classes.
+const REGISTRY = ['getCronJobs', 'addCronJob', 'getTimeouts', 'doesExist'] as const;
+const ORCHESTRATOR = ['addCron', 'mountCron'] as const;
+
+type CronTimeClass = new (cronTime: unknown, timeZone?: string, utcOffset?: number) => unknown;
+
+/** Finds the jobs that @nestjs/schedule runs for an application. Without that package, there are none. */
+export class CronJobs {
+  /** A time before any timer of the scheduler was set, on the monotonic clock. */
+  readonly createdAt = time.now();
+  private registry: JobRegistry | undefined;
+  private names: Map<unknown, string> | undefined;
+  private readonly standIns = new WeakMap<CronMetadata, CronJobLike>();
+
+  constructor(private readonly modules: ModulesContainer) {}
+
+  /** Whether the application imports `ScheduleModule.forRoot()`. */
+  get hasScheduler(): boolean {
+    return this.findRegistry() !== undefined;
+  }
+
+  /** The job that is registered under a name. */
+  named(name: string | undefined): CronJobLike | undefined {
+    return name === undefined ? undefined : this.findRegistry()?.getCronJobs().get(name);
+  }
+
+  /** The job of a `@Cron` method; undefined until it's created, and once it's deleted. */
+  of(cron: CronMetadata): CronJobLike | undefined {
+    if (cron.name) return this.named(cron.name);
+    if (!this.names && this.anyJob()) {
+      const jobs = Object.entries(this.orchestrator()?.cronJobs ?? {});
+      this.names = new Map(jobs.reverse().map(([name, { options }]) => [options, name]));
+    }
+    return this.named(this.names?.get(cron));
+  }
+
+  /**
+   * Has only the schedule of a `@Cron` method, for when the application has replaced its job with one of another name.
+   * The class comes from any job, because nothing else knows where `cron` is installed.
+   */
+  standInFor(cron: CronMetadata): CronJobLike | undefined {
+    const any = this.standIns.has(cron) ? undefined : this.anyJob()?.cronTime;
+    if (isCronTime(any)) {
+      const CronTime = any.constructor as CronTimeClass;
+      this.standIns.set(cron, { cronTime: new CronTime(cron.cronTime, cron.timeZone, cron.utcOffset) });
+    }
+    return this.standIns.get(cron);
+  }
+
+  /** Warns if the installed scheduler lacks what we read of it. Call it once the jobs exist. */
+  checkMembers(warnings: Notices): void {
+    const job = this.anyJob();
+    if (!job) return;
+    if (!isCronTime(job.cronTime)) return warnOfUnreadableJob(warnings);
+    if (typeof job.lastDate !== 'function') {
+      const consequence = 'a task takes a direct call for its last tick without a warning';
+      warnOfChangedDependency(warnings, { dependency: 'cron', member: 'CronJob.lastDate', consequence });
+    }
+    if (typeof this.orchestrator()?.cronJobs !== 'object') {
+      const consequence = 'a @Cron without a "name" catches up nothing and is not retried';
+      const member = 'SchedulerOrchestrator.cronJobs';
+      warnOfChangedDependency(warnings, { dependency: '@nestjs/schedule', member, consequence });
+    }
+  }
+
+  private anyJob(): CronJobLike | undefined {
+    const [job] = this.findRegistry()?.getCronJobs().values() ?? [];
+    return job;
+  }
+
+  private findRegistry(): JobRegistry | undefined {
+    const registry = this.registry ?? (this.provider(REGISTRY) as JobRegistry | undefined);
+    // Until Nest has built a provider, an empty object takes its place.
+    return (this.registry = registry?.getCronJobs() ? registry : undefined);
+  }
+
+  private orchestrator(): JobOrchestrator | undefined {
+    return this.provider(ORCHESTRATOR) as JobOrchestrator | undefined;
+  }
+
+  private provider(methods: readonly [string, ...string[]]): unknown {
+    for (const { providers } of this.modules.values()) {
+      for (const { token, instance } of providers.values()) {
+        const isIt = typeof token === 'function' && methods.every((method) => method in Object(token.prototype));
+        // A test's mock may have only the first of them.
+        if (isIt && methods[0] in Object(instance)) return instance;
+      }
+    }
+    return undefined;
+  }
+}
+
+/** The jobs of an application, by its lock service. */
+export const cronJobsOf = new WeakMap<LockService, CronJobs>();
