@@ -51,11 +51,12 @@ groups:
             "unreachable" and "node_away": check Redis and the way to it. "polling": allow the Redis user to subscribe. "renewal_overdue": see
             LockRenewalOverdue. "replicas_missing": bring the replicas back.
 
-      # A task was due twice and ran on no node. Each rule is for tasks that are due at least twice within its time.
+      # A task was due twice and ran on no node, without a pause. Each rule is for tasks that are due at least twice within its time.
       - alert: TaskNotRun
         expr: >-
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[10m])) == 0
           and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total[10m]))) > 1.5
+          unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[10m]) == 1
         labels: { severity: critical, period: minutes }
         annotations: &task
           summary: 'The task {{ $labels.template }} was due at least twice, and no node has run it.'
@@ -66,12 +67,14 @@ groups:
         expr: >-
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[3h])) == 0
           and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total[3h]))) > 1.5
+          unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[3h]) == 1
         labels: { severity: critical, period: hours }
         annotations: *task
       - alert: TaskNotRun
         expr: >-
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[50h])) == 0
           and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total[50h]))) > 1.5
+          unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[50h]) == 1
         labels: { severity: critical, period: days }
         annotations: *task
 
@@ -89,11 +92,12 @@ groups:
             run it by hand with runTask().
 
       # For tasks that are due at least daily: select rarer ones by template, in a rule with their own limit.
-      # The range remembers nodes that are gone, and the last line leaves out tasks that no node has any more.
+      # The range remembers nodes that are gone, and the last lines leave out tasks that no node has any more, and paused ones.
       - alert: TaskSuccessOverdue
         expr: >-
           time() - max by (client, template) (max_over_time({__name__=~"nestjs_redis_lock_task_last_success(_seconds)?"}[7d])) > 26 * 3600
           and on (client, template) nestjs_redis_lock_task_runs_total
+          unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[26h]) == 1
         labels: { severity: critical }
         annotations:
           summary: 'The task {{ $labels.template }} last succeeded {{ $value | humanizeDuration }} ago.'

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { CronTime } from 'cron';
+import { CronJob, CronTime } from 'cron';
 import type { AcquireTelemetry, LockClient } from 'nestjs-redis-lock';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
@@ -30,6 +30,18 @@ describeWithRedisServer('What is built on locks:', () => {
       for (const task of [...guarded, ...guarded]) await task.call(job);
       const record = await waitFor(async () => servers[0]?.get('lock:{scheduler:report}:answer'));
       expect([runs, JSON.parse(record).tick]).toEqual([1, Number(job.cronTime.source)]);
+    });
+
+    test('nodes of both versions run each tick of a real job once, and the list shows the task', async () => {
+      const seconds: number[] = [];
+      const jobs = [first, second].map(({ locks }) => {
+        const onTick = locks.guard('often', () => void seconds.push(Math.floor(Date.now() / 2_000)));
+        return CronJob.from({ cronTime: '*/2 * * * * *', onTick, start: true });
+      });
+      await waitFor(() => seconds.length >= 3).finally(() => jobs.forEach((job) => void job.stop()));
+      expect(seconds).toEqual([...new Set(seconds)]);
+      const today = first.checkout === release ? second : first;
+      expect(await today.locks.listTasks()).toMatchObject([{ name: 'often', nextTick: expect.any(Number) }]);
     });
 
     test('an interval runs once a period', async () => {
@@ -90,6 +102,23 @@ describeWithRedisServer('What is built on locks:', () => {
       await expect(write(second, 19)).rejects.toMatchObject({ code: 'LOCK_FENCED', newerToken: 20 });
       await write(second, 21);
     });
+
+    if (isSince(release, 'abe6745')) {
+      test("each version retries the tick that the other's record has left open, and the list shows both runs", async () => {
+        const job = { cronTime: new CronTime(new Date()) };
+        const failing = first.locks.guard('export', async () => Promise.reject(new Error('broke')), { attempts: 2 });
+        await expect(failing.call(job)).rejects.toThrow('broke');
+        await first.locks.close();
+        const guarded = second.locks.guard('export', () => undefined, { attempts: 2, job: () => job });
+        const reader = (first.checkout === release ? second : first).client();
+        const task = await waitFor(async () => (await reader.listTasks()).find(({ lastSuccess }) => lastSuccess));
+        expect(task.runs).toMatchObject([
+          { attempt: 2, failed: false },
+          { attempt: 1, failed: true },
+        ]);
+        expect(await guarded.call(job)).toBeUndefined();
+      });
+    }
 
     if (!isSince(release, '8f68022')) return;
 

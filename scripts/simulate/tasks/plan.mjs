@@ -7,6 +7,7 @@ import { planOf } from '../plan.mjs';
  * @property {number} workMs how long a run takes at most
  * @property {number} throws the share of runs that throw
  * @property {{ ttl: number, catchUp?: number, attempts: number }} options
+ * @property {{ at: number, kind: (typeof ACTIONS)[number], pick: number, share: number }[]} actions of whoever is on call
  */
 
 /** The ticks of one seed. */
@@ -25,6 +26,8 @@ const FAULTS = /** @type {const} */ ([
   'server stops',
   'server restarts',
 ]);
+
+const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume', 'run', 'run a tick']);
 
 /**
  * The plan of a seed whose nodes run a scheduled task instead of callers.
@@ -52,6 +55,13 @@ export function taskPlanOf(seed) {
     pick: random(),
     share: random(),
   }));
+  const throws = oneOf([0, 0.1, 0.5]);
+  const actions = Array.from({ length: oneOf([0, 6, 20]) }, () => ({
+    at: Math.floor(random() * TICKS) * period + random() * oneOf([4, workMs, period]),
+    kind: oneOf(ACTIONS),
+    pick: random(),
+    share: random(),
+  }));
   return {
     ...planOf(seed, 'single'),
     ms: TICKS * period,
@@ -61,6 +71,6 @@ export function taskPlanOf(seed) {
     ttls: [],
     slowMs: oneOf([20, 300]),
     faults: faults.sort((one, other) => one.at - other.at),
-    task: { period, workMs, throws: oneOf([0, 0.1, 0.5]), options },
+    task: { period, workMs, throws, options, actions: actions.sort((one, other) => one.at - other.at) },
   };
 }

@@ -7,6 +7,7 @@ import { TickLedger } from './tick-ledger.mjs';
 
 const NAME = 'export';
 const RECORD = `lock:{scheduler:${NAME}}:answer`;
+const SETTINGS = `lock:{scheduler-settings:${NAME}}:answer`;
 const FAILURE = new Error('The export failed');
 
 /** A tick must begin this soon after that has become possible, in ms. */
@@ -23,6 +24,9 @@ const SETTLE_MS = 900_000;
 
 /** A world whose nodes share one scheduled task. */
 export class TaskWorld extends World {
+  /** The pauses that Redis had when each node last got the task's lock. @type {Map<string, TickLedger['pauses']>} */
+  #pausesAtGrant = new Map();
+
   /** @param {ConstructorParameters<typeof World>} args */
   constructor(...args) {
     super(...args);
@@ -32,15 +36,18 @@ export class TaskWorld extends World {
       const set = data.SET.bind(data);
       data.SET = (key, value, ...options) => {
         if (key === RECORD) this.ticks.stored(JSON.parse(String(value)));
+        if (key === SETTINGS) this.ticks.pauses = JSON.parse(String(value)).pauses;
         return set(key, value, ...options);
       };
     }
     this.on(this.nature, () => void this.#watchForLateTicks());
+    this.on(this.nature, () => void this.#beOnCall());
   }
 
   /** @override @param {Station} station */
   begin(station) {
     const { events } = station.client;
+    events.on('acquired', () => void this.#pausesAtGrant.set(station.name, this.ticks.pauses));
     events.on('missed', ({ firstTick, tick }) => this.ticks.missed(firstTick, tick, this.library.time.wallNow()));
     events.on('exhausted', ({ tick, attempt }) => this.ticks.exhausted(tick, attempt));
     void this.#schedule(station);
@@ -84,13 +91,46 @@ export class TaskWorld extends World {
       if (wallNow() >= next) {
         next = after(wallNow());
         this.ticks.firedAt = Math.max(this.ticks.firedAt, wallNow());
-        guarded.call(job).catch((/** @type {unknown} */ error) => {
-          if (error === FAILURE || (this.library.isLockError(error) && error.code !== 'LOCK_ARGUMENT')) return;
-          this.violated(new Violation('unexpected', describe(error)));
-        });
+        this.#expect(guarded.call(job));
       }
       // In steps, so that no timer outlives the world.
       await this.sleep(Math.min(next - wallNow(), 30_000));
+    }
+  }
+
+  /** Only the work and the faults may make a call fail. @param {Promise<unknown>} call */
+  #expect(call) {
+    call.catch((/** @type {unknown} */ error) => {
+      if (error === FAILURE || (this.library.isLockError(error) && error.code !== 'LOCK_ARGUMENT')) return;
+      this.violated(new Violation('unexpected', describe(error)));
+    });
+  }
+
+  /** Pauses, resumes and runs the task through any node. After the plan, it keeps trying to end a pause. */
+  async #beOnCall() {
+    const { period, actions } = this.task;
+    const { scheduler, stations, ticks } = this;
+    const { wallNow } = this.library.time;
+    /** @param {number} pick @param {(client: Station['client']) => Promise<unknown>} action */
+    const act = (pick, action) => {
+      const station = stations[Math.floor(pick * stations.length)];
+      if (station) this.on(station.machine, () => this.#expect(action(station.client)));
+    };
+    for (const { at, kind, pick, share } of actions) {
+      while (scheduler.now < at && !this.isOver) await this.sleep(Math.min(at - scheduler.now, 30_000));
+      if (this.isOver) return;
+      this.note(at, () => `on call: ${kind}`);
+      act(pick, async (client) => {
+        if (kind === 'resume') return client.resumeTask(NAME);
+        if (kind === 'pause') return client.pauseTask(NAME);
+        if (kind === 'pause until') return client.pauseTask(NAME, { until: `${Math.ceil(share * 5 * period) + 1}ms` });
+        const tick = (Math.floor(wallNow() / period) - Math.floor(share * 3)) * period;
+        return client.runTask(NAME, kind === 'run' ? {} : { tick });
+      });
+    }
+    for (; !this.isOver; await this.sleep(LOOK_MS)) {
+      const isPaused = ticks.pauses.some(({ until }) => until === undefined);
+      if (isPaused && scheduler.now > this.plan.ms) act(0, async (client) => client.resumeTask(NAME));
     }
   }
 
@@ -100,8 +140,15 @@ export class TaskWorld extends World {
     const lock = this.library.currentLock();
     const who = `${name}, attempt ${attempt} of tick ${tick}`;
     const isHeld = () => isStillOurs(lock);
-    this.note(tick + attempt, () => `${who} begins`);
-    if (isHeld()) this.ticks.began(tick, attempt);
+    this.note((tick || 0) + attempt, () => `${who} begins`);
+    const isByHand = this.ticks.record?.runs[0]?.by !== undefined;
+    if (isHeld() && !isByHand) {
+      this.ticks.began(tick, attempt);
+      const pauses = this.#pausesAtGrant.get(name);
+      if (pauses === this.ticks.pauses && this.ticks.isPaused(attempt === 1 ? tick : Infinity)) {
+        this.ticks.broken('paused', tick, `begins attempt ${attempt} despite a pause`);
+      }
+    }
     const stay = this.ledger.enter({ key: NAME, who, machine, token: lock.fencingToken, ...ALONE, isHeld });
     busy.add(who);
     await this.sleep(this.random() * this.task.workMs);
@@ -128,7 +175,10 @@ export class TaskWorld extends World {
       const isCalm = !fault || now > fault.at + FAULT_MS + options.ttl;
       const isUp = stations.length > 0 && servers.every((server) => server.isUp);
       const since = Math.max(possibleSince, now - (Math.min(...clocks) - tick));
-      if (!isDue || !isYoung || !isCalm || !isUp || ticks.record?.open) possibleSince = now + LOOK_MS;
+      const isPaused = [tick, ...clocks].some((at) => ticks.isPaused(at));
+      const isByHand = ticks.record?.runs.some(({ by, ms }) => by && ms === undefined) || ticks.of(tick).completed;
+      if (isPaused || isByHand || !isDue || !isYoung || !isCalm || !isUp || ticks.record?.open)
+        possibleSince = now + LOOK_MS;
       else if (now - since > PROMISED_MS) ticks.broken('catch-up', tick, `could have begun ${PROMISED_MS} ms ago`);
     }
   }

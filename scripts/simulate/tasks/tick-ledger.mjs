@@ -18,6 +18,8 @@ export class TickLedger {
   firedAt = 0;
   /** @type {TaskRecord | undefined} */
   record;
+  /** @type {readonly import('../../../libs/redis-lock/src/client/tasks/task-settings.js').Pause[]} */
+  pauses = [];
   /** @type {Map<number, Fate>} */
   #fates = new Map();
 
@@ -34,6 +36,11 @@ export class TickLedger {
     return fate;
   }
 
+  /** Whether a pause covers a time. One without an end covers Infinity too. @param {number} at */
+  isPaused(at) {
+    return this.pauses.some(({ since, until }) => since <= at && (until === undefined || at < until));
+  }
+
   /** A run begins with a valid lease. @param {number} tick @param {number} attempt */
   began(tick, attempt) {
     const fate = this.of(tick);
@@ -48,14 +55,15 @@ export class TickLedger {
   /** Redis stores a record. @param {TaskRecord} record */
   stored(record) {
     const { period } = this.task;
-    if (!this.record) this.first = (Math.floor(record.since / period) + 1) * period;
+    if (record.since && !this.record?.since) this.first = (Math.floor(record.since / period) + 1) * period;
     this.record = record;
-    for (const { tick, attempt = 0, at, ms, failed } of record.runs) {
+    for (const { tick, attempt = 0, at, ms, failed, by } of record.runs) {
       if (tick === undefined || ms === undefined || failed) continue;
       const fate = this.of(tick);
-      const run = `attempt ${attempt} at ${at}`;
+      const run = by ? 'hand' : `attempt ${attempt} at ${at}`;
       fate.completed ??= run;
-      if (fate.completed !== run) this.broken('twice', tick, `was completed by ${fate.completed} and by ${run}`);
+      // Whoever is on call may repeat a tick.
+      if (!by && fate.completed !== run) this.broken('twice', tick, `was completed by ${fate.completed} and by ${run}`);
       if (!fate.returned.has(attempt)) this.broken('unfinished', tick, `is recorded, but ${run} never returned`);
     }
   }
@@ -68,6 +76,7 @@ export class TickLedger {
     }
     for (let tick = first; tick <= last; tick += period) {
       if (this.of(tick).attempt > 0) this.broken('false report', tick, 'is reported as missed after it ran');
+      if (this.isPaused(tick)) this.broken('false report', tick, 'is reported as missed, although it was paused');
       this.of(tick).reported = 'missed';
     }
   }
@@ -82,8 +91,8 @@ export class TickLedger {
   results(last) {
     const results = [];
     for (let tick = this.first; tick <= last; tick += this.task.period) {
-      const { completed, attempt, reported = 'silent' } = this.of(tick);
-      const success = attempt > 1 ? 'completed by a retry' : 'completed';
+      const { completed, attempt, reported = this.isPaused(tick) ? 'paused' : 'silent' } = this.of(tick);
+      const success = completed === 'hand' ? 'completed by hand' : attempt > 1 ? 'completed by a retry' : 'completed';
       results.push({ tick, result: completed ? success : reported });
     }
     return results;

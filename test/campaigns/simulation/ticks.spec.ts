@@ -12,7 +12,7 @@ describe('The simulation of a scheduled task', () => {
     const { code, err, figures } = await simulateTicks(CAMPAIGN_SEED);
     expect({ code, err, broken: figures['broken rules']?.details }).toEqual({ code: 0, err: '', broken: [] });
     expect(figures['ticks']?.value).toBeGreaterThanOrEqual(3_000);
-    for (const result of ['completed', 'completed by a retry', 'missed', 'exhausted']) {
+    for (const result of ['completed', 'completed by a retry', 'completed by hand', 'paused', 'missed', 'exhausted']) {
       expect(figures[result]?.value).toBeGreaterThan(0);
     }
   }, 600_000);
@@ -20,7 +20,13 @@ describe('The simulation of a scheduled task', () => {
   test.each([
     ['nothing is caught up', 'ageMs < catchUpMs', 'false', /: catch-up: /],
     ['nodes check too rarely', 'initialMs: 500, maxMs: 5_000', 'initialMs: 500, maxMs: 50_000', /could have begun/],
-    ['missed ticks are not reported', "problems.push({ kind: 'missed', ...missed });", '', /: silent: /],
+    ['missed ticks are not reported', "missed.map((range) => ({ kind: 'missed', ...range }))", '[]', /: silent: /],
+    [
+      'pauses are ignored',
+      'return { ...settings, pauses, declared',
+      'return { ...settings, pauses: [], declared',
+      /: paused: /,
+    ],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
   ])(
     'fails if %s',

@@ -3,7 +3,6 @@ import { CronTime } from 'cron';
 import { MemoryLockStore } from 'nestjs-redis-lock';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
-import { sleep } from '../../support/link.js';
 
 describe('catchUp', () => {
   const nodes = new CronNodes();
@@ -46,7 +45,7 @@ describe('catchUp', () => {
     await nodes.until(500 * HOUR + 200);
     expect(nodes.runs.at(-1)).toEqual([TICK + 500 * HOUR, 1]);
     expect(nodes.problems).toMatchObject([{ tick: TICK + 500 * HOUR - 1_000, count: 100 }]);
-    expect((await nodes.record()).runs).toHaveLength(5);
+    expect((await nodes.record()).runs).toHaveLength(20);
   });
 
   test.each([{ catchUp: '5m' } as const, { attempts: 2 }])(
@@ -104,6 +103,26 @@ describe('catchUp', () => {
     expect([nodes.runs, nodes.problems]).toEqual([[], []]);
   });
 
+  test('a job that is stopped just before a tick, and started just after it, owes nothing', async () => {
+    const { job } = nodes.start({ catchUp });
+    await nodes.until(-100);
+    await job.stop();
+    await nodes.until(100);
+    job.start();
+    await nodes.until(7 * MINUTE);
+    expect([nodes.runs, nodes.problems]).toEqual([[], []]);
+  });
+
+  test('a job that is still stopped after a restart owes nothing when it is started', async () => {
+    await downUntil(5 * MINUTE);
+    const { job } = nodes.start({ catchUp });
+    await job.stop();
+    await nodes.until(6 * MINUTE);
+    job.start();
+    await nodes.until(HOUR + MINUTE);
+    expect([nodes.runs, nodes.problems]).toEqual([[[TICK + HOUR, 1]], []]);
+  });
+
   test('setTime invents no tick', async () => {
     const { job } = nodes.start({ catchUp, cronTime: '30 * * * *' });
     await nodes.until(5 * MINUTE);
@@ -122,25 +141,6 @@ describe('catchUp', () => {
     nodes.start({ catchUp });
     await nodes.until(MINUTE);
     expect(nodes.runs).toEqual([[TICK, 1]]);
-  });
-
-  test('many new tasks check their records a few at a time', async () => {
-    const { answers } = nodes.store;
-    const read = answers.read.bind(answers);
-    let [reading, most] = [0, 0];
-    answers.read = async (key) => {
-      most = Math.max(most, ++reading);
-      await sleep(10);
-      reading--;
-      return read(key);
-    };
-    const { locks, job } = nodes.start({ catchUp });
-    const names = Array.from({ length: 50 }, (_, index) => `task-${index}`);
-    const tasks = names.map((name) => locks.guard(name, () => undefined, { catchUp, job: () => job }));
-    await nodes.until(-MINUTE / 2);
-    const records = await Promise.all(names.map(async (name) => read(`scheduler:${name}`)));
-    expect(records.filter(Boolean)).toHaveLength(tasks.length);
-    expect(most).toBe(16);
   });
 
   test('a long run on a node without the option is not repeated', async () => {

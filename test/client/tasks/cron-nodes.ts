@@ -20,6 +20,7 @@ export const TICK = Date.UTC(2026, 0, 5, 2);
 export interface CronNode {
   readonly locks: LockClient;
   readonly job: CronJob;
+  readonly guarded: () => Promise<unknown>;
   /** `before` is called ahead of each command, with its name. */
   readonly link: { isDown: boolean; before?: (command: string) => void };
   stop(): Promise<void>;
@@ -38,6 +39,7 @@ export class CronNodes {
   tokens: number[] = [];
   problems: object[] = [];
   warnings: string[] = [];
+  private readonly clients: LockClient[] = [];
   private readonly nodes: CronNode[] = [];
 
   constructor() {
@@ -47,18 +49,26 @@ export class CronNodes {
     });
     afterEach(async () => {
       for (const node of this.nodes.splice(0)) await node.stop();
+      for (const client of this.clients.splice(0)) await letPass(client.close());
       await this.store.close();
       jest.useRealTimers();
     });
   }
 
-  start({ cronTime = '0 * * * *', timeZone = 'UTC', work, ...options }: NodeOptions): CronNode {
-    const link: CronNode['link'] = { isDown: false };
+  /** A client without the task, as on the command line. */
+  client(link: CronNode['link'] = { isDown: false }): LockClient {
     const locks = createLockClient({
       store: behind(link, () => this.store),
       shutdown: { drain: '1s' },
       logger: { warn: (message) => this.warnings.push(message) },
     });
+    this.clients.push(locks);
+    return locks;
+  }
+
+  start({ cronTime = '0 * * * *', timeZone = 'UTC', work, ...options }: NodeOptions): CronNode {
+    const link: CronNode['link'] = { isDown: false };
+    const locks = this.client(link);
     for (const kind of ['missed', 'abandoned', 'exhausted'] as const) {
       locks.events.on(kind, (event: object) => void this.problems.push({ kind, ...event }));
     }
@@ -78,7 +88,7 @@ export class CronNodes {
       await job.stop();
       await letPass(locks.close());
     };
-    const node = { locks, job, link, stop };
+    const node = { locks, job, guarded, link, stop };
     this.nodes.push(node);
     return node;
   }
@@ -97,7 +107,7 @@ function behind<T extends object>(link: CronNode['link'], target: () => T): T {
   return new Proxy(target(), {
     get(_, name: string): unknown {
       const member: unknown = Reflect.get(target(), name);
-      if (name === 'answers') return behind(link, () => member as object);
+      if (name === 'answers' && member) return behind(link, () => member as object);
       if (typeof member !== 'function') return member;
       return (...args: unknown[]): unknown => {
         link.before?.(name);

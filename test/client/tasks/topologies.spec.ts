@@ -8,7 +8,7 @@ import { describeWithRedisServer, newRedis, PATIENT } from '../../support/redis.
 import { waitFor } from '../../support/wait-for.js';
 import { internalsOf } from '../../support/internals.js';
 
-describeWithRedisServer('A task is retried by another node', () => {
+describeWithRedisServer('A task is retried by another node, listed and paused', () => {
   const fixture = ClientFixture.of(() => ({ commandTimeout: PATIENT }));
 
   async function attemptsOnSecondNode(connection: LockClientOptions['connection']): Promise<number[]> {
@@ -23,6 +23,9 @@ describeWithRedisServer('A task is retried by another node', () => {
       (await internalsOf(other).parts.store.answers?.read('scheduler:export'))?.includes('lastSuccess'),
     );
     expect(await guarded.call(job)).toBeUndefined();
+    const operator = fixture.client({ connection });
+    expect(await operator.pauseTask('export')).toMatchObject({ pause: { until: undefined } });
+    expect(await operator.listTasks()).toMatchObject([{ name: 'export', lastFailure: { error: 'Error: broke' } }]);
     return attempts;
   }
 

@@ -100,7 +100,7 @@ describeWithRedis('guard', () => {
   test('called by nobody who has times → the lock of the task alone', async () => {
     const guarded = fixture.client().guard('plain', async () => 'ran');
     expect([await guarded(), await guarded()]).toEqual(['ran', 'ran']);
-    await fixture.expectNothingLeft();
+    expect(await fixture.client().isLocked('scheduler:plain')).toBe(false);
   });
 
   test('without locks → every node runs', async () => {
@@ -112,10 +112,10 @@ describeWithRedis('guard', () => {
   test('a recreated task → no warning; two that run under one name, and a rest beyond the period → warnings', async () => {
     const warnings: string[] = [];
     const locks = fixture.client({ logger: { warn: (message) => warnings.push(message) } });
-    const first = locks.guard('a', () => 1);
+    const first = locks.guard('a', () => 1, { minHold: 0 });
     locks.guard('b', () => 1, { every: '1m', minHold: '1m' });
     expect(warnings).toEqual([]);
-    const recreated = locks.guard('a', () => 2);
+    const recreated = locks.guard('a', () => 2, { minHold: 0 });
     await recreated();
     expect(warnings).toEqual([]);
     for (const task of [first, first, recreated]) await task();

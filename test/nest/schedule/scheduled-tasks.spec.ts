@@ -73,7 +73,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
       connection: sharedRedisUrl(),
       prefix: `${fixture.prefix}:p`,
     });
-    await app(Jobs, [fixture.lockModule(), payments]);
+    await app(Jobs, [ScheduleModule.forRoot(), fixture.lockModule(), payments]);
     expect(warnings()).toEqual([
       expect.stringMatching(/Two scheduled tasks share the lock "scheduler:report": Jobs\.(one and Jobs\.other)/),
     ]);
@@ -88,7 +88,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
     }
     @Injectable()
     class Derived extends Base {}
-    await fixture.compile({ imports: [fixture.lockModule()], providers: [Base, Derived] });
+    await fixture.compile({ imports: [ScheduleModule.forRoot(), fixture.lockModule()], providers: [Base, Derived] });
     expect(warnings()).toEqual([expect.stringContaining('Base.report and Derived.report')]);
   });
 

@@ -102,14 +102,16 @@ export class NestFixture extends ClientFixture {
 
   /** The keys that are locked now. */
   async lockedKeys(): Promise<string[]> {
-    const names = await this.redis.keys(`${this.prefix}:{*`);
+    const names = await this.redis.keys(`${this.prefix}:{*`).then((all) => all.filter((name) => !isTaskRecord(name)));
     return names.map((name) => name.slice(this.prefix.length + 2, -1)).sort();
   }
 
-  /** Contract 5: nothing of this test is in Redis any more but the fence counter. */
+  /** Contract 5: nothing of this test is in Redis any more but the fence counter and the records of tasks. */
   async expectNothingLocked(): Promise<void> {
     const left = async (): Promise<string[]> =>
-      (await this.redis.keys(`${this.prefix}*`)).filter((name) => name !== `${this.prefix}:fence`);
+      (await this.redis.keys(`${this.prefix}*`)).filter(
+        (name) => name !== `${this.prefix}:fence` && !isTaskRecord(name),
+      );
     // What does not become free is named by the expectation below.
     await waitFor(async () => (await left()).length === 0).catch(() => undefined);
     expect(await left()).toEqual([]);
@@ -171,4 +173,8 @@ export async function shuttingDown(locks: LockService): Promise<void> {
 async function fastify(): Promise<AbstractHttpAdapter> {
   const { FastifyAdapter } = await import('@nestjs/platform-fastify');
   return new FastifyAdapter({ forceCloseConnections: true });
+}
+
+function isTaskRecord(name: string): boolean {
+  return /:\{scheduler(-settings)?:.*\}:answer$/.test(name);
 }

@@ -5,7 +5,6 @@ import { parseDuration, RETENTION } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseUnknown } from '../../shared/refuse.js';
 import { time } from '../../shared/time.js';
-import { TICK_WINDOW_MS } from './schedule.js';
 import { isTime } from './task-record.js';
 
 /** A time: ms since 1970, a `Date`, or ISO 8601 text with its offset, such as `'2026-03-01T02:00Z'`. */
@@ -45,8 +44,7 @@ export function resolveRunOptions(options: RunTaskOptions, key: string): { tick:
   const by = resolveBy(options, ['tick'], 'runTask', key);
   if (options.tick === undefined) return { tick: undefined, by };
   const tick = parseTime(options.tick) ?? refuse('runTask', 'tick', options.tick, A_TIME, key);
-  // The clock of the node that ran it may be ahead of this one.
-  if (tick > time.wallNow() + TICK_WINDOW_MS) refuse('runTask', 'tick', options.tick, 'in the past', key);
+  if (tick > time.wallNow()) refuse('runTask', 'tick', options.tick, 'in the past', key);
   return { tick, by };
 }
 

@@ -1,6 +1,6 @@
 import { time } from '../../shared/time.js';
 import type { Warnings } from '../../shared/warnings.js';
-import type { TaskJob } from './task-job.js';
+import { isStopped, type CronJobLike, type TaskJob } from './task-job.js';
 import type { Declared } from './task-record.js';
 
 /** At how many of its own ticks a node must have found another schedule before it warns. */
@@ -8,6 +8,12 @@ const DISAGREEMENTS = 3;
 
 /** How long the same code may have two schedules, in ms. A rolling deployment that changes it is over by then. */
 const DEPLOYMENT_MS = 10 * 60_000;
+
+interface DeclaredSource {
+  readonly called: string;
+  readonly job: () => CronJobLike | undefined;
+  readonly intervalMs: number | undefined;
+}
 
 /** What this node tells the others about a task's schedule, compared with what they tell. */
 export class TaskDeclaration {
@@ -17,7 +23,7 @@ export class TaskDeclaration {
   constructor(
     private readonly warnings: Warnings,
     private readonly name: string,
-    private readonly source: { readonly called: string; readonly intervalMs: number | undefined },
+    private readonly source: DeclaredSource,
     private readonly job: TaskJob,
   ) {}
 
@@ -29,11 +35,18 @@ export class TaskDeclaration {
     return { at, called, schedule: this.job.view?.schedule.text, nextTick };
   }
 
-  /** @param isActive whether this node follows its schedule. If not, it only fills a gap. */
-  isNewerThan(stored: Declared | undefined, isActive: boolean): boolean {
+  /** Like {@link own}, but undefined unless this node follows a schedule. */
+  active(): Declared | undefined {
+    const job = this.source.job();
+    const isStarted = job && this.job.see(job) && !isStopped(job);
+    return isStarted || this.source.intervalMs !== undefined ? this.own() : undefined;
+  }
+
+  /** A node that follows no schedule only fills a gap. */
+  isNewerThan(stored: Declared | undefined): boolean {
     const { schedule, nextTick = 0 } = this.own();
     if (stored?.schedule === undefined) return !stored || schedule !== undefined;
-    return isActive && (schedule !== stored.schedule || nextTick > (stored.nextTick ?? 0));
+    return this.active() !== undefined && (schedule !== stored.schedule || nextTick > (stored.nextTick ?? 0));
   }
 
   /** The scheduler has called the task on this node. */

@@ -1,19 +1,16 @@
-import { hostname } from 'node:os';
-import { backoffDelay } from '../../shared/backoff.js';
-import type { RecordedRun } from '../../shared/telemetry.js';
+import { TICK_WINDOW_MS } from './schedule.js';
 import type { LocalView } from './task-job.js';
 import type { TaskState } from './task-ledger.js';
+import type { Due } from './task-locks.js';
 import type { Recovery } from './task-options.js';
-import type { TaskProblem } from './task-reporter.js';
-import { isRunning, KEPT_RUNS, withoutRunning, type Attempt, type TaskRecord } from './task-record.js';
+import type { Skipped, TaskProblem } from './task-reporter.js';
+import { isRunning, withoutRunning, type Attempt, type TaskRecord } from './task-record.js';
+import { hasStarted, isAttempt, type NewRun } from './task-runs.js';
 import { currentPause, isPausedTick, unpausedSpans, type TaskSettings } from './task-settings.js';
 import { RETRY_MS } from './task-timing.js';
 
 /** A record this far ahead, in ms, comes from a wrong clock. Trusting it would stop the task until that time. */
 const WRONG_CLOCK_MS = 3_600_000;
-
-/** The pauses between the attempts at a tick. */
-const BACKOFF = { initialMs: 1_000, maxMs: 60_000 };
 
 /** What to do next about a task. */
 export interface Plan {
@@ -62,6 +59,23 @@ export function planTask(
   return { ...next, problems: [...problems, ...next.problems], run: isPaused ? undefined : next.run };
 }
 
+/** The run that a node with the task's lock starts for a call, or why it starts none. */
+export function chooseRun(
+  { tick, by, attempt = 1 }: Due,
+  { record, settings }: TaskState,
+  { run }: Plan,
+  { recovery, hasRecord, now }: { recovery: Recovery | undefined; hasRecord: boolean; now: number },
+): NewRun | Skipped {
+  if (by) return { tick, by, attempt: 1 };
+  if (currentPause(settings, now)) return { isPaused: true };
+  if (tick === undefined) return { attempt: 1 };
+  // A retry comes first. Any other tick needs its own lock.
+  if (run && (run.attempt > 1 || (run.tick === tick && attempt === 1))) return run;
+  if (isPausedTick(settings, tick)) return { isPaused: true };
+  if (recovery) return { takenTick: record.tick >= tick ? tick : undefined };
+  return hasRecord && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
+}
+
 /** Finds the latest tick that nobody has started, and the missed ones before it. */
 function planTick(
   record: TaskRecord,
@@ -75,22 +89,28 @@ function planTick(
   const ticks = unpausedSpans(settings, after, now).map((span) => schedule.last(...span) ?? 0);
   const tick = Math.max(0, ...ticks, fired && !isPausedTick(settings, fired.tick) ? fired.tick : 0);
   if (tick <= after) {
-    // Whatever ticks have passed were paused. The record outlives the pause.
-    return { record: { ...record, tick: schedule.last(after, now) ?? record.tick }, problems: [], isSettled: true };
+    // Whatever ticks have passed were paused. A clock that is behind may still end the pause before the last minute's.
+    const paused = schedule.last(after, now - TICK_WINDOW_MS);
+    return { record: { ...record, tick: paused ?? record.tick }, problems: [], isSettled: true };
   }
 
   const ageMs = now - tick;
-  const mayRun = ageMs < catchUpMs || (tick === fired?.tick && now < fired.startBy);
+  const isDoneByHand = record.runs.some((run) => run.tick === tick && run.by !== undefined && !run.failed);
+  const mayRun = !isDoneByHand && (ageMs < catchUpMs || (tick === fired?.tick && now < fired.startBy));
   // Until then, a node on which it has fired may still start it.
-  const isSettled = !mayRun && ageMs >= graceMs;
-  const spans = unpausedSpans(settings, after, isSettled ? tick : tick - 1);
+  const isMissed = !isDoneByHand && !mayRun && ageMs >= graceMs;
+  const spans = unpausedSpans(settings, after, isMissed ? tick : tick - 1);
   const missed = spans.flatMap((span) => schedule.between(...span) ?? []);
   const last = missed.at(-1);
   return {
-    record: last ? { ...record, tick: last.tick, missed: { tick: last.tick, count: last.count } } : record,
+    record: {
+      ...record,
+      tick: isDoneByHand ? tick : (last?.tick ?? record.tick),
+      missed: last ? { tick: last.tick, count: last.count } : record.missed,
+    },
     problems: missed.map((range) => ({ kind: 'missed', ...range })),
     run: mayRun ? { tick, attempt: 1 } : undefined,
-    isSettled,
+    isSettled: isMissed || isDoneByHand,
   };
 }
 
@@ -108,58 +128,4 @@ function aligned(record: TaskRecord, view: LocalView, isClockWrong: boolean, now
   if (isClockWrong) return { ...record, schedule, since: now, tick: view.started };
   const since = schedule === record.schedule ? Math.max(record.since, view.stoppedAt) : now;
   return { ...record, schedule, since, tick: Math.max(record.tick, view.started) };
-}
-
-/** Whether a run is that attempt of the scheduler. */
-function isAttempt(run: RecordedRun, { tick, attempt }: Attempt): boolean {
-  return run.tick === tick && run.attempt === attempt && run.by === undefined;
-}
-
-/** Whether the record shows that some node has started a tick. */
-export function hasStarted(record: TaskRecord, tick: number): boolean {
-  return record.tick === tick || record.runs.some((run) => run.tick === tick);
-}
-
-/**
- * Adds a run that starts now. `by` marks a run by hand.
- * @param attempts set if the tick stays open until an attempt succeeds, or until this many have failed.
- */
-export function withStart(
-  record: TaskRecord,
-  { tick, attempt = 1, by }: Pick<RecordedRun, 'tick' | 'attempt' | 'by'>,
-  attempts: number | undefined,
-  now: number,
-): TaskRecord {
-  const ofTick = tick === undefined ? {} : { tick, attempt };
-  const run = { at: now, failed: false, host: hostname(), pid: process.pid, ...ofTick, ...(by && { by }) };
-  const runs = [run, ...record.runs].slice(0, KEPT_RUNS);
-  if (tick === undefined || by) return { ...record, runs };
-  const open = attempts === undefined ? record.open : { tick, attempt, attempts };
-  return { ...record, runs, open, tick: Math.max(record.tick, tick) };
-}
-
-/**
- * Ends the run that {@link withStart} has added. A success settles its tick, also if the run was by hand.
- * @param error undefined for a success.
- */
-export function withEnd(record: TaskRecord, error: string | undefined, now: number): TaskRecord {
-  const [started, ...earlier] = record.runs;
-  if (!started) return record;
-  const { open } = record;
-  const ended = { ...started, ms: Math.max(0, now - started.at) };
-  if (error === undefined) {
-    return {
-      ...record,
-      runs: [ended, ...earlier],
-      open: open?.tick === started.tick ? undefined : open,
-      tick: Math.max(record.tick, started.tick ?? 0),
-      lastSuccess: now,
-    };
-  }
-  const own = open && isAttempt(started, open) ? open : undefined;
-  const isLast = own !== undefined && own.attempt >= (own.attempts ?? 1);
-  const failed = { ...ended, failed: true, error, ...(isLast && { exhausted: true }) };
-  const retry =
-    own && !isLast ? { ...own, retryAt: Math.round(now + backoffDelay(own.attempt - 1, BACKOFF)) } : undefined;
-  return { ...record, runs: [failed, ...earlier], open: own ? retry : open, lastFailure: failed };
 }

@@ -1,5 +1,4 @@
 import { asCall } from '../../engine/common/lock-handle.js';
-import { mayPass } from '../../engine/common/retries.js';
 import { recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
@@ -10,22 +9,17 @@ import { findTask, runsByLock } from './current-task.js';
 import { TICK_WINDOW_MS } from './schedule.js';
 import { TaskDeclaration } from './task-declaration.js';
 import type { TaskDefinition } from './task-definition.js';
-import { isStopped, TaskJob, type CronJobLike, type LocalView, type TaskCall } from './task-job.js';
-import { BRIEF, latestDeclared, NO_STATE, TaskLedger, type TaskState } from './task-ledger.js';
-import { isTimed, mayRetry, TaskLocks, type Due } from './task-locks.js';
+import { TaskJob, type CronJobLike, type LocalView, type TaskCall } from './task-job.js';
+import { BRIEF, type TaskState } from './task-ledger.js';
+import { isTimed, TaskLocks, type Due } from './task-locks.js';
 import type { Recovery } from './task-options.js';
-import { hasStarted, planTask, withEnd, withStart, type Plan } from './task-plan.js';
+import { chooseRun, planTask } from './task-plan.js';
+import { TaskRecorder } from './task-recorder.js';
+import { hasStarted, withEnd, withStart } from './task-runs.js';
 import { isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
 import { errorText, type Declared, type TaskRecord } from './task-record.js';
-import { currentPause, isPausedTick } from './task-settings.js';
-import { retriedUntil } from './task-timing.js';
+import { LONGEST_PERIOD_MS, retriedUntil } from './task-timing.js';
 import { TaskWatch } from './task-watch.js';
-
-/** The period assumed for a task whose schedule no node has told. */
-const UNKNOWN_PERIOD_MS = 366 * 24 * 3_600_000;
-
-/** The pause before a record is read again, in ms. */
-const READ_AGAIN_MS = 50;
 
 /** How a client reaches a task without a call from the scheduler. */
 export interface TaskSource {
@@ -50,7 +44,7 @@ interface Started {
 export class TaskRunner {
   private readonly recovery: Recovery | undefined;
   private readonly job = new TaskJob();
-  private readonly ledger: TaskLedger;
+  private readonly recorder: TaskRecorder;
   private readonly taskLocks: TaskLocks;
   private readonly reporter: TaskReporter;
   private readonly declaration: TaskDeclaration;
@@ -66,10 +60,11 @@ export class TaskRunner {
   ) {
     const { settings, store } = locks.parts;
     this.recovery = settings.enabled && store.answers ? task.recovery : undefined;
-    this.ledger = new TaskLedger(locks, task.name);
     this.taskLocks = new TaskLocks(locks, task, this.recovery !== undefined);
     this.reporter = new TaskReporter(locks, task.key, source.called);
     this.declaration = new TaskDeclaration(locks.warnings, task.name, source, this.job);
+    const { recovery, reporter, declaration } = this;
+    this.recorder = new TaskRecorder(locks, task.name, { recovery, reporter, declaration });
   }
 
   /**
@@ -134,9 +129,7 @@ export class TaskRunner {
 
   /** The schedule that this node follows; undefined if it follows none. */
   declared(): Declared | undefined {
-    const job = this.source.job();
-    const isActive = job && this.job.see(job) && !isStopped(job);
-    return isActive || this.source.intervalMs !== undefined ? this.declaration.own() : undefined;
+    return this.declaration.active();
   }
 
   /** Another client has changed the task's settings, or may have. */
@@ -205,9 +198,10 @@ export class TaskRunner {
     view: LocalView | undefined,
   ): Promise<Started | Skipped> {
     const { recovery, reporter } = this;
-    const state = await this.readForRun(due ?? {});
+    const hasRecord = this.locks.parts.store.answers !== undefined;
+    const state = await this.recorder.readForRun(due ?? {});
     const plan = planTask(state, view, recovery, time.wallNow());
-    const run = due ? this.choose(due, state, plan) : {};
+    const run = due ? chooseRun(due, state, plan, { recovery, hasRecord, now: time.wallNow() }) : {};
     const isLate = (): boolean => due !== undefined && isTimed(due) && this.locks.engine.isShuttingDown;
     const record =
       'attempt' in run && !isLate() ? withStart(plan.record, run, recovery?.attempts, time.wallNow()) : plan.record;
@@ -215,29 +209,16 @@ export class TaskRunner {
     tickLock?.assertHeld();
     // Before the write, so that a crash in between repeats a report instead of losing it.
     if (recovery) reporter.problems(plan.problems);
-    const written = isSame(record, state.record) ? undefined : await this.write(lock, record);
+    const written = isSame(record, state.record) ? undefined : await this.recorder.write(lock, record);
     // A task that goes on without its record would repeat them at every run.
     if (!recovery && written?.isStored) reporter.problems(plan.problems);
     lock.assertHeld();
     if (isLate()) {
       // The write may have waited out an outage, and the shutdown has begun since.
-      if (record !== plan.record) await this.write(lock, plan.record);
+      if (record !== plan.record) await this.recorder.write(lock, plan.record);
       this.refuseInShutdown();
     }
     return 'attempt' in run ? { lock, record: written?.record ?? record } : run;
-  }
-
-  /** The run to start, or why there is none. */
-  private choose(due: Due, { record, settings }: TaskState, { run }: Plan): (Due & { attempt: number }) | Skipped {
-    const { tick, by } = due;
-    if (by) return { tick, by, attempt: 1 };
-    if (currentPause(settings, time.wallNow())) return { isPaused: true };
-    if (tick === undefined) return { attempt: 1 };
-    // A retry comes first. Any other tick needs its own lock.
-    if (this.recovery && run && (run.attempt > 1 || (run.tick === tick && (due.attempt ?? 1) === 1))) return run;
-    if (isPausedTick(settings, tick)) return { isPaused: true };
-    if (this.recovery) return { takenTick: record.tick >= tick ? tick : undefined };
-    return this.locks.parts.store.answers && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
   }
 
   /** Does the work, records how it ended, and releases the lock. */
@@ -253,7 +234,7 @@ export class TaskRunner {
       }
       let isSuccess = false;
       try {
-        await this.write(lock, ended);
+        await this.recorder.write(lock, ended);
         isSuccess = !failure;
       } catch (cause) {
         if (!failure) throw cause;
@@ -288,9 +269,9 @@ export class TaskRunner {
   /** See {@link Watched.check}. */
   private async check(view: LocalView | undefined): Promise<boolean> {
     try {
-      const state = await this.read();
+      const state = await this.recorder.read();
       if (view && this.recovery && !(await this.recover(state, view))) return false;
-      await this.declare(state, view !== undefined || this.source.intervalMs !== undefined);
+      await this.recorder.declare(state);
       return true;
     } catch (error) {
       if (this.recovery && !isReasonToSkip(error)) this.reporter.failed(error);
@@ -326,55 +307,14 @@ export class TaskRunner {
     return false;
   }
 
-  /** Tells the schedule without the task's lock, which would make a node skip its run. */
-  private async declare(state: TaskState, isActive: boolean): Promise<void> {
-    const { locks, declaration } = this;
-    if (!locks.parts.store.answers || !declaration.isNewerThan(latestDeclared(state), isActive)) return;
-    await this.ledger
-      .changeSettings((settings) => ({ ...settings, declared: declaration.own() }), 0)
-      // Another node is at it, or Redis is full. The next tick tells it too.
-      .catch(() => undefined);
-  }
-
-  private async read(): Promise<TaskState> {
-    const state = (await this.ledger.read()) ?? NO_STATE;
-    this.declaration.compare(latestDeclared(state));
-    this.reporter.recorded(state.record, state.settings);
-    return state;
-  }
-
-  /** A task without `catchUp` and `attempts` runs without a record that the store refuses to give, but not past a pause. */
-  private async readForRun(due: Due): Promise<TaskState> {
-    for (;;) {
-      try {
-        return await this.read();
-      } catch (error) {
-        if (!this.recovery && !mayPass(error)) return NO_STATE;
-        if (!mayRetry(due, error)) throw error;
-        await time.pause(READ_AGAIN_MS);
-      }
-    }
-  }
-
-  private async write(lock: ScopeHandle, changed: TaskRecord): Promise<{ record: TaskRecord; isStored: boolean }> {
-    const { ledger, recovery } = this;
-    const record = { ...changed, declared: this.declared() ?? changed.declared };
-    const periodMs = record.declared ? (record.declared.nextTick ?? 0) - time.wallNow() : undefined;
-    let isStored = true;
-    if (recovery) await ledger.write(lock, record, recovery.catchUpMs + Math.max(0, periodMs ?? UNKNOWN_PERIOD_MS));
-    else isStored = await ledger.tryWrite(lock, record, periodMs ?? 0);
-    if (!lock.lost) this.reporter.recorded(record);
-    return { record, isStored };
-  }
-
   private async refuseUnknownTick(tick: number): Promise<void> {
     const { source, task } = this;
     const schedule = this.job.see(source.job())?.schedule;
     if (schedule ? schedule.recent(tick) === tick : source.intervalMs === undefined) return;
     // The schedule may have changed since.
-    const { record } = await this.read();
+    const { record } = await this.recorder.read();
     if (hasStarted(record, tick) || [record.missed?.tick, record.lastFailure?.tick].includes(tick)) return;
-    const before = schedule?.last(tick - UNKNOWN_PERIOD_MS, tick);
+    const before = schedule?.last(tick - LONGEST_PERIOD_MS, tick);
     throw new LockArgumentError(
       `runTask: ${new Date(tick).toISOString()} is no tick of the task "${task.name}", whose schedule is ` +
         `"${this.declaration.own().schedule}".${before === undefined ? '' : ` The last tick before it is ${new Date(before).toISOString()}.`}`,

@@ -12,6 +12,9 @@ export interface Timing {
 /** How long a tick is retried at most, in ms. The other half of its window is for clocks that differ. */
 export const RETRY_MS = TICK_WINDOW_MS / 2;
 
+/** The period of a yearly task, in ms. */
+export const LONGEST_PERIOD_MS = 366 * 24 * 3_600_000;
+
 /** The part of each period in which a task isn't locked, because a timer can be later at one tick than at the next. */
 const FREE_SHARE = 0.1;
 /** The minimum of that part, in ms, if each tick has its own lock as well. */

@@ -1,0 +1,82 @@
+import { mayPass } from '../../engine/common/retries.js';
+import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import { time } from '../../shared/time.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import type { TaskDeclaration } from './task-declaration.js';
+import { latestDeclared, NO_STATE, TaskLedger, type TaskState } from './task-ledger.js';
+import { mayRetry, type Due } from './task-locks.js';
+import type { Recovery } from './task-options.js';
+import type { TaskRecord } from './task-record.js';
+import type { TaskReporter } from './task-reporter.js';
+import { LONGEST_PERIOD_MS } from './task-timing.js';
+
+/** The pause before a record is read again, in ms. */
+const READ_AGAIN_MS = 50;
+
+interface RecorderDeps {
+  readonly recovery: Recovery | undefined;
+  readonly reporter: TaskReporter;
+  readonly declaration: TaskDeclaration;
+}
+
+/**
+ * Keeps the record for a node that runs the task. `catchUp` and `attempts` depend on it. A task without them also runs
+ * where the store can't keep it.
+ */
+export class TaskRecorder {
+  private readonly ledger: TaskLedger;
+
+  constructor(
+    private readonly locks: LockRunner,
+    name: string,
+    private readonly deps: RecorderDeps,
+  ) {
+    this.ledger = new TaskLedger(locks, name);
+  }
+
+  /** @throws LockUnavailableError */
+  async read(): Promise<TaskState> {
+    const state = (await this.ledger.read()) ?? NO_STATE;
+    this.deps.declaration.compare(latestDeclared(state));
+    this.deps.reporter.recorded(state.record, state.settings);
+    return state;
+  }
+
+  /**
+   * Waits out an outage for as long as the run may be late, because the task may be paused.
+   * @throws LockUnavailableError
+   */
+  async readForRun(due: Due): Promise<TaskState> {
+    for (;;) {
+      try {
+        return await this.read();
+      } catch (error) {
+        if (!this.deps.recovery && !mayPass(error)) return NO_STATE;
+        if (!mayRetry(due, error)) throw error;
+        await time.pause(READ_AGAIN_MS);
+      }
+    }
+  }
+
+  /** Writes the record, with this node's schedule. */
+  async write(lock: ScopeHandle, changed: TaskRecord): Promise<{ record: TaskRecord; isStored: boolean }> {
+    const { recovery, reporter, declaration } = this.deps;
+    const record = { ...changed, declared: declaration.active() ?? changed.declared };
+    const periodMs = record.declared && Math.max(0, (record.declared.nextTick ?? 0) - time.wallNow());
+    let isStored = true;
+    if (recovery) await this.ledger.write(lock, record, recovery.catchUpMs + (periodMs ?? LONGEST_PERIOD_MS));
+    else isStored = await this.ledger.tryWrite(lock, record, periodMs ?? 0);
+    if (!lock.lost) reporter.recorded(record);
+    return { record, isStored };
+  }
+
+  /** Tells this node's schedule, if that is news. Taking the task's lock for it could make a node skip its run. */
+  async declare(state: TaskState): Promise<void> {
+    const { declaration } = this.deps;
+    if (!this.locks.parts.store.answers || !declaration.isNewerThan(latestDeclared(state))) return;
+    await this.ledger
+      .changeSettings((settings) => ({ ...settings, declared: declaration.own() }), 0)
+      // Another node is at it, or Redis is full. The next run tells it too.
+      .catch(() => undefined);
+  }
+}

@@ -1,0 +1,183 @@
+import { describe, expect, jest, test } from '@jest/globals';
+import { CronJob, CronTime } from 'cron';
+import { currentLock, currentTask } from 'nestjs-redis-lock';
+import { deferred } from '../../support/wait-for.js';
+import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
+
+const nodes = new CronNodes();
+const BOTH = [{}, { catchUp: '6h', attempts: 2 } as const];
+const codes = (): (string | undefined)[] => nodes.warnings.map((line) => /^\[(\w+)\]/.exec(line)?.[1]);
+
+describe.each(BOTH)('a task with %j', (options) => {
+  test('warns of a direct call that counts as the last tick, and of no call of its job', async () => {
+    const [{ guarded, job }] = [nodes.start(options), nodes.start(options)];
+    await nodes.until(10_000);
+    expect(nodes.warnings).toEqual([]);
+    expect(await guarded()).toBeUndefined();
+    await job.fireOnTick();
+    await nodes.until(11_000);
+    expect(nodes.runs).toEqual([[TICK, 1]]);
+    expect(nodes.warnings).toEqual(Array(2).fill(expect.stringMatching(/TASK_CALL_DROPPED.*02:00:00.000Z.*runTask/)));
+  });
+
+  test('does not overlap a run that gives its job a new time', async () => {
+    const gate = deferred();
+    const work = async (): Promise<void> => {
+      job.setTime(new CronTime('*/5 * * * *', 'UTC'));
+      await gate.promise;
+    };
+    const { job } = nodes.start({ ...options, work });
+    await nodes.until(20 * MINUTE);
+    expect(nodes.runs).toHaveLength(1);
+    gate.resolve();
+  });
+
+  test('keeps the tick of a call that comes after its job got a new time', async () => {
+    for (const _ of [1, 2]) {
+      const guarded = nodes.client().guard('export', () => nodes.runs.push([currentTask().tick, 1]), {
+        ...options,
+        job: () => job,
+      });
+      const onTick = async (): Promise<void> => {
+        job.setTime(new CronTime('30 5 * * *', 'UTC'));
+        await guarded();
+      };
+      const job: CronJob = CronJob.from({ cronTime: '0 * * * *', timeZone: 'UTC', onTick, start: true });
+    }
+    await nodes.until(MINUTE);
+    expect([nodes.runs, nodes.warnings]).toEqual([[[TICK, 1]], []]);
+  });
+
+  test('does not repeat a tick on a node that fires minutes late', async () => {
+    nodes.start(options);
+    const { job, guarded } = nodes.start(options);
+    await job.stop();
+    await nodes.until(5 * MINUTE);
+    job.lastExecution = new Date();
+    await Promise.all([guarded(), nodes.until(6 * MINUTE)]);
+    expect(nodes.runs).toEqual([[TICK, 1]]);
+  });
+});
+
+describe('a tick inherits no lock', () => {
+  test.each(['cron job', 'interval'])('from where its %s was started', async (kind) => {
+    const locks = nodes.client();
+    const found: unknown[] = [];
+    const work = async (): Promise<unknown> => found.push((await locks.tryRun('account', currentLock)).ran);
+    const gate = deferred();
+    const holding = locks.run('account', async () => {
+      if (kind === 'interval') {
+        const poll = locks.guard('export', work, { every: '1m' });
+        // Fake timers keep no async context, so the calls are made from here.
+        await poll();
+      } else {
+        const job: CronJob = CronJob.from({
+          cronTime: '0 * * * *',
+          onTick: locks.guard('export', work, { job: () => job }),
+        });
+        await nodes.until(-1);
+        await job.fireOnTick();
+      }
+      await gate.promise;
+    });
+    await nodes.until(0);
+    gate.resolve();
+    await holding;
+    expect(found).toEqual([false]);
+  });
+});
+
+describe('guard', () => {
+  test.each([
+    [{}, ['TASK_JOB_UNKNOWN']],
+    [{ every: '1s' } as const, []],
+    [{ minHold: 0 }, []],
+  ])('without a job, and with %j, warns once of %j', async (options, expected) => {
+    const guarded = nodes.client().guard('export', () => undefined, options);
+    await guarded();
+    await guarded();
+    expect(codes()).toEqual(expected);
+  });
+
+  test('lets a task call itself', async () => {
+    const page: (number: number) => Promise<unknown> = nodes
+      .client()
+      .guard('export', async (number: number) => (number < 3 ? page(number + 1) : number), { minHold: 0 });
+    expect(await page(1)).toBe(3);
+  });
+
+  test("reads the zone from the job's dates, where cron 2 has no timeZone", async () => {
+    const current = new CronTime('0 10 * * *', 'Asia/Shanghai');
+    const cronTime = {
+      source: current.source,
+      sendAt: () => current.sendAt(),
+      getNextDateFrom: current.getNextDateFrom.bind(current),
+    };
+    await nodes.until(100);
+    const guarded = nodes.client().guard('export', () => currentTask().tick);
+    expect(await guarded.call({ cronTime })).toBe(TICK);
+  });
+
+  test("warns of a job whose schedule it can't read", async () => {
+    await nodes
+      .client()
+      .guard('export', () => undefined)
+      .call({ cronTime: { _getNextDateFrom: () => undefined } });
+    expect(codes()).toEqual(['DEPENDENCY_CHANGED']);
+  });
+});
+
+describe('nodes that differ', () => {
+  test.each(BOTH)('in their schedule for long say so, with %j', async (options) => {
+    nodes.start({ ...options, cronTime: '* * * * *' });
+    nodes.start({ ...options, cronTime: '*/2 * * * *' });
+    await nodes.until(5 * MINUTE);
+    expect(nodes.warnings).toEqual([]);
+    await nodes.until(30 * MINUTE);
+    expect(new Set(codes())).toEqual(new Set(['TASK_SCHEDULES_DIFFER']));
+  });
+
+  test('only in the zone of a schedule with the same ticks say nothing', async () => {
+    for (const timeZone of ['UTC', 'Europe/Paris']) nodes.start({ cronTime: '*/5 * * * *', timeZone });
+    await nodes.until(HOUR);
+    expect(nodes.warnings).toEqual([]);
+  });
+
+  test.each([{}, { catchUp: '1h' } as const])('leave a retry to the node that allows it, with %j', async (options) => {
+    const work = async (): Promise<unknown> => nodes.runs.length < 3 && Promise.reject(new Error('broke'));
+    nodes.start({ attempts: 3, work });
+    nodes.start(options);
+    await nodes.until(MINUTE);
+    expect([nodes.runs, nodes.problems]).toEqual([[1, 2, 3].map((attempt) => [TICK, attempt]), []]);
+  });
+
+  test('report an unfinished tick that no node retries any more', async () => {
+    const node = nodes.start({ attempts: 3, work: async () => Promise.reject(new Error('broke')) });
+    await nodes.until(100);
+    await node.stop();
+    nodes.start({});
+    await nodes.until(HOUR + MINUTE);
+    expect(nodes.runs.map(([tick]) => tick)).toEqual([TICK, TICK + HOUR]);
+    expect(nodes.problems).toMatchObject([{ kind: 'exhausted', tick: TICK, attempt: 1 }]);
+  });
+});
+
+test('tasks with one schedule share its calculations, and let the event loop go on while they start', async () => {
+  const locks = nodes.client();
+  let runs = 0;
+  const jobs = Array.from({ length: 200 }, (_, index) => {
+    const onTick = locks.guard(`tenant-${index}`, () => void runs++, { catchUp: '1h', job: () => job });
+    const job: CronJob = CronJob.from({ cronTime: '0 2 * * *', timeZone: 'UTC', onTick, start: true });
+    return job;
+  });
+  await nodes.until(-1);
+  const calculate = jest.spyOn(CronTime.prototype, 'getNextDateFrom');
+  await nodes.until(0);
+  const atOnce = runs;
+  await nodes.until(10_000);
+  const calculations = calculate.mock.calls.length;
+  calculate.mockRestore();
+  expect([atOnce < jobs.length, runs]).toEqual([true, jobs.length]);
+  // Each job makes one itself.
+  expect(calculations).toBeLessThan(2 * jobs.length);
+});

@@ -1,0 +1,216 @@
+import { describe, expect, test } from '@jest/globals';
+import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock';
+import { letPass } from '../../support/no-time.js';
+import { recordEvents } from '../../support/outcomes.js';
+import { deferred } from '../../support/wait-for.js';
+import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
+
+const nodes = new CronNodes();
+const BOTH = [{}, { catchUp: '6h', attempts: 2 } as const];
+const fail = async (): Promise<never> => Promise.reject(new TypeError('no \x1b[31mfile\n    at secret.ts'));
+
+describe.each(BOTH)('listTasks, for a task with %j', (options) => {
+  test('shows a task before its first tick, and its runs while no node is up', async () => {
+    const node = nodes.start(options);
+    await nodes.until(-1);
+    expect(await nodes.client().listTasks()).toMatchObject([
+      { name: 'export', schedule: '0 * * * * UTC', nextTick: TICK, runs: [], lastSuccess: undefined },
+    ]);
+    await nodes.until(HOUR + MINUTE);
+    await node.stop();
+    expect(await nodes.client().listTasks()).toMatchObject([
+      { nextTick: TICK + 2 * HOUR, runs: [{ tick: TICK + HOUR }, { tick: TICK }], lastSuccess: expect.any(Number) },
+    ]);
+  });
+
+  test("keeps an error's name and first line, as text", async () => {
+    nodes.start({ ...options, work: fail });
+    await nodes.until(MINUTE);
+    const [task] = await nodes.client().listTasks();
+    expect(task?.lastFailure).toMatchObject({ tick: TICK, error: 'TypeError: no \\x1b[31mfile' });
+  });
+
+  test('shows the run of a dead node as abandoned, and the next node reports it', async () => {
+    const gate = deferred();
+    const { link } = nodes.start({ ...options, attempts: undefined, ttl: '5s', work: async () => gate.promise });
+    await nodes.until(100);
+    expect((await nodes.client().listTasks())[0]?.runs).toMatchObject([{ failed: false }]);
+    link.isDown = true;
+    await nodes.until(MINUTE);
+    expect((await nodes.client().listTasks())[0]?.runs).toMatchObject([{ failed: true, abandoned: true }]);
+    nodes.start({});
+    await nodes.until(HOUR + MINUTE);
+    gate.resolve();
+    expect(nodes.problems[0]).toMatchObject({ kind: 'abandoned', tick: TICK });
+  });
+});
+
+test('the last failure outlasts the list of runs, and a long error is cut', async () => {
+  const work = async (): Promise<unknown> => nodes.runs.length === 1 && Promise.reject(new Error('x'.repeat(1e6)));
+  nodes.start({ cronTime: '* * * * *', work });
+  await nodes.until(30 * MINUTE);
+  const [task] = await nodes.client().listTasks();
+  expect([task?.runs.length, task?.runs.some(({ failed }) => failed)]).toEqual([20, false]);
+  expect(task?.lastFailure?.error).toMatch(/^Error: x{192}…$/);
+});
+
+describe.each(BOTH)('a pause of a task with %j', (options) => {
+  test('holds on all nodes and through restarts, and owes nothing afterwards', async () => {
+    const first = nodes.start(options);
+    const skipped = recordEvents(first.locks, 'skipped');
+    await nodes.until(-10_000);
+    expect(await nodes.client().pauseTask('export', { by: 'ops' })).toMatchObject({ pause: { by: 'ops' } });
+    await nodes.until(MINUTE);
+    expect(skipped).toMatchObject([{ code: 'LOCK_BUSY', paused: true }]);
+    await first.stop();
+    await nodes.until(HOUR + MINUTE);
+    nodes.start(options);
+    await nodes.until(2 * HOUR + 5_000);
+    expect(await nodes.client().resumeTask('export', { by: 'dev' })).toMatchObject({
+      pause: undefined,
+      resumed: { by: 'dev' },
+      nextTick: TICK + 3 * HOUR,
+    });
+    await nodes.until(3 * HOUR + MINUTE);
+    expect([nodes.runs, nodes.problems, nodes.warnings]).toEqual([[[TICK + 3 * HOUR, 1]], [], []]);
+  });
+
+  test('lets a run finish, and ends by itself', async () => {
+    const gate = deferred();
+    const { locks } = nodes.start({ ...options, work: async () => gate.promise });
+    await nodes.until(MINUTE);
+    await locks.pauseTask('export', { until: new Date(TICK + 2 * HOUR) });
+    gate.resolve();
+    await nodes.until(2 * HOUR + MINUTE);
+    expect(nodes.runs.map(([tick]) => tick)).toEqual([TICK, TICK + 2 * HOUR]);
+    expect(await locks.listTasks()).toMatchObject([{ pause: undefined, runs: [{ failed: false }, { failed: false }] }]);
+  });
+});
+
+describe('a pause', () => {
+  test('holds a retry back until the task is resumed', async () => {
+    const { locks } = nodes.start({ attempts: 2, work: fail });
+    await nodes.until(100);
+    await locks.pauseTask('export');
+    await nodes.until(10 * MINUTE);
+    expect(await locks.listTasks()).toMatchObject([{ retry: { tick: TICK, attempt: 2 } }]);
+    await locks.resumeTask('export');
+    await nodes.until(10 * MINUTE + 1_000);
+    expect(nodes.runs).toEqual([1, 2].map((attempt) => [TICK, attempt]));
+  });
+
+  test('does not hide the ticks that were missed around it', async () => {
+    const node = nodes.start({ catchUp: '6h' });
+    await nodes.until(-10_000);
+    await node.stop();
+    for (const hours of [0.5, 2.5]) {
+      await nodes.until(hours * HOUR);
+      await nodes.client().pauseTask('export', { until: '1h' });
+    }
+    await nodes.until(3.75 * HOUR);
+    nodes.start({ catchUp: '6h' });
+    await nodes.until(3.8 * HOUR);
+    expect([nodes.runs, nodes.problems]).toMatchObject([[[TICK + 2 * HOUR, 1]], [{ tick: TICK, count: 1 }]]);
+  });
+
+  test('stops an interval, but not a run by hand', async () => {
+    const locks = nodes.client();
+    const poll = locks.guard('poll', () => 'ran', { every: '1m' });
+    expect(await locks.pauseTask('poll')).toMatchObject({ schedule: 'every 60000 ms' });
+    expect([await poll(), await locks.runTask('poll')]).toEqual([undefined, { ran: true, value: 'ran' }]);
+  });
+});
+
+describe('runTask', () => {
+  test('from a client without the task: one node runs that tick, and never beside another run', async () => {
+    const gate = deferred();
+    for (const _ of [1, 2]) nodes.start({ work: async () => gate.promise });
+    await nodes.until(-10_000);
+    const operator = nodes.client();
+    const running = operator.runTask('export', { tick: '2026-01-05T02:00+01:00', by: 'ops' });
+    await nodes.until(-9_000);
+    expect(await letPass(operator.runTask('export'))).toEqual({ ran: false, reason: 'busy' });
+    await nodes.until(5 * MINUTE);
+    gate.resolve();
+    expect(await letPass(running)).toEqual({ ran: true, value: undefined });
+    expect(nodes.runs).toEqual([[TICK - HOUR, 1]]);
+    expect(await operator.listTasks()).toMatchObject([{ runs: [{ tick: TICK - HOUR, by: 'ops' }] }]);
+  });
+
+  test("passes on another node's error, and says so if none is up", async () => {
+    const node = nodes.start({ work: fail });
+    await nodes.until(-50_000);
+    await expect(letPass(nodes.client().runTask('export'))).rejects.toMatchObject({ name: 'TypeError' });
+    expect(nodes.warnings).toEqual([expect.stringContaining('TASK_FAILED')]);
+    await node.stop();
+    await expect(letPass(nodes.client().runTask('export'))).rejects.toThrow('no node that has the task "export" is up');
+  });
+
+  test('a success ends the retries of its tick', async () => {
+    const { locks } = nodes.start({ attempts: 5, work: async () => nodes.runs.length === 1 && fail() });
+    await nodes.until(100);
+    await locks.runTask('export', { tick: TICK });
+    await nodes.until(10 * MINUTE);
+    expect([nodes.runs.length, nodes.problems]).toEqual([2, []]);
+  });
+
+  test('a tick that was run by hand is not caught up', async () => {
+    const node = nodes.start({ catchUp: '6h' });
+    await nodes.until(-10_000);
+    await node.stop();
+    await nodes.until(HOUR + 5 * MINUTE);
+    await nodes.start({ catchUp: '6h' }).locks.runTask('export', { tick: TICK + HOUR });
+    await nodes.until(HOUR + 10 * MINUTE);
+    expect([nodes.runs, nodes.problems]).toMatchObject([[[TICK + HOUR, 1]], [{ kind: 'missed', tick: TICK }]]);
+  });
+});
+
+describe('bad input changes nothing:', () => {
+  test.each<[string, (locks: LockClient) => Promise<unknown>]>([
+    ['no task named "exprot"', async (locks) => locks.pauseTask('exprot')],
+    ['no task named "exprot"', async (locks) => locks.resumeTask('exprot')],
+    ['no task named "exprot"', async (locks) => locks.runTask('exprot')],
+    ['"until" must be in the future', async (locks) => locks.pauseTask('export', { until: TICK - HOUR })],
+    ['"until" must be a duration', async (locks) => locks.pauseTask('export', { until: 3_600_000 })],
+    ['"until" must be a duration', async (locks) => locks.pauseTask('export', { until: '2026-01-06T02:00' })],
+    ['"until" must be a duration', async (locks) => locks.pauseTask('export', { until: '2026-02-30T02:00Z' })],
+    ['"until" must be a duration', async (locks) => locks.pauseTask('export', { until: new Date(NaN) })],
+    ['unknown option "for"', async (locks) => locks.pauseTask('export', { for: '1h' } as object)],
+    ['"by" must be a name', async (locks) => locks.pauseTask('export', { by: '' })],
+    ['"tick" must be in the past', async (locks) => locks.runTask('export', { tick: TICK })],
+    ['"tick" must be a Date', async (locks) => locks.runTask('export', { tick: TICK / 1_000 })],
+    ['before it is 2026-01-05T01:00:00.000Z', async (locks) => locks.runTask('export', { tick: '2026-01-05T01:30Z' })],
+  ])('%s (%#)', async (message, call) => {
+    nodes.start({});
+    await nodes.until(-50_000);
+    const locks = nodes.client();
+    const before = await locks.listTasks();
+    await expect(letPass(call(locks))).rejects.toMatchObject({
+      code: 'LOCK_ARGUMENT',
+      message: expect.stringContaining(message),
+    });
+    expect([await locks.listTasks(), nodes.runs]).toEqual([before, []]);
+  });
+});
+
+describe('where the record cannot be kept', () => {
+  test('a store without records runs each tick once, and refuses the calls that need them', async () => {
+    Object.assign(nodes.store, { answers: undefined });
+    const { locks } = nodes.start({});
+    nodes.start({});
+    await nodes.until(MINUTE);
+    expect(await locks.runTask('export')).toMatchObject({ ran: true });
+    expect(nodes.runs.map(([tick]) => tick)).toEqual([TICK, undefined]);
+    for (const call of [locks.listTasks(), locks.pauseTask('export'), locks.resumeTask('export')]) {
+      await expect(call).rejects.toThrow('keeps no records');
+    }
+  });
+
+  test.each(['read', 'keep'] as const)('a store that refuses to %s them runs each tick once', async (command) => {
+    const retryable = command === 'keep';
+    nodes.store.answers[command] = async () => Promise.reject(new LockUnavailableError('x', 'refused', { retryable }));
+    for (const _ of [1, 2]) nodes.start({});
+    await nodes.until(HOUR + MINUTE);
+    expect([nodes.runs.map(([tick]) => tick), nodes.problems]).toEqual([[TICK, TICK + HOUR], []]);
+  });
+});

@@ -1,0 +1,124 @@
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { Inject, Injectable, type Type } from '@nestjs/common';
+import { Cron, Interval, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
+import { Test, type TestingModule } from '@nestjs/testing';
+import { CronJob } from 'cron';
+import { CronLocked, currentTask, LockService, MemoryLockStore, RedisLockModule } from 'nestjs-redis-lock';
+import { letPass } from '../../support/no-time.js';
+
+const TICK = Date.UTC(2026, 0, 5, 2);
+const apps: TestingModule[] = [];
+let [store, ticks, warnings] = [new MemoryLockStore(), [] as unknown[], [] as string[]];
+
+async function start(type: Type): Promise<TestingModule> {
+  const imports = [RedisLockModule.forRoot({ store }), ScheduleModule.forRoot()];
+  const app = await Test.createTestingModule({ imports, providers: [type] }).compile();
+  app.useLogger(false);
+  app.get(LockService).events.on('warning', ({ code }) => void warnings.push(code));
+  apps.push(await app.init());
+  return app;
+}
+
+beforeEach(() => {
+  jest.useFakeTimers({ now: TICK - 60_000, doNotFake: ['nextTick'] });
+  [store, ticks, warnings] = [new MemoryLockStore(), [], []];
+});
+
+afterEach(async () => {
+  for (const app of apps.splice(0)) await letPass(app.close());
+  await store.close();
+  jest.useRealTimers();
+});
+
+test.each(['guard', '@CronLocked'])(
+  '%s knows its ticks from the job that the application registers under its name, through a wrapper',
+  async (way) => {
+    @Injectable()
+    class Reports {
+      constructor(
+        @Inject(LockService) private readonly locks: LockService,
+        @Inject(SchedulerRegistry) private readonly registry: SchedulerRegistry,
+      ) {}
+
+      onModuleInit(): void {
+        const guarded = this.locks.guard('guard', () => ticks.push(currentTask().tick));
+        const onTick = async (): Promise<void> => void (await (way === 'guard' ? guarded() : this.report()));
+        this.registry.addCronJob(way, CronJob.from({ cronTime: '0 2 * * *', timeZone: 'UTC', onTick, start: true }));
+      }
+
+      @CronLocked('@CronLocked', way === 'guard' ? { minHold: 0 } : { attempts: 2 })
+      async report(): Promise<void> {
+        ticks.push(currentTask().tick);
+      }
+    }
+    await start(Reports);
+    await start(Reports);
+    await jest.advanceTimersByTimeAsync(70_000);
+    expect([ticks, warnings]).toEqual([[TICK], []]);
+  },
+);
+
+test.each([
+  ['@Cron', Cron('0 2 * * *', { timeZone: 'UTC' })],
+  ['@Interval', Interval(60_000)],
+])(
+  'a direct call of a %s method that is dropped gets a warning, and the calls of the scheduler get none',
+  async (_, On) => {
+    @Injectable()
+    class Cache {
+      @On
+      @CronLocked('refresh')
+      async refresh(): Promise<void> {
+        ticks.push(currentTask().tick);
+      }
+    }
+    const [app] = [await start(Cache), await start(Cache)];
+    await jest.advanceTimersByTimeAsync(70_000);
+    expect(warnings).toEqual([]);
+    await app.get(Cache).refresh();
+    expect([ticks.length, warnings]).toEqual([1, ['TASK_CALL_DROPPED']]);
+  },
+);
+
+test('two applications with one task name and two schedules are warned within a few ticks', async () => {
+  @Injectable()
+  class Carts {
+    @Cron('*/2 * * * * *')
+    @CronLocked('cleanup')
+    async purge(): Promise<void> {}
+  }
+  @Injectable()
+  class Drafts {
+    @Cron('*/4 * * * * *')
+    @CronLocked('cleanup')
+    async sweep(): Promise<void> {}
+  }
+  await start(Carts);
+  await start(Drafts);
+  await jest.advanceTimersByTimeAsync(30_000);
+  expect(warnings).toContain('TASK_SCHEDULES_DIFFER');
+});
+
+test('a scheduler that no longer shows the jobs of its methods is warned of, and ticks still run once', async () => {
+  @Injectable()
+  class Reports {
+    constructor(@Inject(SchedulerRegistry) readonly registry: SchedulerRegistry) {}
+
+    @Cron('0 2 * * *', { timeZone: 'UTC' })
+    @CronLocked('report')
+    async report(): Promise<void> {
+      ticks.push(currentTask().tick);
+    }
+  }
+  const types: Type[] = Reflect.getMetadata('providers', ScheduleModule);
+  const { prototype } = types.find(({ name }) => name === 'SchedulerOrchestrator')!;
+  const { mountCron } = prototype;
+  const spy = jest.spyOn(prototype, 'mountCron').mockImplementation(function (this: object) {
+    mountCron.call(this);
+    Object.assign(this, { cronJobs: undefined, closeCronJobs: () => undefined });
+  });
+  await start(Reports);
+  await start(Reports).finally(() => spy.mockRestore());
+  await jest.advanceTimersByTimeAsync(70_000);
+  expect([ticks, warnings]).toEqual([[TICK], ['DEPENDENCY_CHANGED', 'DEPENDENCY_CHANGED']]);
+});
