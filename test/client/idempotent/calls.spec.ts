@@ -108,7 +108,7 @@ describeWithRedisServer('Idempotent calls', () => {
     expect(await client.idempotent('fits', work)).toHaveLength(50);
     expect(fixture.warnings).toEqual([]);
     expect(await client.idempotent('pay', work, { maxBytes: 101 })).toHaveLength(50);
-    expect(fixture.warnings).toEqual([expect.stringMatching(/"pay" is 102 bytes, but "maxBytes" is 101/)]);
+    expect(fixture.warnings).toEqual([expect.stringMatching(/"pay" is larger than "maxBytes", 101 bytes/)]);
     for (let times = 0; times < 2; times++) {
       const error = await rejection(fixture.client().idempotent('pay', work));
       expect(error).toBeInstanceOf(LockAnswerNotKeptError);

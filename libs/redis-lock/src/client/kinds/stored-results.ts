@@ -13,6 +13,7 @@ import type { Hold } from '../../engine/holding/hold.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { findScope, findScopeToEnter } from '../../engine/holding/scope.js';
 import type { LockEngine } from '../../engine/lock-engine.js';
+import { TOO_LARGE } from '../../shared/bounded-json.js';
 import { time } from '../../shared/time.js';
 
 export interface StoredResultsParts {
@@ -78,19 +79,18 @@ export class StoredResults {
   }
 
   private async keep(lock: ScopeHandle, value: unknown, { keepMs, maxBytes }: ResultSettings): Promise<void> {
-    let answer: string;
+    let answer: string | typeof TOO_LARGE;
     try {
-      answer = toStoredText(value);
+      answer = toStoredText(value, maxBytes);
     } catch (cause) {
       await this.record(lock, notStoredText('notJson'), keepMs);
       throw new LockAnswerNotKeptError(lock.key, 'notJson', { cause, result: value });
     }
-    const bytes = Buffer.byteLength(answer);
-    if (bytes <= maxBytes) return this.record(lock, answer, keepMs);
+    if (answer !== TOO_LARGE) return this.record(lock, answer, keepMs);
     await this.record(lock, notStoredText('tooLarge'), keepMs);
     this.parts.warnings.warn(
       'RESULT_TOO_LARGE',
-      `The result of the idempotent call "${lock.key}" is ${bytes} bytes, but "maxBytes" is ${maxBytes}. It was ` +
+      `The result of the idempotent call "${lock.key}" is larger than "maxBytes", ${maxBytes} bytes. It was ` +
         'not stored, so later calls get LockAnswerNotKeptError.',
     );
   }

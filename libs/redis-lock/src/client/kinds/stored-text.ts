@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { LockAnswerNotKeptError, type AnswerNotKeptReason } from '../../shared/answer-not-kept.error.js';
+import { boundedJson, type TOO_LARGE } from '../../shared/bounded-json.js';
 import { somethingElse } from '../../store/store-errors.js';
 
 /** Starts a stored text that isn't a result, but the reason why there's none. JSON never starts with it. */
@@ -11,8 +12,8 @@ const REASONS: readonly AnswerNotKeptReason[] = ['tooLarge', 'notJson'];
  * The text that is stored for a result: its JSON, or an empty text for undefined.
  * @throws TypeError that names the part of the result that JSON can't represent.
  */
-export function toStoredText(value: unknown): string {
-  return JSON.stringify(value, refuseOthers) ?? '';
+export function toStoredText(value: unknown, maxBytes = Infinity): string | typeof TOO_LARGE {
+  return boundedJson(value, maxBytes, refuseOthers) ?? '';
 }
 
 /** The text that is stored if the result can't be. */
@@ -34,8 +35,7 @@ export function fromStoredText(text: string, key: string): unknown {
 }
 
 /** JSON can't represent these values: it turns them into null or {}, or leaves them out. */
-function refuseOthers(this: Record<string, unknown>, name: string, value: unknown): unknown {
-  const original = this[name];
+function refuseOthers(name: string, original: unknown, value: unknown): void {
   const isLost =
     typeof value === 'function' ||
     typeof value === 'symbol' ||
@@ -44,7 +44,7 @@ function refuseOthers(this: Record<string, unknown>, name: string, value: unknow
     value instanceof Map ||
     value instanceof Set ||
     ArrayBuffer.isView(original);
-  if (!isLost) return value;
+  if (!isLost) return;
   throw new TypeError(
     `${name === '' ? 'it' : `"${name}"`} is ${inspect(original, { depth: 0, breakLength: Infinity })}`,
   );

@@ -134,7 +134,7 @@ export class IdempotentExchange {
     if (status >= 400 || (body instanceof Response && body.status >= 400)) throw new NotToBeKept();
     for (const scope of this.scopes) workReturned(scope);
     const headers = isOvertaken ? {} : ownHeaders(response.getHeaders(), before);
-    const snapshot = raw.headersSent && !isOvertaken ? undefined : snapshotOf({ status, headers, body });
+    const snapshot = raw.headersSent && !isOvertaken ? undefined : snapshotOf({ status, headers, body }, maxBytes);
 
     // The last chance to report a lost lock to the client. This asks the store, and leaves the lease as it is.
     await lock.extend(1).catch(() => undefined);

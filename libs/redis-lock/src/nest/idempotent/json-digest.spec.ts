@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
-import { isPlain, jsonDigest } from './json-digest.js';
+import { elementsOf, isPlain, jsonDigest } from './json-digest.js';
 
 /** The fingerprint as released versions compute it. */
 function released(body: unknown): string {
@@ -19,6 +19,24 @@ test('the digest is the one that released versions stored', () => {
     fc.property(bodies, (body) => expect(jsonDigest([body], () => {})).toBe(released(body))),
     { seed: 1, numRuns: 500, examples },
   );
+});
+
+test.each([0, 1, 16_383, 16_384, 16_385, 50_000])('so is that of %i bytes', (length) => {
+  const bytes = Uint8Array.from({ length }, (_, at) => at * 7);
+  for (const body of [Buffer.from(bytes), { file: Buffer.from(bytes), note: 'é' }, bytes, Float32Array.from(bytes)]) {
+    expect(jsonDigest([body], () => {})).toBe(released(body));
+  }
+  for (const array of [bytes, Float32Array.from(bytes, (byte) => 1 / byte)]) {
+    expect(jsonDigest([elementsOf(array)], () => {})).toBe(released([...array]));
+  }
+});
+
+test("a Buffer isn't turned into an array", () => {
+  const toJSON = jest.spyOn(Buffer.prototype as Buffer, 'toJSON');
+  jsonDigest([Buffer.from('ab')], () => {});
+  const { length } = toJSON.mock.calls;
+  toJSON.mockRestore();
+  expect(length).toBe(0);
 });
 
 test('a value that contains itself has no digest', () => {

@@ -1,4 +1,5 @@
-import { createHash } from 'node:crypto';
+import { types } from 'node:util';
+import { TextHash } from './text-hash.js';
 
 /** An array or object that is being hashed. */
 interface Level {
@@ -9,6 +10,16 @@ interface Level {
   next: number;
 }
 
+/** Stands for the array of a typed array's elements, which would take many times its memory. */
+class Elements {
+  constructor(readonly of: NodeJS.TypedArray) {}
+}
+
+/** What {@link jsonDigest} takes for `[...iterable]`. */
+export function elementsOf(iterable: Iterable<unknown>): unknown {
+  return types.isTypedArray(iterable) ? new Elements(iterable) : [...iterable];
+}
+
 /**
  * The SHA-256 of a value's JSON, with the fields of plain objects sorted. Stored responses contain it, so it must never
  * change. It doesn't recurse like `JSON.stringify`, because the client chooses how deep a body is nested.
@@ -16,15 +27,18 @@ interface Level {
  * @returns undefined if the value contains itself.
  */
 export function jsonDigest(root: unknown, onOpaque: (value: object) => void): string | undefined {
-  const hash = createHash('sha256');
+  const hash = new TextHash();
   const levels: Level[] = [];
   const ancestors = new Set<unknown>();
   const enter = (value: unknown): void => {
-    if (typeof value === 'bigint') hash.update(String(value));
-    else if (!isObject(value) || isFlat(value)) hash.update(JSON.stringify(value) ?? 'null');
-    else {
+    if (!isObject(value) || isFlat(value)) hash.add(leafJson(value));
+    else if (value instanceof Elements) addElements(hash, value.of);
+    else if (types.isTypedArray(value)) {
+      onOpaque(value);
+      addFields(hash, value);
+    } else {
       if (Symbol.toStringTag in value) onOpaque(value);
-      hash.update(Array.isArray(value) ? '[' : '{');
+      hash.add(Array.isArray(value) ? '[' : '{');
       ancestors.add(value);
       levels.push(levelOf(value));
     }
@@ -34,16 +48,16 @@ export function jsonDigest(root: unknown, onOpaque: (value: object) => void): st
     const { value, names, values } = level;
     const index = level.next++;
     if (index === values.length) {
-      hash.update(names ? '}' : ']');
+      hash.add(names ? '}' : ']');
       ancestors.delete(value);
       levels.pop();
     } else {
       if (ancestors.has(values[index])) return undefined;
-      hash.update((index > 0 ? ',' : '') + (names ? `${JSON.stringify(names[index])}:` : ''));
+      hash.add((index > 0 ? ',' : '') + (names ? `${JSON.stringify(names[index])}:` : ''));
       enter(values[index]);
     }
   }
-  return hash.digest('base64url');
+  return hash.digest();
 }
 
 /** Whether a value is an object without a class. */
@@ -51,6 +65,24 @@ export function isPlain(value: unknown): value is Record<string, unknown> {
   if (!isObject(value) || Array.isArray(value)) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+function leafJson(value: unknown): string {
+  return typeof value === 'bigint' ? String(value) : (JSON.stringify(value) ?? 'null');
+}
+
+function addElements(hash: TextHash, array: NodeJS.TypedArray): void {
+  hash.add('[');
+  if (types.isUint8Array(array)) hash.addJoined(array);
+  else for (let at = 0; at < array.length; at++) hash.add((at > 0 ? ',' : '') + leafJson(array[at]));
+  hash.add(']');
+}
+
+/** In JSON, a typed array is an object with a field for each element. */
+function addFields(hash: TextHash, array: NodeJS.TypedArray): void {
+  hash.add('{');
+  for (let at = 0; at < array.length; at++) hash.add(`${at > 0 ? ',' : ''}"${at}":${leafJson(array[at])}`);
+  hash.add('}');
 }
 
 function levelOf(value: object): Level {
@@ -66,10 +98,12 @@ function levelOf(value: object): Level {
 
 function toJson(value: unknown): unknown {
   const source = value as { toJSON?: () => unknown };
-  return isObject(value) && typeof source.toJSON === 'function' ? source.toJSON() : value;
+  if (!isObject(value) || typeof source.toJSON !== 'function') return value;
+  const isBuffer = Buffer.isBuffer(value) && source.toJSON === (Buffer.prototype as typeof source).toJSON;
+  return isBuffer ? { type: 'Buffer', data: new Elements(value) } : source.toJSON();
 }
 
-/** The bytes of a Buffer are hashed in one step. */
+/** An array of numbers is hashed in one step. */
 function isFlat(value: object): boolean {
   return Array.isArray(value) && value.every((each) => typeof each === 'number');
 }

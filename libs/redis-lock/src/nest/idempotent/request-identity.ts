@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import { isPlain, jsonDigest } from './json-digest.js';
+import { elementsOf, isPlain, jsonDigest } from './json-digest.js';
 import { UnreadBody } from './unread-body.js';
 
 /** The part of a request that Express and Fastify have in common. */
@@ -37,7 +37,7 @@ export async function identify(request: IdempotentRequest): Promise<RequestIdent
   };
   const fingerprint =
     jsonDigest([method, originalUrl, withoutStreams(body)], (value) =>
-      Symbol.iterator in value ? rest.push([...(value as Iterable<unknown>)]) : miss(),
+      Symbol.iterator in value ? rest.push(elementsOf(value as Iterable<unknown>)) : miss(),
     ) ?? miss() + jsonDigest([method, originalUrl], miss);
 
   const length = headers['content-length'];

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { OutgoingHttpHeaders } from 'node:http';
 import zlib from 'node:zlib';
 import type { AnswerNotKeptReason } from '../../shared/answer-not-kept.error.js';
+import { boundedJson, TOO_LARGE } from '../../shared/bounded-json.js';
 import { isStream } from '../handlers/locked-handler.interceptor.js';
 import { isPlain } from './json-digest.js';
 import type { Recording, WrittenResponse } from './response-recorder.js';
@@ -72,16 +73,17 @@ export function ownHeaders(headers: OutgoingHttpHeaders, before: OutgoingHttpHea
 }
 
 /** Copies a result before an interceptor can change it. Undefined if it has no JSON. */
-export function snapshotOf({ status, headers, body }: HandlerResult): Snapshot | undefined {
+export function snapshotOf(
+  { status, headers, body }: HandlerResult,
+  maxBytes: number,
+): Snapshot | typeof TOO_LARGE | undefined {
   if (isStream(body) || ArrayBuffer.isView(body)) return undefined;
   let losesClass = false;
   try {
-    const json = JSON.stringify(body, function (this: Record<string, unknown>, name, value: unknown): unknown {
-      const isObject = typeof value === 'object' && value !== null;
-      losesClass ||= isObject && !Array.isArray(this[name]) && !isPlain(this[name]);
-      return value;
+    const json = boundedJson(body, maxBytes, (_, original, value) => {
+      losesClass ||= typeof value === 'object' && value !== null && !Array.isArray(original) && !isPlain(original);
     });
-    return { status, headers, json, losesClass };
+    return json === TOO_LARGE ? json : { status, headers, json, losesClass };
   } catch {
     return undefined;
   }
@@ -90,11 +92,12 @@ export function snapshotOf({ status, headers, body }: HandlerResult): Snapshot |
 /** The fullest record that fits into `maxBytes`: the response, and the handler's result if it's safe to replay. */
 export function toStoredResponse(
   identity: Pick<StoredResponse, 'fingerprint' | 'content'>,
-  snapshot: Snapshot | undefined,
+  copy: Snapshot | typeof TOO_LARGE | undefined,
   recording: Recording,
   before: OutgoingHttpHeaders,
   maxBytes: number,
 ): StoredResponse {
+  const snapshot = copy === TOO_LARGE ? undefined : copy;
   // A 304 depends on the cache of the client.
   const isSuccess = typeof recording === 'object' && recording.status < 400 && recording.status !== 304;
   const sent = isSuccess ? toSent(recording, before, maxBytes) : undefined;
@@ -103,7 +106,7 @@ export function toStoredResponse(
   }
   const isSame = sent?.text !== undefined && sent.text === snapshot?.json;
   const result = snapshot && (isSame || !snapshot.losesClass) ? { ...identity, ...toResult(snapshot) } : undefined;
-  const isTooLarge = result !== undefined || recording === 'tooLarge' || isSuccess;
+  const isTooLarge = result !== undefined || copy === TOO_LARGE || recording === 'tooLarge' || isSuccess;
   const bare: StoredResponse = { ...identity, ...NO_RESULT, noResult: isTooLarge ? 'tooLarge' : 'notJson' };
   const records: (StoredResponse | undefined)[] = [
     sent && result && { ...result, sent: isSame ? { status: sent.status, headers: sent.headers } : sent },

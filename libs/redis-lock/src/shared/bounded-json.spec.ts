@@ -1,0 +1,31 @@
+import { expect, jest, test } from '@jest/globals';
+import fc from 'fast-check';
+import { boundedJson, TOO_LARGE } from './bounded-json.js';
+
+const ignore = (): void => {};
+
+test('JSON fits into exactly its bytes', () => {
+  const values = fc.anything({ withDate: true, withMap: true, withTypedArray: true, stringUnit: 'binary' });
+  fc.assert(
+    fc.property(values, (value) => {
+      const json = JSON.stringify([value]);
+      expect(boundedJson([value], Buffer.byteLength(json), ignore)).toBe(json);
+      expect(boundedJson([value], Buffer.byteLength(json) - 1, ignore)).toBe(TOO_LARGE);
+    }),
+    { seed: 1, numRuns: 300, examples: [[{ omitted: undefined, bytes: Buffer.from('ab') }]] },
+  );
+});
+
+test('it stops at the limit', () => {
+  const visit = jest.fn();
+  const rows = Array.from({ length: 900 }, () => 'x'.repeat(100));
+  expect(boundedJson({ rows }, 1_000, visit)).toBe(TOO_LARGE);
+  expect(visit.mock.calls.length).toBeLessThan(15);
+});
+
+test("a Buffer past the limit isn't turned into an array", () => {
+  const toJSON = jest.fn();
+  const file = Object.assign(Buffer.alloc(1_001), { toJSON });
+  for (const value of [file, [file], { a: { file } }]) expect(boundedJson(value, 1_000, ignore)).toBe(TOO_LARGE);
+  expect(toJSON).not.toHaveBeenCalled();
+});

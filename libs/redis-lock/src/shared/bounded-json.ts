@@ -1,0 +1,50 @@
+/** Takes the place of JSON that would be larger than its limit. */
+export const TOO_LARGE = Symbol('too large');
+
+/** Sees a value before it's written, both as it is and as its `toJSON` has it. It may throw. */
+export type JsonVisitor = (name: string, original: unknown, value: unknown) => void;
+
+class LimitReached extends Error {}
+
+/**
+ * `JSON.stringify` that stops as soon as the text is known to exceed `maxBytes`.
+ * @throws what `JSON.stringify` or the visitor throws.
+ */
+export function boundedJson(
+  root: unknown,
+  maxBytes: number,
+  visit: JsonVisitor,
+): string | undefined | typeof TOO_LARGE {
+  /** Never more than the bytes that were written so far. */
+  let written = 0;
+  const expectMore = (bytes: number): void => {
+    if (written + bytes > maxBytes) throw new LimitReached();
+  };
+  // A Buffer's `toJSON` makes an array of its bytes before a replacer sees it.
+  const checkBinary = (name: string, value: unknown): void => {
+    if (!ArrayBuffer.isView(value)) return;
+    visit(name, value, value);
+    expectMore((value as Partial<Uint8Array>).length ?? 0);
+  };
+  function replacer(this: Record<string, unknown>, name: string, value: unknown): unknown {
+    visit(name, this[name], value);
+    if (value === undefined || typeof value === 'function' || typeof value === 'symbol') return value;
+    written += (Array.isArray(this) ? 0 : name.length) + (typeof value === 'string' ? value.length : 1);
+    expectMore(Array.isArray(value) ? value.length : 0);
+    if (Array.isArray(value)) value.forEach((each, index) => isObject(each) && checkBinary(String(index), each));
+    else if (isObject(value)) for (const field of Object.keys(value)) checkBinary(field, value[field]);
+    return value;
+  }
+  try {
+    checkBinary('', root);
+    const json = JSON.stringify(root, replacer) as string | undefined;
+    return json !== undefined && Buffer.byteLength(json) > maxBytes ? TOO_LARGE : json;
+  } catch (error) {
+    if (error instanceof LimitReached) return TOO_LARGE;
+    throw error;
+  }
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null;
+}
