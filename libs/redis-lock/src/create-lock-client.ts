@@ -11,7 +11,7 @@ import type { LockTelemetry } from './shared/telemetry.js';
 import type { LockClientDefaults, LockOptions } from './client/options/lock-options.js';
 import { refuseUnsupported, resolveClientSettings, warnOfSeconds } from './client/options/lock-settings.js';
 import { LockArgumentError } from './shared/lock.errors.js';
-import { runOutsideContext } from './shared/async-context.js';
+import { checkAsyncContext, runOutsideContext } from './shared/async-context.js';
 import type { ClientSettings } from './engine/common/settings.js';
 import type { LockStore } from './store/lock-store.js';
 import { MemoryLockStore } from './store/memory/memory.store.js';
@@ -104,6 +104,7 @@ export function resolveParts(
   checkMethods(options.logger, 'logger', ['warn'], owner);
   const warnings = new Warnings(options.logger ?? defaultLogger, resolveWarningActions(options.warnings, owner));
   warnOfSeconds(warnings, options.ttl, owner);
+  checkAsyncContext(warnings);
   checkMethods(telemetry, 'telemetry', ['observe'], owner);
   const { connection, nodes } = settings.enabled ? readServers(options, owner, warnings) : options;
   const { credentials } = options;

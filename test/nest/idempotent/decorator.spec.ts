@@ -212,6 +212,17 @@ describe('@Idempotent when the class is defined', () => {
   });
 });
 
+test.each([undefined, { required: true }])('@Idempotent(%j), as in @nestjs/idempotency, names our decorator', (key) => {
+  const error = thrownBy(() => {
+    class Payments {
+      @Idempotent(key as never)
+      async pay(): Promise<void> {}
+    }
+    return Payments;
+  });
+  expect((error as Error).message).toMatch(/it needs a key.*use @IdempotentHandler/);
+});
+
 describe('@Idempotent in unit tests', () => {
   test('attachLocks gives it a client in memory', async () => {
     await using locks = createLockClient({ store: 'memory' });

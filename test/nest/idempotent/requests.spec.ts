@@ -1,4 +1,5 @@
 import { mkdtempSync, rmSync } from 'node:fs';
+import { request as httpRequest } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
@@ -99,6 +100,24 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
       expect(runs).toEqual([1, 1, 1, 2, 2, 3, 4, 4]);
       expect((await post('""')).json).toMatchObject({ error: 'IDEMPOTENCY_KEY_MISSING' });
     });
+
+    test('takes a repeated key for that key, and refuses different ones', async () => {
+      const route = oneRoute(() => ({ run: route.runs }));
+      const { url } = await fixture.server({ platform, controllers: [route] });
+      const post = async (key: string | string[]): Promise<unknown> =>
+        new Promise((resolve, reject) => {
+          const options = { method: 'POST', headers: { 'idempotency-key': key } };
+          httpRequest(url, options, (response) => resolve(text(response).then(JSON.parse)))
+            .on('error', reject)
+            .end();
+        });
+      for (const key of ['a', ['a', 'a'], 'a,a', '"a", a', ['a', '']]) expect(await post(key)).toEqual({ run: 1 });
+      for (const key of [['a', 'b'], 'a,b', '"a", "b"', `a,${'b'.repeat(255)}`]) {
+        expect(await post(key)).toMatchObject({ statusCode: 400, error: 'IDEMPOTENCY_KEY_INVALID' });
+      }
+      expect(await post(',')).toMatchObject({ error: 'IDEMPOTENCY_KEY_MISSING' });
+      for (const key of ['"c,d"', ['"c,d"', '"c,d"']]) expect(await post(key)).toEqual({ run: 2 });
+    });
   });
 
   test.each([false, true, 'keyValues'] as const)(
@@ -114,6 +133,16 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
       ).toBe('done');
     },
   );
+
+  test('compares the value that onFile has made of an upload', async () => {
+    const onFile = async (part: { file: Readable; value?: unknown }): Promise<void> => {
+      part.value = (await text(part.file)).slice(-1);
+    };
+    const configure = (app: INestApplication): void =>
+      void (app as NestFastifyApplication).register(multipart, { attachFieldsToBody: true, onFile });
+    const server = await fixture.server({ platform: 'fastify', controllers: [oneRoute(() => 'done')], configure });
+    expect(await expectCompared(server, form)).toBe('done');
+  });
 
   /** An app whose middleware reads the body. */
   async function parsing(parse: (body: string) => unknown, lock: ModuleParts['lock'] = {}): Promise<TestServer> {

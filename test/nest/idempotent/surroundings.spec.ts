@@ -99,17 +99,27 @@ describeWithRedis('Middleware and interceptors around an idempotent handler', ()
     expect([(await pay()).status, runs()]).toEqual([201, 1]);
   });
 
-  test('the result is stored before a fixed lease ends in a slow interceptor', async () => {
-    const second = deferred();
-    let results = 0;
-    const slow = interceptor(() =>
-      pipe(
-        tap(() => ++results === 2 && second.resolve()),
-        delayWhen(() => from(second.promise)),
-      ),
-    );
+  test('a retry gets a 409 if a slow interceptor keeps the response until a fixed lease ends', async () => {
+    const retried = deferred();
+    const slow = interceptor(() => delayWhen(() => from(retried.promise)));
     const { pay, runs } = await start(slow, undefined, { ttl: '4s', renew: false, wait: '30s' });
-    expect(await Promise.all([pay(), pay()])).toMatchObject([{ status: 201 }, { status: 201 }]);
-    expect(runs()).toBe(1);
+    const first = pay();
+    await waitFor(runs);
+    expect((await pay()).json).toMatchObject({ statusCode: 409, error: 'LOCK_ANSWER_NOT_KEPT' });
+    retried.resolve();
+    expect([(await first).status, runs()]).toEqual([201, 1]);
+  });
+
+  test('warns if responses are ended past its hooks', async () => {
+    const { pay } = await start(
+      middleware((response) => {
+        const end = response.end.bind(response);
+        Object.assign(response, { json: (body: unknown) => end(JSON.stringify(body)) });
+      }),
+    );
+    await pay();
+    const warnings = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('DEPENDENCY_CHANGED'));
+    await waitFor(() => warnings().length);
+    expect(warnings()).toEqual([expect.stringContaining('ServerResponse.end')]);
   });
 });

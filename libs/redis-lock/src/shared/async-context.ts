@@ -1,5 +1,7 @@
-import { AsyncLocalStorage, executionAsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from 'node:async_hooks';
 import { types } from 'node:util';
+import { warnOfChangedDependency } from './changed-dependency.js';
+import type { Notices } from './warnings.js';
 
 /** The locks that the running code is inside of, as frames; see `engine/holding/scope.ts`. */
 export const asyncContext = new AsyncLocalStorage<object>();
@@ -23,8 +25,7 @@ const entered: (() => void)[] = [];
 
 /** Sets the context for the rest of the caller's work, but not for the next event of the socket or timer it runs in. */
 export function enterContext(context: object): void {
-  // Before Node 24, `enterWith` leaves the context on that socket under this undocumented key, for the next request.
-  const key = Reflect.get(asyncContext, 'kResourceStore') as symbol | undefined;
+  const key = resourceKey();
   const before = asyncContext.getStore();
   asyncContext.enterWith(context);
   const resource = key && (executionAsyncResource() as Record<symbol, unknown>);
@@ -37,4 +38,29 @@ export function enterContext(context: object): void {
   void Promise.resolve().then(() => {
     for (const each of entered.splice(0).reverse()) each();
   });
+}
+
+/** Before Node 24, `enterWith` leaves the context on the socket under this undocumented key, for the next request. */
+function resourceKey(): symbol | undefined {
+  const key: unknown = Reflect.get(asyncContext, 'kResourceStore');
+  return typeof key === 'symbol' ? key : undefined;
+}
+
+/** Warns if this version of Node leaves a context behind where {@link enterContext} can't remove it. */
+export function checkAsyncContext(warnings: Notices): void {
+  if (resourceKey() || !contextStaysOnResource()) return;
+  warnOfChangedDependency(warnings, {
+    dependency: 'Node',
+    member: 'AsyncLocalStorage.kResourceStore',
+    consequence: "the next request on a connection may be taken for part of the previous one's transaction",
+  });
+}
+
+function contextStaysOnResource(): boolean {
+  const storage = new AsyncLocalStorage<boolean>();
+  const resource = new AsyncResource('RedisLockProbe');
+  resource.runInAsyncScope(() => storage.enterWith(true));
+  const stays = resource.runInAsyncScope(() => storage.getStore()) === true;
+  storage.disable();
+  return stays;
 }

@@ -25,6 +25,14 @@ export interface StoredResultsParts {
 /** The pause between two attempts to store a result, in ms. */
 const RETRY_MS = 50;
 
+const exempt = new WeakSet<object>();
+
+/** Marks a result that wraps something whose size has been checked already, such as an HTTP response. */
+export function exemptFromMaxBytes<T extends object>(result: T): T {
+  exempt.add(result);
+  return result;
+}
+
 /** The stored results of a client's idempotent calls. */
 export class StoredResults {
   /** The locks under which idempotent calls are working right now. */
@@ -81,7 +89,7 @@ export class StoredResults {
   private async keep(lock: ScopeHandle, value: unknown, { keepMs, maxBytes }: ResultSettings): Promise<void> {
     let answer: string | typeof TOO_LARGE;
     try {
-      answer = toStoredText(value, maxBytes);
+      answer = toStoredText(value, exempt.has(value as object) ? Infinity : maxBytes);
     } catch (cause) {
       await this.record(lock, notStoredText('notJson'), keepMs);
       throw new LockAnswerNotKeptError(lock.key, 'notJson', { cause, result: value });

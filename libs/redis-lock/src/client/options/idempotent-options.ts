@@ -13,9 +13,9 @@ export interface IdempotentOptions extends AccessOptions {
    */
   keep?: Duration;
   /**
-   * The largest result that is stored, in bytes of JSON; at most 16 MiB. The call that did the work still returns a
-   * larger one, and logs a warning. Later calls don't run and get LockAnswerNotKeptError. Each key can take up this
-   * much memory in Redis until `keep` is over.
+   * The largest result that is stored, in bytes of JSON or of an HTTP response's body; at most 16 MiB. The call that
+   * did the work still returns a larger one, and logs a warning. Later calls don't run and get LockAnswerNotKeptError.
+   * Until `keep` is over, a result can take up this much memory in Redis, and a response twice as much.
    * @default 65,536
    */
   maxBytes?: number;

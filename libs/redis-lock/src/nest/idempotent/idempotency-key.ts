@@ -10,18 +10,47 @@ const MAX_KEY_LENGTH = 255;
 /** A string as RFC 8941 writes it, and its parameters, which mean nothing in this header. */
 const QUOTED = /^"((?:[^"\\]|\\["\\])*)"(?:; *[a-z*][\w.*-]*(?:=(?:"(?:[^"\\]|\\.)*"|[^;,"\s]+))?)*$/u;
 
+/** A member of a list. Node and proxies make a list of a header that was sent several times. */
+const MEMBER = /(?:"(?:[^"\\]|\\.)*"|[^,])+/gu;
+
+/** Longer headers aren't parsed. It leaves room for a key that is repeated, or that consists of escapes. */
+const MAX_HEADER_LENGTH = 8 * MAX_KEY_LENGTH;
+
+/** What a request's `Idempotency-Key` says. */
+export interface ClientKey {
+  /** The names to store a response under. */
+  readonly names: readonly string[];
+  /** Set if the header lists different keys. Such a request may get what an earlier release stored, but never runs. */
+  readonly error?: HttpException;
+}
+
 /**
- * The names to store a response under. The IETF draft quotes the key and most clients don't, so both spellings mean the
- * same key. Earlier releases look for a quoted key with its quotes, which makes that its second name.
+ * The IETF draft quotes the key and most clients don't, so both spellings mean the same key, as does a list that only
+ * repeats it. Earlier releases look for the header as it is, which makes that the key's second name.
  * @throws HttpException 400 if the key is missing or too long.
  */
-export function namesOfKey(header: string = ''): string[] {
-  const key = QUOTED.exec(header)?.[1]?.replaceAll(/\\(.)/gu, '$1') ?? header;
-  if (isBlank(key)) throw refusal(400, 'IDEMPOTENCY_KEY_MISSING', 'This request needs an Idempotency-Key header');
+export function readKey(given: string | readonly string[] = ''): ClientKey {
+  const header = [given].flat().join(', ');
+  const members = header.length > MAX_HEADER_LENGTH ? undefined : (header.match(MEMBER) ?? []);
+  const keys = members ? new Set(members.map(unquote).filter((each) => !isBlank(each))) : [header];
+  const [key, another] = keys;
+  if (key === undefined) throw refusal(400, 'IDEMPOTENCY_KEY_MISSING', 'This request needs an Idempotency-Key header');
+  const isName = header.length <= MAX_KEY_LENGTH;
+  if (another !== undefined) {
+    const message = 'The Idempotency-Key must be one value: send the header once, and quote a key that has a comma';
+    const error = refusal(400, 'IDEMPOTENCY_KEY_INVALID', message);
+    if (!isName) throw error;
+    return { names: [header], error };
+  }
   if (key.length > MAX_KEY_LENGTH) {
     throw refusal(400, 'IDEMPOTENCY_KEY_TOO_LONG', `The Idempotency-Key is longer than ${MAX_KEY_LENGTH} characters`);
   }
-  return key === header || header.length > MAX_KEY_LENGTH ? [key] : [key, header];
+  return { names: key !== header && isName ? [key, header] : [key] };
+}
+
+function unquote(member: string): string {
+  const text = member.replace(/^[ \t]+|(?<![ \t])[ \t]+$/gu, '');
+  return QUOTED.exec(text)?.[1]?.replaceAll(/\\(.)/gu, '$1') ?? text;
 }
 
 /** Rejects a request because of its key. */

@@ -1,6 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { CallHandler, ExecutionContext } from '@nestjs/common';
 import { lastValueFrom, type Subscriber } from 'rxjs';
+import { exemptFromMaxBytes } from '../../client/kinds/stored-results.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import { DEFAULT_MAX_BYTES, type IdempotentOptions } from '../../client/options/idempotent-options.js';
 import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
@@ -8,15 +9,16 @@ import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { LockBusyError, LockTimeoutError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
-import { LockWarningError } from '../../shared/warnings.js';
+import { LockWarningError, type Notices } from '../../shared/warnings.js';
 import { rawResponse, whileConnected } from '../handlers/locked-handler.interceptor.js';
 import type { LockService } from '../service/lock.service.js';
 import { refusal } from './idempotency-key.js';
 import { replay } from './replay.js';
 import { identify, type IdempotentRequest, type RequestIdentity } from './request-identity.js';
 import { GRACE_MS, ResponseRecorder } from './response-recorder.js';
-import type { HttpResponse } from './response-writes.js';
-import { ownHeaders, snapshotOf, toStoredResponse, type StoredResponse } from './stored-response.js';
+import { checkHeldBack, type HttpResponse } from './response-writes.js';
+import { ownHeaders } from './stored-headers.js';
+import { snapshotOf, toStoredResponse, type Outcome, type StoredResponse } from './stored-response.js';
 import { isRolledBack, workReturned } from '../../engine/holding/after-commit.js';
 import { findScope, runningScopes } from '../../engine/holding/scope.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
@@ -51,6 +53,10 @@ export class IdempotentExchange {
   private readonly scopes: LockScope[] = [];
   private answered: Promise<unknown> | undefined;
   private value: unknown;
+  /** Logs each of its warnings once, and not for every request. */
+  private readonly notices: Notices = {
+    warn: (code, message) => this.parts.locks.warnings.warn(code, message, { once: message }),
+  };
 
   constructor(private readonly parts: ExchangeParts) {
     this.response = parts.context.switchToHttp().getResponse<HttpResponse>();
@@ -93,7 +99,7 @@ export class IdempotentExchange {
 
   private async answer(passOn: () => void): Promise<unknown> {
     const { locks, name, keys, options, context } = this.parts;
-    const identity = await identify(context.switchToHttp().getRequest<IdempotentRequest>());
+    const identity = await identify(context.switchToHttp().getRequest<IdempotentRequest>(), this.notices);
     const once = async ([key, ...others]: readonly LockKey[], signal: AbortSignal): Promise<StoredResponse> =>
       locks.idempotent(
         key as LockKey,
@@ -123,7 +129,7 @@ export class IdempotentExchange {
     const { maxBytes = DEFAULT_MAX_BYTES } = options;
     const before = response.getHeaders();
     const ownScope = (): LockScope | undefined => findScope(({ handle }) => handle === lock);
-    this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined);
+    this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined, this.notices);
     const body: unknown = (this.value = await lastValueFrom(next.handle(), { defaultValue: undefined }));
     this.recorder.isHandled = true;
     // After a timeout, the status and the headers are those of its error. The work is done all the same.
@@ -138,24 +144,26 @@ export class IdempotentExchange {
 
     // The last chance to report a lost lock to the client. This asks the store, and leaves the lease as it is.
     await lock.extend(1).catch(() => undefined);
-    const willRespond = !lock.lost && !outside.closed;
-    if (willRespond) passOn();
+    if (lock.lost || outside.closed) this.recorder.finish('unfinished');
+    else passOn();
     // A fixed lease must not end before anything is stored.
     const limitMs = ownScope()?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
-    const recording = willRespond ? await this.recorder.recorded(limitMs) : 'unfinished';
+    const recording = await this.recorder.recorded(limitMs);
+    checkHeldBack(response, raw, this.notices);
+    const outcome: Outcome = { snapshot, recording, sentStatus: this.recorder.sentStatus, before };
     // The handler may have stopped reading the body halfway, and its response mustn't wait for the rest forever.
     const content = await withTimeout(identity.content(), GRACE_MS, Error).catch(() => undefined);
     const request = { fingerprint: identity.fingerprint, content: content ?? null };
-    const stored = toStoredResponse(request, snapshot, recording, before, maxBytes);
+    const stored = toStoredResponse(request, outcome, maxBytes);
     if (stored.noResult && !stored.sent && !lock.lost && !this.isRolledBack) {
       const why =
         stored.noResult === 'tooLarge'
           ? `It needs more than ${maxBytes} bytes: raise "maxBytes", or respond with an id`
-          : 'It failed or was cut off after the handler had succeeded; only a plain-data result can be replayed then';
+          : 'After the handler had succeeded, it failed, was cut off or outlasted a fixed lease';
       const code = stored.noResult === 'tooLarge' ? 'RESULT_TOO_LARGE' : 'RESPONSE_INCOMPLETE';
       warn(code, `the response wasn't stored, so retries get a 409. ${why}.`);
     }
-    return stored;
+    return exemptFromMaxBytes(stored);
   }
 
   private async repeat(stored: StoredResponse, identity: RequestIdentity): Promise<unknown> {
@@ -174,6 +182,6 @@ export class IdempotentExchange {
           'body, put its @UseInterceptors above @IdempotentHandler.',
       );
     }
-    return replay(stored, this.response, this.raw);
+    return replay(stored, this.response, this.raw, this.notices);
   }
 }

@@ -27,16 +27,16 @@ export type IdempotencyScope = string | ((request: never) => string | LockKey);
 /**
  * Makes an HTTP handler idempotent, so that a client can repeat a request whose outcome it doesn't know. The first
  * request with its `Idempotency-Key` runs. The same request again gets the response as it was sent, without running:
- * the status, the body, the headers except per-request ones such as cookies, and `Idempotency-Replayed: true`.
+ * the status, the body, the headers except per-request ones and credentials, and `Idempotency-Replayed: true`.
  *
- * The same key with another method, URL or body gets a 422, a request without a key a 400, and one that arrives while
+ * The same key with another method, URL or body gets a 422, one without exactly one key a 400, and one that arrives while
  * the first is running a 409 with `Retry-After`. Errors aren't stored, neither thrown ones nor responses with a status
  * of 400 and above.
  *
  * **Clients choose their own keys, so the scope must identify the client.** Otherwise, one account can get the
  * responses of another.
  *
- * A response larger than `maxBytes` is sent but not stored, and later requests get a 409.
+ * A response whose body is larger than `maxBytes` is sent but not stored, and later requests get a 409.
  *
  * @param scope whose results these are: a template of `user`, `params`, `query`, `body` and `headers`, such as
  * `payments:<user.id>`, or a function of the request.

@@ -6,7 +6,7 @@ import {
   type NestInterceptor,
   type Type,
 } from '@nestjs/common';
-import { from, Observable, of, tap } from 'rxjs';
+import { from, Observable, of, tap, throwError } from 'rxjs';
 import type { IdempotentOptions } from '../../client/options/idempotent-options.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
@@ -15,7 +15,7 @@ import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import { methodName, placeOf } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
-import { KEY_HEADER, namesOfKey } from './idempotency-key.js';
+import { KEY_HEADER, readKey } from './idempotency-key.js';
 import { IdempotentExchange } from './idempotent-exchange.js';
 import type { IdempotentRequest } from './request-identity.js';
 import { refuseEmptyMock } from '../service/mocked-service.js';
@@ -35,16 +35,18 @@ export function idempotentHandlerInterceptor(
   class IdempotentHandlerInterceptor implements NestInterceptor {
     constructor(@InjectLockService(instance) private readonly locks: LockService) {}
 
-    intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
+    intercept(context: ExecutionContext, handler: CallHandler): Observable<unknown> {
       const where = placeOf('@IdempotentHandler', context.getClass(), context.getHandler().name);
       if (context.getType() !== 'http') {
         throw new LockArgumentError(`${where}: it needs an HTTP request; use @Idempotent for other handlers.`, where);
       }
       const request = context.switchToHttp().getRequest<IdempotentRequest>();
       const given = request.headers[KEY_HEADER];
-      if (given === undefined && !isRequired) return next.handle();
+      if (given === undefined && !isRequired) return handler.handle();
       const { options: asked, inNamespace } = inClass(context.getClass());
-      const keys = namesOfKey(given).map((each) => inNamespace(keyOf(request, each)) as LockKey);
+      const { names, error } = readKey(given);
+      const next: CallHandler = error ? { handle: () => throwError(() => error) } : handler;
+      const keys = names.map((each) => inNamespace(keyOf(request, each)) as LockKey);
       const name = methodName(context.getClass(), context.getHandler().name);
       const locks = refuseEmptyMock(this.locks, where);
       const warn = (code: LockWarningCode, message: string): void => locks.warnings.warn(code, `${where}: ${message}`);

@@ -7,6 +7,7 @@ import {
 } from '../../client/options/idempotent-options.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
+import { isPlain } from './json-digest.js';
 import { promiseOf, returnKindOf } from '../locked/locked-kinds.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/locked-method.js';
@@ -48,6 +49,14 @@ export function Idempotent<Args extends unknown[] = never>(
     const method = decoratedMethod('@Idempotent', target, name, descriptor);
     const { original, called, where } = method;
     refuseSeveral(key, where);
+    // As the decorator of the same name in `@nestjs/idempotency` is written.
+    if (key === undefined || isPlain(key)) {
+      throw new LockArgumentError(
+        `${where}: it needs a key, such as "payment:<event.id>". For the Idempotency-Key header of a route, use ` +
+          '@IdempotentHandler("payments:<user.id>").',
+        where,
+      );
+    }
     const { instance, ...checked } = checkIdempotentOptions(options, where);
     if (returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), undefined) !== 'promise') {
       throw new LockArgumentError(

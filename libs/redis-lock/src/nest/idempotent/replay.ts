@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http';
+import type { Notices } from '../../shared/warnings.js';
 import { headersIn, hookWrites, setLength, type HttpResponse } from './response-writes.js';
 import type { SentResponse, StoredResponse } from './stored-response.js';
 
@@ -9,7 +10,12 @@ const REPLACED = /^(?:content-(?!security)|(?:etag|location|transfer-encoding|tr
  * Prepares a replay, and returns the value for the interceptors around the handler. They must finish as usual, because
  * they may hold locks or transactions, but what they make of that value is replaced by the stored response.
  */
-export function replay(stored: StoredResponse, response: HttpResponse, raw: ServerResponse): unknown {
+export function replay(
+  stored: StoredResponse,
+  response: HttpResponse,
+  raw: ServerResponse,
+  warnings: Notices,
+): unknown {
   const { sent, noResult, body } = stored;
   const { status, headers } = sent && noResult ? { status: sent.status, headers: {} } : stored;
   response.status(status);
@@ -29,6 +35,7 @@ export function replay(stored: StoredResponse, response: HttpResponse, raw: Serv
     raw,
     { ...sent, headers: { ...sent.headers, ...cookies } },
     base64 === undefined ? Buffer.from(text) : Buffer.from(base64, 'base64'),
+    warnings,
   );
   return noResult ? valueOf(sent) : body;
 }
@@ -41,11 +48,16 @@ function valueOf({ headers, text }: SentResponse): unknown {
   }
 }
 
-function sendInstead(response: ServerResponse, { status, headers }: SentResponse, bytes: Buffer): void {
+function sendInstead(
+  response: ServerResponse,
+  { status, headers }: SentResponse,
+  bytes: Buffer,
+  warnings: Notices,
+): void {
   const setAll = (all: SentResponse['headers']): void => {
     for (const [name, value] of Object.entries(all)) if (value !== undefined) response.setHeader(name, value);
   };
-  const unhook = hookWrites(response, (method, args) => {
+  const unhook = hookWrites(response, warnings, (method, args) => {
     const callback = args.find((each) => typeof each === 'function') as (() => void) | undefined;
     if (method === 'write') {
       if (callback) queueMicrotask(callback);

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
+import type { Notices } from '../../shared/warnings.js';
 import { elementsOf, isPlain, jsonDigest } from './json-digest.js';
 import { UnreadBody } from './unread-body.js';
 
@@ -26,7 +27,7 @@ export interface RequestIdentity {
 type Upload = Partial<Record<'fieldname' | 'originalname' | 'mimetype' | 'size' | 'buffer' | 'path', unknown>>;
 
 /** Looks at a request before its handler can change the body or move the files. */
-export async function identify(request: IdempotentRequest): Promise<RequestIdentity> {
+export async function identify(request: IdempotentRequest, warnings: Notices): Promise<RequestIdentity> {
   const { method, originalUrl, headers, body } = request;
   const raw = (request['raw'] ?? request) as IncomingMessage;
   const rest: unknown[] = [];
@@ -36,14 +37,14 @@ export async function identify(request: IdempotentRequest): Promise<RequestIdent
     return '';
   };
   const fingerprint =
-    jsonDigest([method, originalUrl, withoutStreams(body)], (value) =>
+    jsonDigest([method, originalUrl, await withoutStreams(body)], (value) =>
       Symbol.iterator in value ? rest.push(elementsOf(value as Iterable<unknown>)) : miss(),
     ) ?? miss() + jsonDigest([method, originalUrl], miss);
 
   const length = headers['content-length'];
   const hasBody = length === undefined ? 'transfer-encoding' in headers || raw.httpVersionMajor > 1 : length !== '0';
   if (hasBody && raw.readable && !raw.readableDidRead) {
-    const unread = new UnreadBody(raw);
+    const unread = new UnreadBody(raw, warnings);
     return { fingerprint, isPartial: false, content: async () => unread.digest() };
   }
   if (hasBody && body === undefined) rest.push(request['rawBody'] ?? miss());
@@ -54,16 +55,36 @@ export async function identify(request: IdempotentRequest): Promise<RequestIdent
   return { fingerprint, isPartial, content: async () => content };
 }
 
+/** A field of `@fastify/multipart`. */
+interface MultipartField extends Record<string, unknown> {
+  readonly file?: { readonly readableEnded: boolean };
+  readonly toBuffer?: () => Promise<Buffer>;
+}
+
 /** With `attachFieldsToBody`, each field of `@fastify/multipart` has its stream and points back to the body. */
-function withoutStreams(body: unknown): unknown {
-  const fields = isPlain(body) ? Object.values(body).flat() : [];
-  const isRead = (field: unknown): field is Record<string, unknown> =>
-    isPlain(field) && field['fields'] === body && ('value' in field || Buffer.isBuffer(field['_buf']));
-  if (fields.length === 0 || !fields.every(isRead)) return body;
-  return fields.map(({ fieldname, filename, mimetype, value, _buf: bytes }) => {
-    const content = Buffer.isBuffer(bytes) ? createHash('sha256').update(bytes).digest('base64url') : value;
-    return [fieldname, filename, mimetype, content];
-  });
+async function withoutStreams(body: unknown): Promise<unknown> {
+  const fields = isPlain(body) ? Object.values(body) : [];
+  const isField = (field: unknown): field is MultipartField => isPlain(field) && field['fields'] === body;
+  if (fields.length === 0 || !fields.every((each) => (Array.isArray(each) ? each.every(isField) : isField(each)))) {
+    return body;
+  }
+  const described: unknown[] = [];
+  for (const field of fields.flat() as MultipartField[]) {
+    const bytes = await keptBytes(field);
+    if (!bytes && !('value' in field)) return body;
+    const content = bytes ? createHash('sha256').update(bytes).digest('base64url') : field['value'];
+    described.push([field['fieldname'], field['filename'], field['mimetype'], content]);
+  }
+  return described;
+}
+
+/** Undefined if an `onFile` callback has streamed the file elsewhere. */
+async function keptBytes(field: MultipartField): Promise<Buffer | undefined> {
+  if (!field.file?.readableEnded) return undefined;
+  // On a copy, because `toBuffer` keeps what it has read. Bytes that it kept before are the same Buffer each time.
+  const read = async (): Promise<Buffer | undefined> => ({ ...field }).toBuffer?.().catch(() => undefined);
+  const bytes = await read();
+  return bytes === (await read()) ? bytes : undefined;
 }
 
 function uploadsOf({ file, files }: IdempotentRequest): Upload[] {

@@ -1,6 +1,7 @@
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import { time } from '../../shared/time.js';
+import type { Notices } from '../../shared/warnings.js';
 import { deferHead, headersIn, hookWrites, type WriteMethod } from './response-writes.js';
 
 /** A whole response, as it was written. */
@@ -10,8 +11,8 @@ export interface WrittenResponse {
   readonly bytes: Buffer;
 }
 
-/** A response, or why there is none. */
-export type Recording = WrittenResponse | 'tooLarge' | 'unfinished';
+/** A response, or why there is none. One that is `late` may still be sent. */
+export type Recording = WrittenResponse | 'tooLarge' | 'unfinished' | 'late';
 
 /** How long to wait, in ms, for something that may never come, such as the response to a client that has left. */
 export const GRACE_MS = 2_000;
@@ -38,8 +39,9 @@ export class ResponseRecorder {
     private readonly response: ServerResponse,
     private readonly maxBytes: number,
     private readonly isInHandler: () => boolean,
+    warnings: Notices,
   ) {
-    this.unhook = hookWrites(response, (method, args, proceed) => this.onWrite(method, args, proceed));
+    this.unhook = hookWrites(response, warnings, (method, args, proceed) => this.onWrite(method, args, proceed));
     response.once('pipe', (source) => (this.source = source));
     if (response.headersSent) this.head = { status: response.statusCode, headers: {} };
   }
@@ -59,7 +61,7 @@ export class ResponseRecorder {
     connection.once('close', giveUp);
     // HTTP/2 has no `destroyed`, and drops the socket instead.
     if (connection.destroyed || this.response.socket === undefined) giveUp();
-    const limit = limitMs === undefined ? undefined : time.setTimeout(() => this.finish('unfinished'), limitMs);
+    const limit = limitMs === undefined ? undefined : time.setTimeout(() => this.finish('late'), limitMs);
     const recording = await new Promise<Recording>((resolve) => (this.onRecorded = resolve));
     connection.off('close', giveUp);
     time.clearTimeout(timer);

@@ -5,7 +5,8 @@ import type { AnswerNotKeptReason } from '../../shared/answer-not-kept.error.js'
 import { boundedJson, TOO_LARGE } from '../../shared/bounded-json.js';
 import { isStream } from '../handlers/locked-handler.interceptor.js';
 import { isPlain } from './json-digest.js';
-import type { Recording, WrittenResponse } from './response-recorder.js';
+import type { Recording } from './response-recorder.js';
+import { ownHeaders } from './stored-headers.js';
 
 /** What a handler returned and set, before the interceptors around it had their turn. */
 export interface HandlerResult {
@@ -45,16 +46,6 @@ const NO_RESULT: HandlerResult = {
   body: { statusCode: 409, error: 'LOCK_ANSWER_NOT_KEPT' },
 };
 
-/** Headers that belong to one connection, one client or one attempt. */
-const PER_REQUEST: readonly RegExp[] = [
-  /^(?:connection|keep-alive|transfer-encoding|trailer|upgrade|content-length|date)$/u,
-  /^(?:set-cookie|authentication-info|access-control-allow-.*)$|[cx]srf/u,
-  /^(?:x-)?(?:(?:amzn?|ms)-)?request-?id$|(?:correlation|trace|span)-?id$|^trace(?:parent|state|response)$|rate-?limit|server-timing|response-time/u,
-];
-
-/** Headers that may log a client in. They're stored only if the handler itself set them, as part of its result. */
-const CREDENTIALS = /authorization|token|session|jwt/u;
-
 const DECODERS = new Map<unknown, ((bytes: Buffer, options: { maxOutputLength: number }) => Buffer) | undefined>([
   ['gzip', zlib.gunzipSync],
   ['deflate', zlib.inflateSync],
@@ -62,15 +53,6 @@ const DECODERS = new Map<unknown, ((bytes: Buffer, options: { maxOutputLength: n
   // Node 20 doesn't have it.
   ['zstd', Reflect.get(zlib, 'zstdDecompressSync')],
 ]);
-
-/** The headers to store. Middleware and guards set theirs again for a replay, but those of the body stay with it. */
-export function ownHeaders(headers: OutgoingHttpHeaders, before: OutgoingHttpHeaders): OutgoingHttpHeaders {
-  const own = Object.entries(headers).filter(
-    ([name, value]) =>
-      (before[name] !== value || name.startsWith('content-')) && !PER_REQUEST.some((each) => each.test(name)),
-  );
-  return Object.fromEntries(own);
-}
 
 /** Copies a result before an interceptor can change it. Undefined if it has no JSON. */
 export function snapshotOf(
@@ -89,47 +71,65 @@ export function snapshotOf(
   }
 }
 
-/** The fullest record that fits into `maxBytes`: the response, and the handler's result if it's safe to replay. */
+/** What became of a request whose handler has succeeded. */
+export interface Outcome {
+  readonly snapshot: Snapshot | typeof TOO_LARGE | undefined;
+  readonly recording: Recording;
+  /** The status that went out, if the response has begun. */
+  readonly sentStatus: number | undefined;
+  /** The headers that the response had before the handler ran. */
+  readonly before: OutgoingHttpHeaders;
+}
+
+/**
+ * The record of a request. If the client got a successful response, or may still get one, retries get that response or
+ * a 409. Only otherwise is a new response made from the handler's result.
+ */
 export function toStoredResponse(
   identity: Pick<StoredResponse, 'fingerprint' | 'content'>,
-  copy: Snapshot | typeof TOO_LARGE | undefined,
-  recording: Recording,
-  before: OutgoingHttpHeaders,
+  { snapshot, recording, sentStatus, before }: Outcome,
   maxBytes: number,
 ): StoredResponse {
-  const snapshot = copy === TOO_LARGE ? undefined : copy;
+  const without = (noResult: AnswerNotKeptReason): StoredResponse => ({ ...identity, ...NO_RESULT, noResult });
   // A 304 depends on the cache of the client.
-  const isSuccess = typeof recording === 'object' && recording.status < 400 && recording.status !== 304;
-  const sent = isSuccess ? toSent(recording, before, maxBytes) : undefined;
-  for (const name of Object.keys(sent?.headers ?? {})) {
-    if (CREDENTIALS.test(name) && snapshot?.headers[name] === undefined) delete sent?.headers[name];
+  const isSuccess = sentStatus === undefined ? recording === 'late' : sentStatus < 400 && sentStatus !== 304;
+  if (!isSuccess) {
+    if (snapshot === TOO_LARGE) return without('tooLarge');
+    return snapshot?.losesClass === false ? { ...identity, ...toResult(snapshot) } : without('notJson');
   }
-  const isSame = sent?.text !== undefined && sent.text === snapshot?.json;
-  const result = snapshot && (isSame || !snapshot.losesClass) ? { ...identity, ...toResult(snapshot) } : undefined;
-  const isTooLarge = result !== undefined || copy === TOO_LARGE || recording === 'tooLarge' || isSuccess;
-  const bare: StoredResponse = { ...identity, ...NO_RESULT, noResult: isTooLarge ? 'tooLarge' : 'notJson' };
-  const records: (StoredResponse | undefined)[] = [
-    sent && result && { ...result, sent: isSame ? { status: sent.status, headers: sent.headers } : sent },
-    sent && { ...bare, noResult: result ? 'tooLarge' : 'notJson', sent },
-    result,
-  ];
-  return records.find((record) => record && Buffer.byteLength(JSON.stringify(record)) <= maxBytes) ?? bare;
+  if (typeof recording === 'string') return without(recording === 'tooLarge' ? recording : 'notJson');
+  const headers = ownHeaders(recording.headers, before);
+  const bytes = decompress(recording.bytes, headers, maxBytes);
+  if (!bytes) return without('tooLarge');
+  const head = { status: recording.status, headers };
+  const sent: SentResponse = { ...head, ...encode(bytes) };
+  if (snapshot === undefined || snapshot === TOO_LARGE) return { ...without(snapshot ? 'tooLarge' : 'notJson'), sent };
+  const result = { ...identity, ...toResult(snapshot) };
+  if (sent.text !== undefined && sent.text === JSON.stringify(result.body)) return { ...result, sent: head };
+  if (snapshot.losesClass) return { ...without('notJson'), sent };
+  const bothFit = bytes.length + Buffer.byteLength(snapshot.json ?? '') <= maxBytes;
+  return { ...(bothFit ? result : without('tooLarge')), sent };
 }
 
 function toResult({ status, headers, json }: Snapshot): HandlerResult {
   return { status, headers, body: json === undefined ? undefined : JSON.parse(json) };
 }
 
-/** Undoes compression, because the next client may not accept it. Undefined if that exceeds `maxBytes`. */
-function toSent(written: WrittenResponse, before: OutgoingHttpHeaders, maxBytes: number): SentResponse | undefined {
-  const headers = ownHeaders(written.headers, before);
+/** Undoes compression and its header, because the next client may not accept it. Undefined if that exceeds `maxBytes`. */
+function decompress(bytes: Buffer, headers: OutgoingHttpHeaders, maxBytes: number): Buffer | undefined {
   const decode = DECODERS.get(headers['content-encoding']);
-  if (decode) delete headers['content-encoding'];
+  if (!decode) return bytes;
+  delete headers['content-encoding'];
   try {
-    const bytes = decode?.(written.bytes, { maxOutputLength: maxBytes }) ?? written.bytes;
-    const body = isUtf8(bytes) ? { text: bytes.toString() } : { base64: bytes.toString('base64') };
-    return { status: written.status, headers, ...body };
+    return decode(bytes, { maxOutputLength: maxBytes });
   } catch {
     return undefined;
   }
+}
+
+/** A body in at most twice its bytes. JSON needs six for a control character. */
+function encode(bytes: Buffer): Pick<SentResponse, 'text' | 'base64'> {
+  const text = isUtf8(bytes) ? bytes.toString() : undefined;
+  const isCompact = text !== undefined && Buffer.byteLength(JSON.stringify(text)) <= 2 * bytes.length + 2;
+  return isCompact ? { text } : { base64: bytes.toString('base64') };
 }

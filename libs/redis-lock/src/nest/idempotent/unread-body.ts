@@ -1,6 +1,8 @@
 import { createHash, type Hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { finished } from 'node:stream/promises';
+import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
+import type { Notices } from '../../shared/warnings.js';
 
 /**
  * Hashes a body that no parser has read yet, while whoever needs it reads it. A multipart boundary is left out, because
@@ -13,7 +15,10 @@ export class UnreadBody {
   private rest = '';
   private bytes = 0;
 
-  constructor(private readonly request: IncomingMessage) {
+  constructor(
+    private readonly request: IncomingMessage,
+    private readonly warnings: Notices,
+  ) {
     const match = /^multipart\/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))/iu.exec(request.headers['content-type'] ?? '');
     this.boundary = match ? `--${match[1] ?? match[2]}` : '';
     // A listener would start the stream before its reader is there.
@@ -29,6 +34,14 @@ export class UnreadBody {
     const { request } = this;
     if (request.listenerCount('data') === 0) request.resume();
     await finished(request).catch(() => undefined);
+    if (request.readableDidRead && this.bytes === 0) {
+      warnOfChangedDependency(this.warnings, {
+        dependency: 'Node',
+        member: "IncomingMessage.emit('data')",
+        consequence: "@IdempotentHandler can't compare bodies that no parser has read",
+      });
+      return undefined;
+    }
     const isWhole = request.readableEnded && this.bytes >= Number(request.headers['content-length'] ?? 0);
     if (!isWhole) return undefined;
     return this.bytes === 0 ? '' : this.hash.update(this.rest, 'latin1').digest('base64url');

@@ -1,0 +1,18 @@
+import { expect, jest, test } from '@jest/globals';
+import { asyncContext, checkAsyncContext } from './async-context.js';
+
+test('this version of Node gets no warning', () => {
+  const warn = jest.fn();
+  checkAsyncContext({ warn });
+  expect(warn.mock.calls).toEqual([]);
+});
+
+test('a Node that has renamed the key of its contexts gets one', () => {
+  const warn = jest.fn();
+  const key: unknown = Reflect.get(asyncContext, 'kResourceStore');
+  Reflect.deleteProperty(asyncContext, 'kResourceStore');
+  checkAsyncContext({ warn });
+  if (key) Reflect.set(asyncContext, 'kResourceStore', key);
+  // From Node 24 on, there is neither such a key nor a need for it.
+  expect(warn.mock.calls).toEqual(key ? [['DEPENDENCY_CHANGED', expect.stringContaining('kResourceStore')]] : []);
+});

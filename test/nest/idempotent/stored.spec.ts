@@ -1,0 +1,112 @@
+import { randomUUID } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { describe, expect, test } from '@jest/globals';
+import { StreamableFile, type Type } from '@nestjs/common';
+import { defaultIfEmpty, map, pipe, Subject, takeUntil } from 'rxjs';
+import { describeWithRedis } from '../../support/redis.js';
+import { deferred, waitFor } from '../../support/wait-for.js';
+import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
+import type { Answer } from '../support/test-server.js';
+import { oneRoute, piped, type Handler } from './one-route.js';
+
+const MAX_BYTES = 65_536;
+
+class Entity {
+  id = 1;
+}
+
+const BODIES: [string, Handler][] = [
+  ['plain data', () => ({ id: 1 })],
+  ['text', () => 'a'],
+  ['nothing', () => undefined],
+  ['an entity', () => new Entity()],
+  ['a file', () => new StreamableFile(Buffer.from([255]))],
+  ['a stream', () => new StreamableFile(Readable.from(['a', 'b']))],
+  ['reply.send()', (reply) => void reply.send({ id: 1 })],
+];
+
+const OWN = ['location', 'x-author', 'x-next-page-token'];
+const CREDENTIALS = ['authorization', 'x-auth', 'x-access-token', 'x-session-id', 'x-api-key', 'set-cookie'];
+
+describeWithRedis('What @IdempotentHandler stores', () => {
+  const fixture = NestFixture.use();
+  const stored = async (): Promise<string> => (await fixture.redis.get(`${fixture.redisKey('route:k')}:answer`)) ?? '';
+  const released = async (): Promise<unknown> => waitFor(async () => !(await fixture.isLocked('route:k')));
+
+  describe.each(PLATFORMS)('on %s', (platform) => {
+    const start = async (route: Type): Promise<() => Promise<Answer>> => {
+      const server = await fixture.server({ controllers: [route], platform });
+      return async () => {
+        await released();
+        return server.post('/', {}, { 'idempotency-key': 'k' });
+      };
+    };
+
+    describe.each<[string, Buffer]>([
+      ['letters', Buffer.from('a')],
+      ['quotes', Buffer.from('"')],
+      ['control characters', Buffer.from([1])],
+      ['binary data', Buffer.from([255])],
+    ])('a body of %s', (_, byte) => {
+      const file = (size: number): Type => oneRoute(() => new StreamableFile(Buffer.alloc(size, byte)));
+
+      test('is replayed up to maxBytes, and takes about twice that at most', async () => {
+        const send = await start(file(MAX_BYTES));
+        const { text } = await send();
+        expect(await send()).toMatchObject({ status: 201, text });
+        expect(Buffer.byteLength(await stored())).toBeLessThan(2 * MAX_BYTES + 1_000);
+      });
+
+      test('gets a 409 with one more byte', async () => {
+        const send = await start(file(MAX_BYTES + 1));
+        expect([(await send()).status, (await send()).status]).toEqual([201, 409]);
+      });
+    });
+
+    test.each([
+      [0, 201],
+      [1, 409],
+    ])('an envelope of maxBytes + %i around a small result gets a %i', async (extra, status) => {
+      const padding = MAX_BYTES + extra - JSON.stringify({ data: 1, receipt: '' }).length;
+      const envelope = piped(map((data) => ({ data, receipt: randomUUID().padEnd(padding) })));
+      const send = await start(oneRoute(() => 1, [envelope]));
+      const [first, again] = [await send(), await send()];
+      expect([first.status, again.status, again.text === first.text]).toEqual([201, status, status === 201]);
+    });
+
+    test('a small response to a result past maxBytes is replayed', async () => {
+      const summary = piped(map(() => ({ receipt: randomUUID() })));
+      const send = await start(oneRoute(() => 'x'.repeat(10 * MAX_BYTES), [summary]));
+      const { text } = await send();
+      expect(await send()).toMatchObject({ status: 201, text });
+    });
+
+    test('the fallback that an interceptor sent instead of waiting is replayed', async () => {
+      const [gate, timeout] = [deferred(), new Subject<void>()];
+      const fallback = piped(pipe(takeUntil(timeout), defaultIfEmpty({ pending: true })));
+      const slow = async (): Promise<object> => {
+        timeout.next();
+        await gate.promise;
+        return { id: 1 };
+      };
+      const send = await start(oneRoute(slow, [fallback]));
+      expect((await send()).json).toEqual({ pending: true });
+      gate.resolve();
+      expect(await send()).toMatchObject({ status: 201, json: { pending: true } });
+    });
+
+    test.each(BODIES)("the handler's headers are replayed, but not its credentials, with %s", async (_, body) => {
+      const send = await start(
+        oneRoute((reply, request) => {
+          for (const name of OWN) reply.header(name, 'own');
+          for (const name of CREDENTIALS) reply.header(name, 'hidden');
+          return body(reply, request);
+        }),
+      );
+      const present = ({ headers }: Answer): string[] => [...OWN, ...CREDENTIALS].filter((name) => headers.has(name));
+      expect([present(await send()), present(await send())]).toEqual([[...OWN, ...CREDENTIALS], OWN]);
+      expect(await stored()).not.toContain('hidden');
+      expect(fixture.logs.of('warn')).toEqual([]);
+    });
+  });
+});
