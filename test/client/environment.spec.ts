@@ -1,4 +1,6 @@
 import { expect, test } from '@jest/globals';
+import { createLockClient, type RedisLockModuleConfig } from 'nestjs-redis-lock';
+import { thrownBy } from '../support/outcomes.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { describeWithRedisServer } from '../support/redis.js';
 
@@ -40,6 +42,48 @@ describeWithRedisServer('Options that are strings from the environment', () => {
   test.each(['30', '30 ', '30.000'])('ttl %p gets the warning that 30 gets', (ttl) => {
     fixture.client({ ttl: ttl as never });
     expect(fixture.warnings).toEqual([expect.stringContaining("write '30s'")]);
+  });
+
+  test.each<[string, object]>([
+    ['connection', { connection: undefined }],
+    ['connection', { connection: '' }],
+    ['connection', { connection: 'undefined' }],
+    ['connection', { connection: '${REDIS_URL}' }],
+    ['connection', { connection: 'redis://:secret@undefined:undefined' }],
+    ['nodes[1]', { nodes: ['redis://127.0.0.1:1', undefined, ''] }],
+    ['prefix', { store: 'memory', prefix: '' }],
+    ['ttl', { store: 'memory', ttl: NaN }],
+    ['wait', { store: 'memory', wait: 'undefineds' }],
+    ['enabled', { store: 'memory', enabled: '' }],
+    ['watchdog', { store: 'memory', watchdog: '' }],
+  ])('the error about %s suggests an unset variable: %p', (name, options) => {
+    const { message } = thrownBy(() => createLockClient(options)) as Error;
+    expect(message).toContain(`ption "${name}"`);
+    expect(message).toMatch(/variable is probably not set\.$/);
+    expect(message).not.toContain('secret');
+  });
+
+  test.each([{}, { store: 'memory', prefix: 'a b' }, { store: 'memory', ttl: 'soon' }])(
+    "that about %p doesn't",
+    (options) => {
+      expect((thrownBy(() => createLockClient(options as never)) as Error).message).not.toContain('variable');
+    },
+  );
+
+  test('the types take every value as a string, and so does the client', async () => {
+    const env: Record<string, string | undefined> = { PORT: String(fixture.server.port), TIME: '1m', NO: 'false' };
+    const options: RedisLockModuleConfig = {
+      connection: { host: '127.0.0.1', port: env['PORT'], db: env['UNSET'], tls: env['NO'] },
+      ttl: env['TIME'],
+      fair: env['NO'],
+      replicas: env['NO'],
+      maxWaiters: env['PORT'],
+      watchdog: 'main\r',
+      shutdown: { drain: env['TIME'] },
+      backoff: { initial: env['UNSET'], max: env['TIME'] },
+    };
+    await using locks = createLockClient(options);
+    expect(await locks.run('order', (lock) => lock.remaining)).toBeGreaterThan(30_000);
   });
 
   test.each([

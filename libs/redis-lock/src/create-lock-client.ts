@@ -9,7 +9,10 @@ import { resolveWarningActions, type LockWarningActions } from './shared/warning
 import { Warnings } from './shared/warnings.js';
 import type { LockTelemetry } from './shared/telemetry.js';
 import type { LockClientDefaults, LockOptions } from './client/options/lock-options.js';
-import { refuseUnsupported, resolveClientSettings, warnOfSeconds } from './client/options/lock-settings.js';
+import { refuseUnsupported, resolveClientSettings } from './client/options/lock-settings.js';
+import type { ConnectionOrText, DefaultsOrText } from './client/options/or-text.js';
+import { warnOfSeconds } from './shared/meant-seconds.js';
+import { unsetHint } from './shared/refuse.js';
 import { LockArgumentError } from './shared/lock.errors.js';
 import { checkAsyncContext, runOutsideContext } from './shared/async-context.js';
 import type { ClientSettings } from './engine/common/settings.js';
@@ -21,6 +24,7 @@ import { isIoredisMock } from './store/redis/ioredis/is-mock.js';
 import { portableSource } from './store/redis/ioredis/portable-source.js';
 import { keyPrefixOf, readConnection } from './store/redis/ioredis/read-connection.js';
 import type { RedisConnectionSource } from './store/redis/ioredis/redis-options.js';
+import { isRedisUrl, optionsIn } from './store/redis/ioredis/redis-url.js';
 import { RedisLockStore } from './store/redis/redis.store.js';
 import { REDLOCK_UNSUPPORTED, RedlockLockStore } from './store/redlock/redlock.store.js';
 import { ClientStandby } from './thread/client-standby.js';
@@ -72,6 +76,18 @@ export interface LockClientOptions extends LockClientDefaults {
   telemetry?: LockTelemetry;
 }
 
+/**
+ * {@link LockClientOptions} as the environment gives them: a number, duration or boolean may be a string, and any option
+ * may be undefined. They are validated when the client is created.
+ */
+export interface LockClientConfig
+  extends DefaultsOrText, Omit<LockClientOptions, keyof LockClientDefaults | 'connection' | 'nodes'> {
+  /** One Redis, Sentinel or a Cluster: a URL, ioredis options, `{ cluster: [{ host, port }] }`, or your own ioredis client. */
+  connection?: RedisConnectionSource | ConnectionOrText | undefined;
+  /** Redlock: an odd number of independent Redis servers, at least 3. */
+  nodes?: (RedisConnectionSource | ConnectionOrText)[] | undefined;
+}
+
 const OWN_OPTIONS = ['connection', 'nodes', 'credentials', 'store', 'logger', 'warnings', 'telemetry'];
 
 /** What an outer layer adds to a client. */
@@ -89,8 +105,8 @@ interface Surroundings {
  * Creates a lock client without Nest. Returns at once, without waiting for Redis.
  * @throws LockArgumentError for invalid options.
  */
-export function createLockClient(options: LockClientOptions): LockClient {
-  return new LockClient(resolveParts(options, 'createLockClient'));
+export function createLockClient(options: LockClientConfig): LockClient {
+  return new LockClient(resolveParts(options as LockClientOptions, 'createLockClient'));
 }
 
 /** @internal */
@@ -103,7 +119,7 @@ export function resolveParts(
   const { store, telemetry } = options;
   checkMethods(options.logger, 'logger', ['warn'], owner);
   const warnings = new Warnings(options.logger ?? defaultLogger, resolveWarningActions(options.warnings, owner));
-  warnOfSeconds(warnings, options.ttl, owner);
+  warnOfSeconds(warnings, options, owner);
   checkAsyncContext(warnings);
   checkMethods(telemetry, 'telemetry', ['observe'], owner);
   const { connection, nodes } = settings.enabled ? readServers(options, owner, warnings) : options;
@@ -121,7 +137,10 @@ export function resolveParts(
   const parts = { settings, warnings, observers: { name, telemetry }, standby };
   if (!settings.enabled) return { ...parts, store: new PassThroughLockStore(), ownsStore: true };
   if ([connection, nodes, store].filter((each) => each !== undefined).length !== 1) {
-    throw new LockArgumentError(`${owner}: set exactly one of "connection", "nodes" and "store".`, owner);
+    const isNone = (connection ?? nodes ?? store) === undefined;
+    const unset = isNone && ['connection', 'nodes', 'store'].find((each) => each in options);
+    const why = unset ? ` Option "${unset}" is undefined.${unsetHint(undefined)}` : '';
+    throw new LockArgumentError(`${owner}: set exactly one of "connection", "nodes" and "store".${why}`, owner);
   }
   if ([connection ?? nodes ?? []].flat().some(isIoredisMock)) {
     return { ...parts, standby: undefined, store: new IoredisMockStore(), ownsStore: true };
@@ -162,12 +181,14 @@ function readServers(
   owner: string,
   warnings: Warnings,
 ): LockClientOptions {
-  const read = (source: RedisConnectionSource, option: string): RedisConnectionSource =>
-    readConnection(source, (what) =>
+  const read = (source: RedisConnectionSource, option: string): RedisConnectionSource => {
+    refuseUnset(source, option, owner);
+    return readConnection(source, (what) =>
       warnings.warn('CONNECTION_OPTION_IGNORED', `${owner}: option "${option}": ${what}`),
     );
+  };
   const servers = {
-    connection: connection && read(connection, 'connection'),
+    connection: connection === undefined ? undefined : read(connection, 'connection'),
     nodes: Array.isArray(nodes) ? nodes.map((node, index) => read(node, `nodes[${index}]`)) : nodes,
   };
   const keyPrefix = prefix === undefined && [servers.connection, servers.nodes].flat().map(keyPrefixOf).find(Boolean);
@@ -179,6 +200,23 @@ function readServers(
     );
   }
   return servers;
+}
+
+/** @throws LockArgumentError without the value, which may contain a password. */
+function refuseUnset(source: unknown, option: string, owner: string): void {
+  const hint = unsetHint(source);
+  const text = typeof source === 'string' ? source.trim() : undefined;
+  if (!hint || (text && isValidUrl(text))) return;
+  const what = text === undefined ? String(source) : text === '' ? 'an empty string' : 'not a valid Redis URL';
+  throw new LockArgumentError(`${owner}: option "${option}" is ${what}.${hint}`, owner);
+}
+
+function isValidUrl(text: string): boolean {
+  try {
+    return isRedisUrl(text) && Boolean(optionsIn(text));
+  } catch {
+    return false;
+  }
 }
 
 /** What another thread needs to renew the locks of this client. Undefined if it can't reach them. */

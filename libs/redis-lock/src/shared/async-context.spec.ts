@@ -13,6 +13,7 @@ test('a Node that has renamed the key of its contexts gets one', () => {
   Reflect.deleteProperty(asyncContext, 'kResourceStore');
   checkAsyncContext({ warn });
   if (key) Reflect.set(asyncContext, 'kResourceStore', key);
+  const warning = ['DEPENDENCY_CHANGED', expect.stringContaining('kResourceStore')];
   // From Node 24 on, there is neither such a key nor a need for it.
-  expect(warn.mock.calls).toEqual(key ? [['DEPENDENCY_CHANGED', expect.stringContaining('kResourceStore')]] : []);
+  expect(warn.mock.calls).toEqual(key ? [warning] : []);
 });

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import ms from 'ms';
 import { numberFromText } from './from-text.js';
 import { LockArgumentError } from './lock.errors.js';
-import { subjectOf } from './refuse.js';
+import { subjectOf, unsetHint } from './refuse.js';
 
 type Unit = 'ms' | 's' | 'm' | 'h' | 'd';
 
@@ -36,7 +36,7 @@ export function parseDuration(value: unknown, option: string, lock: string, rule
     throw new LockArgumentError(
       `${subjectOf(lock)}: option "${option}" must be a duration from ${rule.min} ms to ${max} ms, in milliseconds ` +
         `or as a string such as '500ms', '10s' or '5m'${rule.infinite ? ', or Infinity' : ''} (got ` +
-        `${inspect(value, { depth: 0 })}).`,
+        `${inspect(value, { depth: 0 })}).${unsetHint(value)}`,
       lock,
     );
   }

@@ -12,9 +12,18 @@ export function subjectOf(owner: string): string {
 /** @throws LockArgumentError that names the option, its value and what it must be. */
 export function refuse(option: string, value: unknown, expected: string, lock: string): never {
   throw new LockArgumentError(
-    `${subjectOf(lock)}: option "${option}" must be ${expected} (got ${inspect(value, { depth: 0 })}).`,
+    `${subjectOf(lock)}: option "${option}" must be ${expected} (got ${inspect(value, { depth: 0 })}).${unsetHint(value)}`,
     lock,
   );
+}
+
+/** A sentence to append to a message, if a value looks like what code makes of an unset or empty variable. */
+export function unsetHint(value: unknown): string {
+  const isUnset =
+    typeof value === 'string'
+      ? /^\s*$|(?<![a-z])undefined|^null$|NaN|^\$\{?\w+\}?$/.test(value)
+      : value === undefined || value === null || Number.isNaN(value);
+  return isUnset ? ' If it comes from an environment variable, that variable is probably not set.' : '';
 }
 
 /**

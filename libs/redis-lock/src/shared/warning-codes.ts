@@ -13,6 +13,7 @@ export const WARNING_CODES = {
   DEPENDENCY_CHANGED: 'notice',
 
   // Decorators and nested calls
+  PLACEHOLDER_SYNTAX: 'misuse',
   PARAMETER_RENAMED: 'misuse',
   HANDLER_NOT_INTERCEPTED: 'misuse',
   LISTENER_REENTERED: 'misuse',

@@ -18,10 +18,12 @@ describe('The text of an answer', () => {
   });
 
   test('a Date and whatever else has a toJSON comes back as what that says', () => {
-    expect(fromStoredText(toStoredText({ at: new Date(0), price: { toJSON: () => '1.50' } }), 'pay')).toEqual({
-      at: '1970-01-01T00:00:00.000Z',
-      price: '1.50',
-    });
+    expect(fromStoredText(toStoredText({ at: new Date(0), price: { toJSON: () => '1.50' } }) as string, 'pay')).toEqual(
+      {
+        at: '1970-01-01T00:00:00.000Z',
+        price: '1.50',
+      },
+    );
   });
 
   test.each([1n, () => 1, Symbol('s'), NaN, Infinity, new Map(), new Set([1]), Buffer.from('a'), new Uint8Array(1)])(

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { parseDuration, type DurationRule } from '../../shared/duration.js';
 import { flagFromText, numberFromText } from '../../shared/from-text.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuse, refuseUnknown, subjectOf } from '../../shared/refuse.js';
+import { refuse, refuseUnknown, subjectOf, unsetHint } from '../../shared/refuse.js';
 import type { BackoffRange } from '../../shared/backoff.js';
 import type { ReplicaDemand } from '../../store/lock-store.js';
 
@@ -38,14 +38,18 @@ export const waiters: Parse<number> = (value, option, lock) => {
     : refuse(option, value, 'a non-negative integer or Infinity', lock);
 };
 
-export const onLost: Parse<'throw' | 'warn'> = (value, option, lock) =>
-  value === 'throw' || value === 'warn' ? value : refuse(option, value, "'throw' or 'warn'", lock);
+function either<const Choice extends string>(one: Choice, other: Choice): Parse<Choice> {
+  return (value, option, lock) => {
+    const read = typeof value === 'string' ? value.trim() : value;
+    return read === one || read === other ? (read as Choice) : refuse(option, value, `'${one}' or '${other}'`, lock);
+  };
+}
 
-export const release: Parse<'await' | 'background'> = (value, option, lock) =>
-  value === 'await' || value === 'background' ? value : refuse(option, value, "'await' or 'background'", lock);
+export const onLost: Parse<'throw' | 'warn'> = either('throw', 'warn');
 
-export const watchdog: Parse<'main' | 'thread'> = (value, option, client) =>
-  value === 'main' || value === 'thread' ? value : refuse(option, value, "'main' or 'thread'", client);
+export const release: Parse<'await' | 'background'> = either('await', 'background');
+
+export const watchdog: Parse<'main' | 'thread'> = either('main', 'thread');
 
 export const abortSignal: Parse<AbortSignal> = (value, option, lock) => {
   const signal = value as AbortSignal;
@@ -73,8 +77,9 @@ const PREFIX = /^[A-Za-z0-9_.:-]+$/;
 
 export const prefix: Parse<string> = (value, option, client) => {
   if (typeof value === 'string' && PREFIX.test(value)) return value;
-  const what = `may only contain letters, digits and _ . : - (got ${inspect(value, { depth: 0 })})`;
-  throw new LockArgumentError(`${client}: option "${option}" ${what}.`, client);
+  const rule = value === '' ? 'must not be empty' : 'may only contain letters, digits and _ . : -';
+  const what = `${rule} (got ${inspect(value, { depth: 0 })})`;
+  throw new LockArgumentError(`${client}: option "${option}" ${what}.${unsetHint(value)}`, client);
 };
 
 export const BACKOFF = { initial: 50, max: 1_000 } as const;

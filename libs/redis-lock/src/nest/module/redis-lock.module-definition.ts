@@ -1,11 +1,11 @@
 import { ConfigurableModuleBuilder } from '@nestjs/common';
 import { refuse } from '../../shared/refuse.js';
-import type { RedisLockModuleExtras, RedisLockModuleOptions } from '../service/module-options.js';
+import type { RedisLockModuleConfig, RedisLockModuleExtras } from '../service/module-options.js';
 import { withLockProviders } from './lock-providers.js';
 
 const OPTIONS_TOKEN = 'REDIS_LOCK_MODULE_OPTIONS';
 
-export const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<RedisLockModuleOptions>({
+export const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<RedisLockModuleConfig>({
   moduleName: 'RedisLock',
   optionsInjectionToken: OPTIONS_TOKEN,
 })

@@ -1,4 +1,4 @@
-import type { LockClientOptions } from '../../create-lock-client.js';
+import type { LockClientConfig, LockClientOptions } from '../../create-lock-client.js';
 import type { HttpAnswers } from '../http/http-answers.js';
 
 /** Options of `RedisLockModule.forRoot`: those of a lock client, plus what Nest adds. */
@@ -12,10 +12,16 @@ export interface RedisLockModuleOptions extends LockClientOptions {
   http?: boolean | HttpAnswers;
 }
 
+/**
+ * {@link RedisLockModuleOptions} as the environment gives them: a number, duration or boolean may be a string, and any
+ * option may be undefined. `forRoot` and `forRootAsync` take these, and validate them at startup.
+ */
+export interface RedisLockModuleConfig extends LockClientConfig, Pick<RedisLockModuleOptions, 'http'> {}
+
 /** The interface of a class that you pass to `forRootAsync` as `useClass` or `useExisting`. */
 export interface RedisLockOptionsFactory {
   /** Returns the options, or a promise of them. */
-  createRedisLockOptions(): RedisLockModuleOptions | Promise<RedisLockModuleOptions>;
+  createRedisLockOptions(): RedisLockModuleConfig | Promise<RedisLockModuleConfig>;
 }
 
 /** Options of the module itself. In `forRootAsync`, they go next to `useFactory`. */

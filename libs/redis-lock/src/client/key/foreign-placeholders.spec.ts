@@ -1,0 +1,58 @@
+import { expect, test } from '@jest/globals';
+import { inOurSyntax, type ResolvePath } from './foreign-placeholders.js';
+
+/** For a method `(id, dto)`. */
+const resolve: ResolvePath = (path) => (['id', 'dto', '0', '1'].includes(path[0]!) ? path.join('.') : undefined);
+
+test.each([
+  '{id}',
+  '${id}',
+  '{{id}}',
+  '{{ id }}',
+  '#{id}',
+  '#{#id}',
+  '%{id}',
+  '%(id)s',
+  '%id%',
+  '[id]',
+  '#id',
+  '$id',
+  '@id',
+  ':id',
+])('order:%s is order:<id>', (written) => {
+  expect(inOurSyntax(`order:${written}`, resolve)).toBe('order:<id>');
+});
+
+test.each([
+  ['orders/:id/pay', 'orders/<id>/pay'],
+  ['order:#id-#dto.sku', 'order:<id>-<dto.sku>'],
+  ['order:<id>:{dto.items[0].sku}', 'order:<id>:<dto.items.0.sku>'],
+  ['order:{0}:{1.sku}', 'order:<0>:<1.sku>'],
+  ['order:%s:%d', 'order:<0>:<1>'],
+  ['order:{}', 'order:<0>'],
+  ['order:$1', 'order:<0>'],
+  ['order:#p0:#root.args[1].sku', 'order:<0>:<1.sku>'],
+  ['order:${args[0]}', 'order:<0>'],
+  ['order:${renamed}', 'order:<renamed>'],
+  ['{shop}:order:{id}', '{shop}:order:<id>'],
+])('%s is %s', (written, ours) => {
+  expect(inOurSyntax(written, resolve)).toBe(ours);
+});
+
+test.each([
+  '{shop}:order:<id>',
+  '{shop}:report',
+  '{<id>}:order',
+  '{dto}:<dto.id>',
+  '{id}:<id?:int>',
+  '{1}:order:<id>',
+  'order:id',
+  'printer#1',
+  'slot[0]',
+  'price:$5',
+  'caf%c3%a9:%d0%b0',
+  'mail:info@example.com',
+  'a<<b',
+])('%s stays as it is', (template) => {
+  expect(inOurSyntax(template, resolve)).toBe(template);
+});

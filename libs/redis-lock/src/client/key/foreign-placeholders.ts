@@ -1,0 +1,57 @@
+/** Returns what stands between `<` and `>` for a path such as `['dto', 'id']`, or undefined if no argument has it. */
+export type ResolvePath = (path: readonly string[]) => string | undefined;
+
+const NAME = String.raw`[\p{ID_Continue}]+`;
+const PATH = String.raw`${NAME}(?:\.${NAME}|\[\d+\])*`;
+/** Between brackets, a name may also have hyphens, as that of a header does. */
+const INNER = String.raw` *#?(${PATH}(?:-${NAME})*) *`;
+
+/** How other libraries and languages write a value into a string. */
+const SYNTAXES = {
+  /** Nobody means these literally. */
+  certain: [String.raw`[$#%]\{${INNER}\}`, String.raw`\{\{${INNER}\}\}`, String.raw`%\(${INNER}\)[sd]`],
+  /** These take the arguments in order. */
+  next: [String.raw`(%[sd](?!\w)|\{\})`],
+  /** These may be a hash tag or plain text, so they count only if they name an argument. */
+  possible: [
+    String.raw`\{${INNER}\}`,
+    String.raw`\[(?!\d)${INNER}\]`,
+    String.raw`%(?!\d)${INNER}%`,
+    String.raw`(?:[#@]|(?<=^|[/:]):)(?!\d)(${PATH})`,
+    String.raw`\$(${PATH})`,
+  ],
+};
+
+const KINDS = Object.entries(SYNTAXES).flatMap(([kind, patterns]) => patterns.map(() => kind));
+
+/** Our own syntax comes first, so that nothing matches inside it. Each other pattern has one group. */
+const ANY = new RegExp(['<<|<[^>]*>', ...Object.values(SYNTAXES).flat()].join('|'), 'gu');
+
+/** Rewrites placeholders in another library's syntax, such as `order:{id}`, in ours. Returns the rest as it is. */
+export function inOurSyntax(template: string, resolve: ResolvePath): string {
+  const matches = [...template.matchAll(ANY)].map(([text]) => text);
+  const own = matches.filter((text) => /^<[^<]/.test(text)).map((text) => text.slice(1).replace(/[?:>].*/u, ''));
+  let position = 0;
+  return template.replace(ANY, (text, ...groups: unknown[]) => {
+    const index = groups.findIndex((group) => group !== undefined);
+    const kind = KINDS[index];
+    if (kind === undefined) return text;
+    const path = kind === 'next' ? [String(position++)] : pathOf(String(groups[index]), text);
+    const found = resolve(path);
+    if (kind === 'certain') return `<${found ?? path.join('.')}>`;
+    if (found === undefined) return text;
+    // In `{order}:<order.id>` and `{1}:order:<id>`, the braces are a hash tag.
+    const isUsed = own.some((each) => each === found || each.startsWith(`${found}.`));
+    return isUsed || (own.length > 0 && /^\{\d+\}$/.test(text)) ? text : `<${found}>`;
+  });
+}
+
+/** `args[0].id`, Spring's `#p0.id` and SQL's `$1.id` all mean `0.id`. */
+function pathOf(written: string, text: string): string[] {
+  const path = written
+    .replaceAll(/\[(\d+)\]/gu, '.$1')
+    .replace(/^(?:root\.)?(?:args|arguments)\.(?=\d)/u, '')
+    .replace(text.includes('#') ? /^[ap](?=\d+\b)/u : /^/u, '')
+    .split('.');
+  return /^\$\d/.test(text) ? [String(Number(path[0]) - 1), ...path.slice(1)] : path;
+}

@@ -1,0 +1,90 @@
+import { inspect } from 'node:util';
+import type { Type } from '@nestjs/common';
+import { inOurSyntax, type ResolvePath } from '../../client/key/foreign-placeholders.js';
+import type { Warnings } from '../../shared/warnings.js';
+import { HANDLER_ROOTS } from '../handlers/request-key.js';
+import type { DecoratedMethod } from '../locked/decorated-method.js';
+import { prototypesFrom } from '../locked/method-locks.js';
+import { parametersOf } from '../locked/parameters.js';
+import { writtenTemplatesOf } from '../locked/written-templates.js';
+import { PATH_METADATA, ROUTE_ARGS_METADATA } from '@nestjs/common/constants.js';
+import { RouteParamtypes } from '@nestjs/common/enums/route-paramtypes.enum.js';
+
+/** What the placeholders of each decorator can name. */
+const RESOLVERS: Readonly<Record<string, (method: DecoratedMethod, type: Type) => ResolvePath>> = {
+  '@Locked': inArguments,
+  '@Idempotent': inArguments,
+  '@LockedHandler': inRequest,
+  '@IdempotentHandler': inRequest,
+  '@FencedHandler': inRequest,
+};
+
+/** The part of a request that each of Nest's parameter decorators reads. */
+const ROOTS: Readonly<Record<string, string>> = {
+  [RouteParamtypes.PARAM]: 'params',
+  [RouteParamtypes.QUERY]: 'query',
+  [RouteParamtypes.BODY]: 'body',
+  [RouteParamtypes.HEADERS]: 'headers',
+};
+
+/**
+ * Warns of each template of one module instance that has a placeholder in another library's syntax.
+ * @throws LockWarningError
+ */
+export function warnOfForeignPlaceholders(warnings: Warnings, classes: Iterable<Type>, name: string | undefined): void {
+  for (const type of classes) {
+    for (const { method, template, instance } of [...prototypesFrom(type.prototype as object)].flatMap(
+      writtenTemplatesOf,
+    )) {
+      const resolverOf = RESOLVERS[method.decorator];
+      if (!resolverOf || instance !== name) continue;
+      const ours = inOurSyntax(template, (path) => resolverOf(method, type)(path));
+      if (ours === template) continue;
+      const message =
+        `${method.where}: "${template}" has a placeholder in another syntax, which is plain text here, so calls ` +
+        `with different values share one key. Write ${inspect(ours)}. If it's meant literally, give it another name.`;
+      warnings.warn('PLACEHOLDER_SYNTAX', message, { once: message });
+    }
+  }
+}
+
+function inArguments({ original }: DecoratedMethod): ResolvePath {
+  const parameters = parametersOf(original) ?? [];
+  return (path) =>
+    parameters.some(({ name }, index) => path[0] === name || path[0] === String(index)) ? path.join('.') : undefined;
+}
+
+/** Besides the parts of the request, a template may try the handler's parameters, and those of its route. */
+function inRequest({ original, target, name }: DecoratedMethod, type: Type): ResolvePath {
+  const known = new Map<string | undefined, string>();
+  const routes: unknown[] = [type, Reflect.get(target, name) as object].map((each): unknown =>
+    Reflect.getMetadata(PATH_METADATA, each),
+  );
+  for (const [, parameter] of routes
+    .flat()
+    .join('/')
+    .matchAll(/:(\w+)/gu))
+    known.set(parameter, `params.${parameter}`);
+  const parameters = parametersOf(original) ?? [];
+  const decorated = (Reflect.getMetadata(ROUTE_ARGS_METADATA, target.constructor, name as string) ?? {}) as Record<
+    string,
+    { readonly index: number; readonly data?: unknown }
+  >;
+  // Microservices and gateways use the number of `@Body()` for their payload.
+  const isHttp = routes[1] !== undefined;
+  for (const [id, { index, data }] of Object.entries(decorated)) {
+    const part = ROOTS[id.split(':')[0] ?? ''];
+    if (part === undefined) continue;
+    const root = isHttp ? part : 'data';
+    const field = typeof data === 'string' ? data : undefined;
+    const source = field === undefined ? root : `${root}.${part === 'headers' ? field.toLowerCase() : field}`;
+    for (const alias of [field, parameters[index]?.name, String(index)]) known.set(alias, source);
+  }
+  return (written) => {
+    const [first = '', ...rest] = /^req(?:uest)?$/.test(written[0] ?? '') ? written.slice(1) : written;
+    const start = known.get(first) ?? (HANDLER_ROOTS.includes(first) ? first : undefined);
+    const source = start && [start, ...rest].join('.');
+    // A whole part, as in `{user}`, is no value for a key.
+    return source?.includes('.') || (source === 'data' && known.has(first)) ? source : undefined;
+  };
+}

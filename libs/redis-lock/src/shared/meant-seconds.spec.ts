@@ -1,0 +1,44 @@
+import { expect, test } from '@jest/globals';
+import { CLIENT_OPTIONS, DEFAULTS, LOCK_OPTIONS } from '../client/options/option-table.js';
+import { warnOfSeconds } from './meant-seconds.js';
+import { Warnings } from './warnings.js';
+
+function logged(...calls: object[]): string[] {
+  const lines: string[] = [];
+  const warnings = new Warnings({ warn: (line) => void lines.push(line) });
+  for (const options of calls) warnOfSeconds(warnings, options, 'pay');
+  return lines;
+}
+
+const DURATIONS = Object.entries({ ...CLIENT_OPTIONS, ...LOCK_OPTIONS }).flatMap(([name, option]) =>
+  'setting' in option && option.setting.endsWith('Ms') && name !== 'shutdown' ? name : [],
+);
+
+test.each([...DURATIONS, 'renew', 'keep', 'catchUp', 'every', 'timeout'])('%s: 2 gets a warning', (name) => {
+  const line = `[TTL_TOO_SHORT] Lock "pay": ${name}: 2 means 2 ms. If you meant seconds, write '2s'; otherwise '2ms'.`;
+  expect([logged({ [name]: 2 }), logged({ [name]: ' 2' }), logged({ [name]: '2ms' })]).toEqual([[line], [line], []]);
+});
+
+test.each([
+  [{ shutdown: { drain: 10 } }, 'shutdown.drain: 10'],
+  [{ backoff: { initial: 1 } }, 'backoff.initial: 1'],
+  [{ backoff: { max: 10 } }, 'backoff.max: 10'],
+  [{ replicas: { ack: 1, timeout: 1 } }, 'replicas.timeout: 1'],
+  [{ wait: 60 }, 'wait: 60'],
+  [{ keep: 86_400 }, 'keep: 86400'],
+])('so does %j', (options, text) => {
+  expect(logged(options)).toEqual([expect.stringContaining(`${text} means`)]);
+});
+
+test.each([
+  DEFAULTS,
+  { wait: 0, minHold: '0', shutdown: { drain: 0 } },
+  { wait: 50, nodeTimeout: 5, renew: true, replicas: false },
+  { keep: 3_600_000, maxHold: Infinity },
+])('plausible values get none: %j', (options) => {
+  expect(logged(options)).toEqual([]);
+});
+
+test('each option is logged once', () => {
+  expect(logged({ ttl: 30, wait: 5 }, { ttl: 10 }, { wait: 1 })).toHaveLength(2);
+});

@@ -1,0 +1,57 @@
+import { subjectOf } from './refuse.js';
+import type { Warnings } from './warnings.js';
+
+/** For each duration option, the smallest number that is plausible in ms. */
+const PLAUSIBLE_FROM: Readonly<Record<string, number>> = {
+  ttl: 1_000,
+  maxHold: 1_000,
+  maxBlocked: 1_000,
+  keep: 1_000,
+  catchUp: 1_000,
+  minHold: 100,
+  'backoff.max': 50,
+  'shutdown.drain': 50,
+  commandTimeout: 50,
+  every: 50,
+  renew: 50,
+  slowWait: 50,
+  timeout: 50,
+  wait: 50,
+  'replicas.timeout': 10,
+  'backoff.initial': 5,
+  nodeTimeout: 5,
+};
+
+const OPTIONS = Object.entries(PLAUSIBLE_FROM).map(([name, plausibleFrom]) => {
+  const [field = name, nested] = name.split('.');
+  return { name, field, nested, plausibleFrom };
+});
+
+/**
+ * Warns of each duration among the options that has no unit and was probably meant in seconds. Each option is logged
+ * once per client. Call it after the options have been validated.
+ * @param owner the key, or the name of what was configured.
+ * @throws LockWarningError
+ */
+export function warnOfSeconds(warnings: Warnings, options: object | undefined, owner: string): void {
+  if (options === undefined) return;
+  for (const { name, field, nested, plausibleFrom } of OPTIONS) {
+    const given = (options as Record<string, unknown>)[field];
+    if (!given) continue;
+    const written = nested ? (given as Record<string, unknown>)[nested] : given;
+    const value = typeof written === 'string' ? Number(written) : written;
+    const isSuspect = typeof value === 'number' && value > 0 && (value < plausibleFrom || isRoundInSeconds(value));
+    if (!isSuspect) continue;
+    warnings.warn(
+      'TTL_TOO_SHORT',
+      `${subjectOf(owner)}: ${name}: ${value} means ${value} ms. If you meant seconds, write '${value}s'; ` +
+        `otherwise '${value}ms'.`,
+      { once: name },
+    );
+  }
+}
+
+/** A minute or whole hours, such as 86,400, but no whole number of seconds in ms. */
+function isRoundInSeconds(value: number): boolean {
+  return value === 60 || (value % 3_600 === 0 && value % 1_000 !== 0);
+}
