@@ -14,3 +14,9 @@ export function flagFromText<Value>(value: Value): Value | boolean {
 export function numberFromText<Value>(value: Value): Value | number {
   return typeof value === 'string' && NUMBER.test(value.trim()) ? Number(value) : value;
 }
+
+/** A value, or the string from the environment that stands for it. `& {}` keeps an editor's suggestions. */
+export type OrText<Value> = Value | (string & {});
+
+/** Options whose values may be strings. */
+export type WithText<Options> = { [Name in keyof Options]: OrText<Options[Name]> | undefined };

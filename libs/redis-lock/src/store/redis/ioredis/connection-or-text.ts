@@ -1,22 +1,5 @@
 import type { ClusterOptions, RedisOptions } from 'ioredis';
-import type { LockClientDefaults } from './lock-options.js';
-
-/** A value, or the string from the environment that stands for it. `& {}` keeps an editor's suggestions. */
-type OrText<Value> = Value | (string & {});
-
-/** Options whose values may be strings. */
-type WithText<Options> = { [Name in keyof Options]: OrText<Options[Name]> | undefined };
-
-/** The same for the options in a value, such as `drain` in `shutdown: { drain }`. */
-type WithNestedText<Value> = Value extends object ? WithText<Value> : Value;
-
-/** The defaults of a client, as the environment gives them. */
-export type DefaultsOrText = {
-  [Name in keyof LockClientDefaults]:
-    | (Name extends 'backoff' | 'shutdown' ? never : OrText<never>)
-    | WithNestedText<LockClientDefaults[Name]>
-    | undefined;
-};
+import type { OrText, WithText } from '../../../shared/from-text.js';
 
 /** The ioredis options that are converted from strings. */
 type Converted =
