@@ -1,0 +1,34 @@
+import type { ClusterOptions, RedisOptions } from 'ioredis';
+import type { OrText, WithText } from '../../../shared/from-text.js';
+
+/** The ioredis options that are converted from strings. */
+type Converted =
+  | 'port'
+  | 'db'
+  | 'family'
+  | 'connectTimeout'
+  | 'keepAlive'
+  | 'maxLoadingRetryTime'
+  | 'noDelay'
+  | 'sentinelMaxConnections'
+  | 'enableTLSForSentinelMode'
+  | 'updateSentinels';
+
+type Tls = NonNullable<RedisOptions['tls']>;
+
+type AddressOrText = WithText<Pick<RedisOptions, 'host' | 'port'>>;
+
+/** ioredis options, as the environment gives them. */
+type ServerOrText = Omit<RedisOptions, Converted | 'tls' | 'sentinels'> &
+  WithText<Pick<RedisOptions, Converted & keyof RedisOptions>> & {
+    tls?: OrText<Omit<Tls, 'rejectUnauthorized'> & WithText<Pick<Tls, 'rejectUnauthorized'>>> | undefined;
+    sentinels?: AddressOrText[] | undefined;
+  };
+
+/** One server or a Cluster, as the environment gives it. */
+export type ConnectionOrText =
+  | ServerOrText
+  | {
+      readonly cluster: (string | AddressOrText)[];
+      readonly options?: Omit<ClusterOptions, 'redisOptions'> & { redisOptions?: ServerOrText };
+    };
