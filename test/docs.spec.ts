@@ -230,6 +230,6 @@ function exampleErrors(): LockError[] {
     new library.LockAnswerNotKeptError('k', 'tooLarge'),
     new library.LockArgumentError('wrong', 'k'),
     new library.LockArgumentError('wrong', 'k', { fromRequest: 'params.id' }),
-    new library.LockWarningError('TTL_TOO_SHORT', 'wrong'),
+    new library.LockWarningError('DURATION_TOO_SHORT', 'wrong'),
   ];
 }

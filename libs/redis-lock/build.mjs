@@ -9,6 +9,7 @@ import { build } from 'rolldown';
 import ts from 'typescript';
 import { writeScripts } from './lua.mjs';
 import { buildPage } from './page/build.mjs';
+import { fixHovers } from './hovers.mjs';
 
 const require = createRequire(import.meta.url);
 const manifest = require('../../package.json');
@@ -71,4 +72,5 @@ chmodSync(join(OUT, 'esm/cli/index.js'), 0o755);
 // What is in this folder is CommonJS, whatever the package says.
 writeFileSync(join(OUT, 'cjs/package.json'), '{ "type": "commonjs" }\n');
 copyTypes();
+fixHovers(OUT);
 await writeScripts(join(OUT, 'lua'));

@@ -36,7 +36,7 @@ const LONG = [
   'transactions/postgres',
   // The examples in the manual, the packed package, and earlier releases
   '(docs|docs-run|getting-started)',
-  'package/(api-reference|command-line|package)',
+  'package/(api-reference|command-line|links|package)',
   'releases',
   'store/redis/rolling-upgrade',
 ];

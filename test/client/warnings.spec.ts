@@ -43,7 +43,7 @@ describe('The event "warning"', () => {
     const locks = open({ ttl: 500 });
     const heard = [listen(locks), listen(locks)];
     await fixture.pass(0);
-    const warning = { code: 'TTL_TOO_SHORT', message: expect.stringMatching(/^createLockClient: ttl: 500 means/) };
+    const warning = { code: 'DURATION_TOO_SHORT', message: expect.stringMatching(/^createLockClient: ttl: 500 means/) };
     expect(heard).toEqual([[warning], [warning]]);
   });
 
@@ -56,14 +56,14 @@ describe('The event "warning"', () => {
     locks.events.on('warning', listener);
     await locks.run('order', () => undefined, { ttl: 500 });
     expect(listener).toHaveBeenCalledTimes(1);
-    expect(codes()).toEqual(['TTL_TOO_SHORT', 'LISTENER_FAILED']);
+    expect(codes()).toEqual(['DURATION_TOO_SHORT', 'LISTENER_FAILED']);
   });
 
   test('is emitted even if the logger throws', async () => {
     const locks = open({ logger: { warn: () => JSON.parse('{') as never } });
     const heard = listen(locks);
     await locks.run('order', () => undefined, { ttl: 500 });
-    expect(heard).toMatchObject([{ code: 'TTL_TOO_SHORT' }]);
+    expect(heard).toMatchObject([{ code: 'DURATION_TOO_SHORT' }]);
   });
 });
 
@@ -84,16 +84,16 @@ describe('The option "warnings"', () => {
     [undefined, false, 1],
     ['warn', false, 1],
     ['throw', true, 1],
-    [{ TTL_TOO_SHORT: 'throw' }, true, 1],
+    [{ DURATION_TOO_SHORT: 'throw' }, true, 1],
     [{ DUPLICATE_TASK: 'throw' }, false, 1],
-    [{ misuse: 'throw', TTL_TOO_SHORT: undefined }, true, 1],
-    [{ misuse: 'throw', TTL_TOO_SHORT: 'warn' }, false, 1],
-    [{ misuse: 'throw', TTL_TOO_SHORT: 'off' }, false, 0],
+    [{ misuse: 'throw', DURATION_TOO_SHORT: undefined }, true, 1],
+    [{ misuse: 'throw', DURATION_TOO_SHORT: 'warn' }, false, 1],
+    [{ misuse: 'throw', DURATION_TOO_SHORT: 'off' }, false, 0],
   ])('%j: each call with a misuse throws: %s; log lines: %d', async (warnings, throws, lines) => {
     const locks = open({ warnings });
     const work = jest.fn(() => 'done');
     const call = async (): Promise<unknown> => locks.run('order', work, { ttl: 500 }).catch((error: unknown) => error);
-    expect([await call(), await call()]).toEqual(Array(2).fill(throws ? warningError('TTL_TOO_SHORT') : 'done'));
+    expect([await call(), await call()]).toEqual(Array(2).fill(throws ? warningError('DURATION_TOO_SHORT') : 'done'));
     expect(work).toHaveBeenCalledTimes(throws ? 0 : 2);
     expect(fixture.warnings).toHaveLength(lines);
     await fixture.expectFree();
@@ -112,7 +112,7 @@ describe('The option "warnings"', () => {
     [['SLOW_WAIT'], /"warnings": expected 'warn', 'throw' or an object/],
     [{ SLOW_WAITS: 'off' }, /expected "misuse" or a warning code.*\(got 'SLOW_WAITS'\)/],
     [{ toString: 'off' }, /expected "misuse" or a warning code/],
-    [{ TTL_TOO_SHORT: false }, /"warnings.TTL_TOO_SHORT": expected 'warn', 'off' or 'throw' \(got false\)/],
+    [{ DURATION_TOO_SHORT: false }, /"warnings.DURATION_TOO_SHORT": expected 'warn', 'off' or 'throw' \(got false\)/],
     [{ misuse: 'off' }, /"warnings.misuse": expected 'warn' or 'throw'/],
     [{ REDIS_UNREACHABLE: 'throw' }, /"warnings.REDIS_UNREACHABLE": .* this warning never throws/],
   ])('%j is refused', (warnings, says) => {
@@ -130,7 +130,7 @@ describe("With warnings: 'throw'", () => {
   test.each<[string, LockClientOptions]>([
     ['CONNECTION_OPTION_IGNORED', { connection: 'redis://127.0.0.1:1?colour=red' }],
     ['KEY_PREFIX_IGNORED', { connection: { host: '127.0.0.1', port: 1, keyPrefix: 'shop:' } }],
-    ['TTL_TOO_SHORT', { connection: 'redis://127.0.0.1:1', ttl: 30 }],
+    ['DURATION_TOO_SHORT', { connection: 'redis://127.0.0.1:1', ttl: 30 }],
     ['MEMORY_STORE_IN_PRODUCTION', { store: 'memory' }],
   ])('%s keeps the client from being created', (code, options) => {
     jest.replaceProperty(process, 'env', { ...process.env, NODE_ENV: 'production' });
@@ -140,7 +140,7 @@ describe("With warnings: 'throw'", () => {
   });
 
   test.each([
-    ['TTL_TOO_SHORT', { ttl: 30 }],
+    ['DURATION_TOO_SHORT', { ttl: 30 }],
     ['MIN_HOLD_TOO_LONG', { every: '1s', minHold: '2s' }],
   ] as const)('%s fails guard(), which then registers nothing', async (code, options) => {
     const locks = strict();

@@ -129,14 +129,17 @@ describe('The package, as it is built', () => {
   });
 
   describe('its tarball', () => {
-    test('holds what is compiled, and nothing else', () => {
+    test('holds what is compiled and the manual, and nothing else', () => {
       const kindOf = (path: string): string =>
         path.replace(/^dist\/(esm|cjs)\/.*?((\.d)?\.\w+(\.map)?)$/, 'dist/$1/*$2');
-      const kinds = files.filter((path) => !/^dist\/(cjs\/package\.json|lua\/)/.test(path)).map(kindOf);
+      const kinds = files.filter((path) => !/^dist\/(cjs\/package\.json|lua\/)|^docs\//.test(path)).map(kindOf);
       expect([...new Set(kinds)].sort()).toEqual([
+        'CHANGELOG.md',
+        'CONTRIBUTING.md',
         'LICENSE',
         'README.md',
         'README.zh.md',
+        'SECURITY.md',
         'dist/cjs/*.d.ts',
         'dist/cjs/*.js',
         'dist/cjs/*.js.map',

@@ -63,7 +63,7 @@ export interface LockClientOptions extends LockClientDefaults {
    */
   logger?: LockLogger;
   /**
-   * Turns warnings off, or into errors, by code: `{ SLOW_WAIT: 'off', TTL_TOO_SHORT: 'throw' }`. `'throw'` is short for
+   * Turns warnings off, or into errors, by code: `{ SLOW_WAIT: 'off', DURATION_TOO_SHORT: 'throw' }`. `'throw'` is short for
    * `{ misuse: 'throw' }`: every mistake in your code or configuration fails the startup or the call with a
    * LockWarningError. Warnings about the state of Redis never throw.
    * @default 'warn'

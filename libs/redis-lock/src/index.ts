@@ -23,6 +23,7 @@ export { getLockServiceToken, InjectLockService, type LockServiceToken } from '.
 export { LockService } from './nest/service/lock.service.js';
 export { RedisLockModule } from './nest/module/redis-lock.module.js';
 export type {
+  RedisLockModuleConfig,
   RedisLockModuleExtras,
   RedisLockModuleOptions,
   RedisLockOptionsFactory,

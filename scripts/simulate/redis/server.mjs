@@ -80,6 +80,7 @@ export class RedisServer {
         this.tick(now);
         return this.data.TIME().slice(1);
       case 'publish':
+      case 'PUBLISH':
         return this.publish(/** @type {string} */ (args[0]), /** @type {string} */ (args[1]));
       case 'subscribe':
         for (const channel of /** @type {string[]} */ (args)) {

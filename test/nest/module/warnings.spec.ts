@@ -132,8 +132,8 @@ describeWithRedis('Warnings in a Nest application', () => {
     ['DUPLICATE_IDEMPOTENT_KEY', SameResult],
     ['TASK_NOT_SCHEDULED', Unscheduled],
     ['DUPLICATE_TASK', SameName],
-    ['TTL_TOO_SHORT', ShortTask],
-    ['TTL_TOO_SHORT', ShortLeader],
+    ['DURATION_TOO_SHORT', ShortTask],
+    ['DURATION_TOO_SHORT', ShortLeader],
     ['MIN_HOLD_TOO_LONG', LongInterval],
   ])('%s is logged at startup, or fails it: %p', async (warning, provider) => {
     await fixture.module({ providers: [provider] });
@@ -160,7 +160,7 @@ describeWithRedis('Warnings in a Nest application', () => {
       fixture.lockModule({ name: 'other' } as never),
       fixture.lockModule({ ...lock, ttl: 30 }),
     );
-    expect(await failedStartup({ imports })).toMatchObject({ warning: 'TTL_TOO_SHORT' });
+    expect(await failedStartup({ imports })).toMatchObject({ warning: 'DURATION_TOO_SHORT' });
   });
 
   test("a provider that listens in its constructor or onModuleInit hears the startup's warnings", async () => {
@@ -176,7 +176,7 @@ describeWithRedis('Warnings in a Nest application', () => {
       }
     }
     await fixture.module({ lock: { ttl: 900 }, providers: [Listener, Unscheduled] });
-    expect(early.toSorted()).toEqual(['TASK_NOT_SCHEDULED', 'TTL_TOO_SHORT']);
+    expect(early.toSorted()).toEqual(['DURATION_TOO_SHORT', 'TASK_NOT_SCHEDULED']);
     expect(late).toEqual(early);
   });
 
@@ -200,6 +200,6 @@ describeWithRedis('Warnings in a Nest application', () => {
     const server = await fixture.server({ lock, platform, controllers: [Orders] });
     const { status, text } = await server.get('/');
     expect([status, JSON.parse(text)]).toEqual([500, { statusCode: 500, message: 'Internal server error' }]);
-    expect(fixture.logs.of('error')).toEqual([expect.stringMatching(/^\[TTL_TOO_SHORT\] .*secret-key/)]);
+    expect(fixture.logs.of('error')).toEqual([expect.stringMatching(/^\[DURATION_TOO_SHORT\] .*secret-key/)]);
   });
 });

@@ -21,6 +21,7 @@ import type { PauseTaskOptions, ResumeTaskOptions, RunTaskOptions } from './task
 import { TaskControl } from './tasks/task-control.js';
 import type { StartedTask } from './tasks/task-peers.js';
 import type { TaskStatus } from './tasks/task-status.js';
+import { warnOfSeconds } from '../shared/meant-seconds.js';
 
 /**
  * Acquires locks, renews their leases and releases them. Create one with `createLockClient`; in Nest, inject
@@ -54,6 +55,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     const { lockOptions, ...settings } = splitIdempotentOptions(key, options);
     const name = LockKey.of(key);
     const wanted = this.prepare(name, lockOptions, this.parts.settings.lock, work);
+    warnOfSeconds(this.warnings, { keep: options?.keep }, name.text);
     this.results.refuseLacking(name);
     return runIdempotent(this.results, name, settings, {
       isClosing: this.closing !== undefined,
@@ -72,7 +74,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     const name = LockKey.of(key);
     const { backoff, lock: defaults } = this.parts.settings;
     const settings = resolveElectionSettings(options, defaults, name.text);
-    this.check(settings, options.ttl, name.text);
+    this.check(settings, options, name.text);
     if (this.engine.isShuttingDown) throw new LockShutdownError(name.text);
     return this.elections.start({
       key: name.text,
@@ -196,7 +198,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
       );
     }
     const settings = resolveJoinSettings(options, this.parts.settings.lock, name);
-    this.check(settings, options?.ttl, name);
+    this.check(settings, options, name);
     return this.engine.join(handed, settings);
   }
 
@@ -209,6 +211,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   async fence(key: string | LockKey, token: Fence, options: FenceOptions = {}): Promise<void> {
     const { text } = LockKey.of(key);
     const { keepMs } = resolveFenceOptions(options, text);
+    warnOfSeconds(this.warnings, options, text);
     const own = tokenOf(token, text);
     const { store } = this.parts;
     if (!store.raiseFence) {

@@ -15,7 +15,7 @@ const DURATIONS = Object.entries({ ...CLIENT_OPTIONS, ...LOCK_OPTIONS }).flatMap
 );
 
 test.each([...DURATIONS, 'renew', 'keep', 'catchUp', 'every', 'timeout'])('%s: 2 gets a warning', (name) => {
-  const line = `[TTL_TOO_SHORT] Lock "pay": ${name}: 2 means 2 ms. If you meant seconds, write '2s'; otherwise '2ms'.`;
+  const line = `[DURATION_TOO_SHORT] Lock "pay": ${name}: 2 means 2 ms. If you meant seconds, write '2s'; otherwise '2ms'.`;
   expect([logged({ [name]: 2 }), logged({ [name]: ' 2' }), logged({ [name]: '2ms' })]).toEqual([[line], [line], []]);
 });
 

@@ -43,7 +43,7 @@ export function warnOfSeconds(warnings: Warnings, options: object | undefined, o
     const isSuspect = typeof value === 'number' && value > 0 && (value < plausibleFrom || isRoundInSeconds(value));
     if (!isSuspect) continue;
     warnings.warn(
-      'TTL_TOO_SHORT',
+      'DURATION_TOO_SHORT',
       `${subjectOf(owner)}: ${name}: ${value} means ${value} ms. If you meant seconds, write '${value}s'; ` +
         `otherwise '${value}ms'.`,
       { once: name },

@@ -7,7 +7,7 @@ export const WARNING_CODES = {
   CONNECTION_OPTION_IGNORED: 'misuse',
   KEY_PREFIX_IGNORED: 'misuse',
   MEMORY_STORE_IN_PRODUCTION: 'misuse',
-  TTL_TOO_SHORT: 'misuse',
+  DURATION_TOO_SHORT: 'misuse',
   DUPLICATE_MODULE: 'misuse',
   SHUTDOWN_HOOKS_OFF: 'notice',
   DEPENDENCY_CHANGED: 'notice',

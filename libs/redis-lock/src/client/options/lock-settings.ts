@@ -1,6 +1,5 @@
-import type { Warnings } from '../../shared/warnings.js';
 import type { ClientSettings, LockSettings } from '../../engine/common/settings.js';
-import { refuse, refuseNoObject, refuseUnknown, subjectOf } from '../../shared/refuse.js';
+import { refuse, refuseNoObject, refuseUnknown } from '../../shared/refuse.js';
 import type { LockStore } from '../../store/lock-store.js';
 import type { LockClientDefaults, LockOptions } from './lock-options.js';
 import {
@@ -113,15 +112,4 @@ export function refuseUnsupported(
   if (replicas && unsupported?.includes('replicas')) {
     refuse('replicas', replicas, 'false, because Redlock already writes the lock to a majority of nodes', lock);
   }
-}
-
-/**
- * Warns, once per client, if the ttl was probably meant in seconds.
- * @throws LockWarningError
- */
-export function warnOfSeconds(warnings: Warnings, given: unknown, lock: string): void {
-  const ttl = typeof given === 'string' ? Number(given) : given;
-  if (typeof ttl !== 'number' || Number.isNaN(ttl) || ttl >= 1_000) return;
-  const message = `${subjectOf(lock)}: ttl: ${ttl} means ${ttl} ms. If you meant seconds, write '${ttl}s'.`;
-  warnings.warn('TTL_TOO_SHORT', message, { once: 'client' });
 }

@@ -10,10 +10,11 @@ import type { Holders, LockStore } from '../../store/lock-store.js';
 import { LockKey, type LockKeys } from '../key/lock-key.js';
 import { SeveralKeys } from './several-keys.js';
 import type { LockOptions } from '../options/lock-options.js';
-import { refuseUnsupported, resolveLockSettings, warnOfSeconds } from '../options/lock-settings.js';
+import { refuseUnsupported, resolveLockSettings } from '../options/lock-settings.js';
 import { refusePermits } from '../options/permit-options.js';
 import { TaskNames } from './task-names.js';
 import { orNotObtained, type TryRunResult } from './try-run.js';
+import { warnOfSeconds } from '../../shared/meant-seconds.js';
 
 /** Work that runs under a lock. */
 export type LockedWork<T> = (lock: LockHandle) => T | PromiseLike<T>;
@@ -159,14 +160,14 @@ export class LockRunner {
       throw new LockArgumentError(`Lock "${name}": the work must be a function; the options come last.`, name);
     }
     const settings = resolveLockSettings(options, defaults, name);
-    this.check(settings, options?.ttl, name);
+    this.check(settings, options, name);
     return { key: wanted, settings };
   }
 
   /** @internal */
-  protected check(settings: LockSettings, ttl: LockOptions['ttl'], name: string): void {
+  protected check(settings: LockSettings, options: object | undefined, name: string): void {
     refuseUnsupported(this.parts.store, settings, name);
-    warnOfSeconds(this.warnings, ttl, name);
+    warnOfSeconds(this.warnings, options, name);
   }
 
   /**

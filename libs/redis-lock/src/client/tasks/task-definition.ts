@@ -12,6 +12,8 @@ export class TaskDefinition {
   /** Undefined without `catchUp` and `attempts`. */
   readonly recovery: Recovery | undefined;
   readonly options: LockOptions;
+  /** With `catchUp` and `attempts`. */
+  readonly given: TaskOptions;
   readonly minHoldMs: number;
   readonly waitMs: number;
 
@@ -33,6 +35,7 @@ export class TaskDefinition {
     });
     const { catchUp, attempts, ...lockOptions } = options;
     this.options = lockOptions;
+    this.given = options;
     this.minHoldMs = settings.minHoldMs;
     this.waitMs = options.wait === undefined ? 0 : settings.waitMs;
     this.recovery = resolveRecovery({ catchUp, attempts }, Math.max(RETRY_MS, settings.waitMs), where);

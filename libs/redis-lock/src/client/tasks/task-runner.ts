@@ -3,7 +3,7 @@ import { recordAfterCommit, workReturned } from '../../engine/holding/after-comm
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
-import { warnOfSeconds } from '../options/lock-settings.js';
+import { warnOfSeconds } from '../../shared/meant-seconds.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { findTask, runsByLock } from './current-task.js';
 import { TICK_WINDOW_MS } from './schedule.js';
@@ -74,7 +74,7 @@ export class TaskRunner {
   register(isReplaceable = false): void {
     const { locks, task, source } = this;
     // Before any timer starts, and not at a tick, where nobody would handle the error.
-    warnOfSeconds(locks.warnings, task.options.ttl, task.key.text);
+    warnOfSeconds(locks.warnings, task.given, task.key.text);
     locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
     if (task.recovery && !this.recovery && locks.parts.settings.enabled) {
       throw new LockArgumentError(

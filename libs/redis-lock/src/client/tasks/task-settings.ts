@@ -15,7 +15,7 @@ export interface Pause {
 
 /** What is stored about a task apart from its record, because it must be writable during a run. */
 export interface TaskSettings {
-  /** The oldest first. They don't overlap. */
+  /** In the order in which they were made. Their times come from different clocks, and may overlap. */
   readonly pauses: readonly Pause[];
   readonly declared?: Declared | undefined;
 }
@@ -43,7 +43,8 @@ export function isPausedTick({ pauses }: TaskSettings, tick: number): boolean {
 export function unpausedSpans({ pauses }: TaskSettings, start: number, end: number): [number, number][] {
   const spans: [number, number][] = [];
   let from = start;
-  for (const { since, until = Infinity } of pauses) {
+  for (const { since, until = Infinity } of [...pauses].sort((one, other) => one.since - other.since)) {
+    if (until <= since) continue;
     spans.push([from, Math.min(end, since - 1)]);
     from = Math.max(from, until - 1);
   }

@@ -9,11 +9,13 @@ import { withRetries } from '../common/retries.js';
 import { isWriter, READER, WRITER } from '../common/shares.js';
 import type { Hold } from './hold.js';
 import type { Watchdog } from './watchdog.js';
+import { warnOfSeconds } from '../../shared/meant-seconds.js';
+import type { Warnings } from '../../shared/warnings.js';
 
 /** The commands to the store about locks that are held. */
 export class LeaseCommands {
   constructor(
-    private readonly parts: EngineParts,
+    private readonly parts: EngineParts & { readonly warnings: Warnings },
     private readonly watchdog: Watchdog,
   ) {}
 
@@ -72,6 +74,7 @@ export class LeaseCommands {
     const why = this.whyNotSerialized(hold);
     if (why) throw new LockArgumentError(`Lock "${key.text}" cannot be handed off: ${why}.`, key.text);
     if (keep !== undefined) hold.keepMs = parseDuration(keep, 'keep', key.text, { min: 1 });
+    warnOfSeconds(this.parts.warnings, options, key.text);
     lease.serialized = true;
     return handOffText({ key, token: lease.token, fencingToken: hold.token });
   }

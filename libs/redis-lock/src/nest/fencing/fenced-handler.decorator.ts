@@ -5,6 +5,7 @@ import { resolveFenceOptions, type FenceOptions } from '../../client/options/fen
 import { checkInstanceName } from '../service/lock-service-token.js';
 import { requestTemplate } from '../handlers/locked-handler.decorator.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
+import { addWrittenTemplates } from '../locked/written-templates.js';
 
 /** Options of {@link FencedHandler}. */
 export interface FencedHandlerOptions extends FenceOptions {
@@ -37,7 +38,8 @@ export interface FencedHandlerOptions extends FenceOptions {
  */
 export function FencedHandler(key: string, options: FencedHandlerOptions = {}): MethodDecorator {
   return (target, name, descriptor) => {
-    const { where } = decoratedMethod('@FencedHandler', target, name, descriptor);
+    const method = decoratedMethod('@FencedHandler', target, name, descriptor);
+    const { where } = method;
     const { required = true, instance, ...fence } = options;
     if (typeof required !== 'boolean') {
       throw new LockArgumentError(`${where}: option "required" must be true or false.`, where);
@@ -45,6 +47,7 @@ export function FencedHandler(key: string, options: FencedHandlerOptions = {}): 
     if (instance !== undefined) checkInstanceName(instance, where);
     const template = requestTemplate(key, where);
     resolveFenceOptions(fence, where);
+    addWrittenTemplates(method, key, instance);
     UseInterceptors(fencedHandlerInterceptor(template, required, fence, instance))(target, name, descriptor);
   };
 }

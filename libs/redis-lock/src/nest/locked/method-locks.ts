@@ -4,6 +4,7 @@ import { LockKey } from '../../client/key/lock-key.js';
 import type { TaskDefinition } from '../../client/tasks/task-definition.js';
 import type { LockService } from '../service/lock.service.js';
 import type { DecoratedMethod } from './decorated-method.js';
+import { addWrittenTemplates } from './written-templates.js';
 
 /** A lock that a decorator puts on a method. */
 export interface MethodLock {
@@ -38,7 +39,9 @@ export type LockedCall = (
 const locks = new WeakMap<object, Map<PropertyKey, MethodLock[]>>();
 
 /** Records the lock of a method for subclasses, for the class's own decorators, and for the report at startup. */
-export function addMethodLock({ decorator, target, name }: DecoratedMethod, lock: Omit<MethodLock, 'decorator'>): void {
+export function addMethodLock(method: DecoratedMethod, lock: Omit<MethodLock, 'decorator'>): void {
+  const { decorator, target, name } = method;
+  addWrittenTemplates(method, lock.key, lock.instance);
   const ofClass = locks.get(target) ?? new Map<PropertyKey, MethodLock[]>();
   ofClass.set(name, [{ ...lock, decorator }, ...(ofClass.get(name) ?? [])]);
   locks.set(target, ofClass);

@@ -9,6 +9,7 @@ import type { LockService } from '../service/lock.service.js';
 import { callerWithoutInterceptors } from '../locked/without-interceptors.js';
 import { sharedResultWarnings } from '../idempotent/shared-results.js';
 import { isMock } from '../service/mocked-service.js';
+import { warnOfForeignPlaceholders } from './placeholder-warnings.js';
 
 /** The decorators that work through an interceptor. */
 const INTERCEPTORS = ['@LockedHandler', '@IdempotentHandler'];
@@ -31,6 +32,7 @@ export class LockReport {
   start(): void {
     if (isMock(this.locks)) return;
     const { warnings } = this.locks;
+    warnOfForeignPlaceholders(warnings, classesIn(this.modules), this.instance);
     for (const warning of sharedResultWarnings(classesIn(this.modules), this.instance))
       warnings.warn('DUPLICATE_IDEMPOTENT_KEY', warning);
     for (const type of classesIn(this.modules)) {
