@@ -8,21 +8,26 @@ const PER_ITERATION = 32;
  * locks of the whole process would outlast their leases.
  */
 export class Turns {
-  private readonly batches: { readonly turn: Promise<void>; size: number }[] = [];
+  /** The callers of this iteration and of the following ones. */
+  private readonly batches: (() => void)[][] = [];
 
-  /** Resolves after the timers that are due now, and after the callers before this one. */
+  /** Resolves at once for the first few callers. */
   async next(): Promise<void> {
-    let last = this.batches.at(-1);
-    if (!last || last.size === PER_ITERATION) {
-      this.batches.push((last = { turn: this.after(last?.turn), size: 0 }));
-    }
-    last.size++;
-    return last.turn;
+    const { batches } = this;
+    if (batches.length === 0) time.setImmediate(() => this.advance());
+    let batch = batches.at(-1);
+    if (!batch || batch.length === PER_ITERATION) batches.push((batch = []));
+    return new Promise((resolve) => {
+      batch.push(resolve);
+      if (batches.length === 1) resolve();
+    });
   }
 
-  private async after(previous: Promise<void> | undefined): Promise<void> {
-    await previous;
-    await new Promise((resolve) => time.setImmediate(resolve));
+  private advance(): void {
     this.batches.shift();
+    const [batch] = this.batches;
+    if (!batch) return;
+    for (const resolve of batch) resolve();
+    time.setImmediate(() => this.advance());
   }
 }

@@ -76,14 +76,9 @@ export class Schedule {
     return schedule;
   }
 
-  /** Whether it's a single date instead of an expression. */
-  get isOneDate(): boolean {
-    return this.time.realDate === true;
-  }
-
   /** The first tick after a time; Infinity if there is none. */
   next(after: number): number {
-    if (this.isOneDate) return Number(this.time.source) > after ? Number(this.time.source) : Infinity;
+    if (this.time.realDate) return Number(this.time.source) > after ? Number(this.time.source) : Infinity;
     // When the clocks go back, the arithmetic may stand still for an hour.
     return this.calculate(after) ?? this.calculate(after + HOUR_MS) ?? Infinity;
   }
@@ -120,7 +115,7 @@ export class Schedule {
     if (isRecent(expected) && this.next(expected) > now) return expected;
     // Nearly every call comes within a second, which leaves few ticks to go through even if there's one every second.
     const tick = this.last(now - 1_000, now) ?? this.last(now - TICK_WINDOW_MS, now);
-    if (tick !== undefined || this.isOneDate) return tick;
+    if (tick !== undefined || this.time.realDate) return tick;
     // A tick that a clock change has moved, such as a skipped 02:30 that fires at 03:30, is only found when asked for
     // from just before the change. Clocks change on a quarter hour, by two hours at most.
     const quarterMs = HOUR_MS / 4;

@@ -27,7 +27,7 @@ export class TaskControl {
 
   constructor(private readonly locks: LockRunner) {
     this.peers = new TaskPeers(locks);
-    locks.tasks.onAdd = (): void => (this.keepsRecords ? this.peers.listen() : undefined);
+    locks.tasks.onAdd = (): void => (this.keepsRecords && !locks.engine.isShuttingDown ? this.peers.listen() : undefined);
   }
 
   get keepsRecords(): boolean {

@@ -82,8 +82,7 @@ export class TaskJob {
     const hasPassed = view.next > -Infinity && view.next <= now;
     if (hasPassed) view.last = view.next;
     view.next = this.upcoming(now) ?? Infinity;
-    // A job for a single date stops by itself when it fires.
-    if (!isStopped(job) || (view.schedule.isOneDate && lastFiring(job))) {
+    if (!isStopped(job)) {
       this.hasBeenActive = true;
       return view;
     }
@@ -131,8 +130,10 @@ export class TaskJob {
   }
 }
 
-export function isStopped({ isActive, running }: CronJobLike): boolean {
-  return (isActive ?? running) === false;
+/** A job for a single date stops by itself when it fires, which doesn't count. */
+export function isStopped(job: CronJobLike): boolean {
+  const hasFiredOnce = isCronTime(job.cronTime) && job.cronTime.realDate && lastFiring(job);
+  return (job.isActive ?? job.running) === false && !hasFiredOnce;
 }
 
 function lastFiring(job: CronJobLike): Date | null | undefined {

@@ -83,6 +83,7 @@ export class TaskPeers {
   async startElsewhere(order: Order): Promise<StartedTask | 'busy' | 'timeout'> {
     const { name } = order;
     const key = taskKey(name);
+    if (this.locks.engine.isShuttingDown) throw new LockShutdownError(key);
     const id = time.randomBytes(12).toString('hex');
     let [ended, node]: [Promise<unknown> | undefined, string | undefined] = [undefined, undefined];
     let timer: NodeJS.Timeout | undefined;
