@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import 'reflect-metadata';
-import { METHOD_METADATA } from '@nestjs/common/constants.js';
+import { Get } from '@nestjs/common';
 import { LockKey, type LockKeys } from '../../client/key/lock-key.js';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import { isLockError, LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
@@ -112,7 +112,7 @@ export function blameRequest<Key>(
     try {
       return keyOf(args);
     } catch (error) {
-      if (!(error instanceof LockArgumentError) || !Reflect.hasMetadata(METHOD_METADATA, handler())) throw error;
+      if (!(error instanceof LockArgumentError) || !isRoute(handler())) throw error;
       const remedy = 'If the value comes from a request, use @LockedHandler, which responds with 400.';
       throw new LockArgumentError(
         `${error.message} ${remedy}`,
@@ -121,6 +121,14 @@ export function blameRequest<Key>(
       );
     }
   };
+}
+
+/** Whether a method has the metadata that Nest's route decorators leave, whatever this version calls it. */
+function isRoute(handler: object): boolean {
+  const route = (): void => {};
+  Get()({}, 'route', { value: route });
+  const keys = Reflect.getOwnMetadataKeys(route) as unknown[];
+  return keys.length > 0 && keys.every((key) => Reflect.hasMetadata(key, handler));
 }
 
 function rootReader(

@@ -1,29 +1,35 @@
 import 'reflect-metadata';
 import type { Type } from '@nestjs/common';
 
-// The metadata that packages put on methods and classes which they call without interceptors. None of these packages
-// has to be installed.
-const OVER_METHODS: Readonly<Record<string, string>> = {
-  EVENT_LISTENER_METADATA: '@OnEvent',
-  SCHEDULE_CRON_OPTIONS: '@Cron',
-  SCHEDULE_INTERVAL_OPTIONS: '@Interval',
-  SCHEDULE_TIMEOUT_OPTIONS: '@Timeout',
-};
-const OVER_CLASSES: Readonly<Record<string, { readonly decorator: string; readonly method: string }>> = {
-  'bullmq:processor_metadata': { decorator: '@Processor', method: 'process' },
-  __commandHandler__: { decorator: '@CommandHandler', method: 'execute' },
-  __queryHandler__: { decorator: '@QueryHandler', method: 'execute' },
-  __eventsHandler__: { decorator: '@EventsHandler', method: 'handle' },
-};
+/** A decorator whose package calls a method without interceptors. None of these packages has to be installed. */
+export interface DirectCaller {
+  readonly decorator: string;
+  readonly dependency: string;
+  /** The private metadata key that the decorator leaves; `checkDirectCallers` verifies it. */
+  readonly key: string;
+  /** For a class decorator, the method that is called. */
+  readonly method?: string;
+}
+
+export const DIRECT_CALLERS: readonly DirectCaller[] = [
+  { decorator: 'OnEvent', dependency: '@nestjs/event-emitter', key: 'EVENT_LISTENER_METADATA' },
+  { decorator: 'Cron', dependency: '@nestjs/schedule', key: 'SCHEDULE_CRON_OPTIONS' },
+  { decorator: 'Interval', dependency: '@nestjs/schedule', key: 'SCHEDULE_INTERVAL_OPTIONS' },
+  { decorator: 'Timeout', dependency: '@nestjs/schedule', key: 'SCHEDULE_TIMEOUT_OPTIONS' },
+  { decorator: 'Processor', dependency: '@nestjs/bullmq', key: 'bullmq:processor_metadata', method: 'process' },
+  { decorator: 'CommandHandler', dependency: '@nestjs/cqrs', key: '__commandHandler__', method: 'execute' },
+  { decorator: 'QueryHandler', dependency: '@nestjs/cqrs', key: '__queryHandler__', method: 'execute' },
+  { decorator: 'EventsHandler', dependency: '@nestjs/cqrs', key: '__eventsHandler__', method: 'handle' },
+];
 
 /** The decorator that makes a package call the method without interceptors; undefined if we know of none. */
 export function callerWithoutInterceptors(type: Type, name: PropertyKey): string | undefined {
-  const method: unknown = Reflect.get(type.prototype as object, name);
-  for (const [key, decorator] of Object.entries(OVER_METHODS)) {
-    if (typeof method === 'function' && Reflect.hasMetadata(key, method)) return decorator;
-  }
-  for (const [key, called] of Object.entries(OVER_CLASSES)) {
-    if (called.method === name && Reflect.hasMetadata(key, type)) return called.decorator;
-  }
-  return undefined;
+  const found = DIRECT_CALLERS.find((caller) => isCalledBy(caller, type, name));
+  return found && `@${found.decorator}`;
+}
+
+export function isCalledBy({ key, method }: DirectCaller, type: Type, name: PropertyKey): boolean {
+  if (method !== undefined) return method === name && Reflect.hasMetadata(key, type);
+  const member: unknown = Reflect.get(type.prototype as object, name);
+  return typeof member === 'function' && Reflect.hasMetadata(key, member);
 }
