@@ -214,6 +214,10 @@ export class Refused {
   @Idempotent('pay', { mode: 'read' })
   async read(): Promise<void> {}
 
+  // @ts-expect-error only @Locked shares runs
+  @LockedHandler('all', { coalesce: 'next' })
+  async handler(): Promise<void> {}
+
   // @ts-expect-error there is a scope
   @IdempotentHandler()
   async noScope(): Promise<void> {}
@@ -224,7 +228,9 @@ export class Refused {
 }
 
 export async function values(locks: LockService): Promise<number> {
-  const done = await locks.tryRun('k', () => 1);
+  // @ts-expect-error a handle can't be shared
+  await locks.acquire('k', { coalesce: 'running' });
+  const done = await locks.tryRun('k', () => 1, { coalesce: 'running' });
   // @ts-expect-error the value is there only if the work ran
   void done.value;
   return done.ran ? done.value : done.reason.length;

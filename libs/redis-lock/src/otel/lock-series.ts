@@ -19,6 +19,7 @@ export class LockSeries {
   private readonly waiting: Count;
   private readonly contentions: Count;
   private readonly handOvers: Count;
+  private readonly coalescedCalls: Count;
   private readonly losses: SeriesMap<Count>;
   private readonly renewals: SeriesMap<Count>;
   private readonly acquisitions: SeriesMap<Durations>;
@@ -38,6 +39,7 @@ export class LockSeries {
     this.waiting = new Count(instruments.waiterCount, attributes);
     this.contentions = new Count(instruments.contentions, attributes);
     this.handOvers = new Count(instruments.handOvers, attributes);
+    this.coalescedCalls = new Count(instruments.coalesced, attributes);
     this.losses = new SeriesMap(attributes, (own) => new Count(instruments.lost, own));
     this.renewals = new SeriesMap(attributes, (own) => new Count(instruments.renewals, own));
     this.acquisitions = new SeriesMap(attributes, (own) => new Durations(instruments.acquireDuration, own));
@@ -69,6 +71,10 @@ export class LockSeries {
     this.acquisitions.of(error.code, byError).record(waitedMs);
   }
 
+  coalesced(): void {
+    this.coalescedCalls.value++;
+  }
+
   ended({ outcome, heldMs, loss }: HoldEnd): void {
     this.held.value--;
     if (loss) this.losses.of(loss.reason, byReason).value++;
@@ -87,7 +93,8 @@ export class LockSeries {
 
   /** Reports everything that was counted. */
   observe(result: BatchObservableResult): void {
-    for (const each of [this.held, this.waiting, this.contentions, this.handOvers]) each.observe(result);
+    for (const each of [this.held, this.waiting, this.contentions, this.handOvers, this.coalescedCalls])
+      each.observe(result);
     this.taskSeries?.observe(result);
     for (const each of [this.losses, this.renewals]) {
       for (const count of each.values()) count.observe(result);

@@ -66,6 +66,13 @@ export const METRICS = {
     attributes: LOCK,
     description: 'Locks handed over within a process, without Redis',
   },
+  coalesced: {
+    name: 'coalesced',
+    kind: 'counter',
+    unit: '{caller}',
+    attributes: LOCK,
+    description: "Callers that joined another caller's run instead of running",
+  },
   lost: {
     name: 'lost',
     kind: 'counter',

@@ -53,6 +53,10 @@ export class OpenTelemetryClient implements ClientTelemetry {
     return new Acquisition(this.metrics?.series(lock), this.spans && new AcquireSpan(this.spans, lock));
   }
 
+  coalesced(lock: ObservedLock): void {
+    this.metrics?.series(lock).coalesced();
+  }
+
   renewed(lock: ObservedLock, error: unknown): void {
     this.metrics?.series(lock).renewed(error);
   }

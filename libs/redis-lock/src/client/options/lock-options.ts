@@ -90,6 +90,21 @@ export interface LockOptions {
   mode?: 'read' | 'write';
 }
 
+/** Options of `run` and `tryRun`. */
+export interface RunOptions extends LockOptions {
+  /**
+   * Lets the calls in this process share one run, and its result or error. With `'running'`, a call joins the one that
+   * is waiting or running for the key. With `'next'`, it shares a run that starts after the call, which gets the newest
+   * arguments. `wait` limits the time until the run starts.
+   *
+   * The key must name everything that the result depends on. Different `@Locked` methods never share, but all calls of
+   * `run` and `tryRun` count as one method, whatever their work. A call inside a transaction shares with nobody. It
+   * needs a single key and an exclusive lock.
+   * @default none; every call runs
+   */
+  coalesce?: 'running' | 'next';
+}
+
 /** How many replicas must confirm a lock. */
 export interface ReplicaOptions {
   /**

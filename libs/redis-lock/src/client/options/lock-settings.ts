@@ -2,6 +2,7 @@ import type { Warnings } from '../../shared/warnings.js';
 import type { ClientSettings, LockSettings } from '../../engine/common/settings.js';
 import { refuse, refuseNoObject, refuseUnknown, subjectOf } from '../../shared/refuse.js';
 import type { LockStore } from '../../store/lock-store.js';
+import { refuseCoalesce } from './lock-coalescing.js';
 import type { LockClientDefaults, LockOptions } from './lock-options.js';
 import {
   CLIENT_OPTIONS,
@@ -27,6 +28,7 @@ export function resolveClientSettings(
 ): ClientSettings {
   refuseNoObject(options, owner);
   refuseMisplaced(options, 'client', owner);
+  refuseCoalesce(options, owner);
   refuseUnknown(givenIn(options), [...namesAt('client'), ...Object.keys(CLIENT_OPTIONS), ...extra], owner);
   const settings: Record<string, unknown> = { lock: settingsOf(options, DEFAULT_SETTINGS, owner) };
   for (const [name, option] of Object.entries(CLIENT_OPTIONS)) {
@@ -43,10 +45,10 @@ export const DEFAULT_SETTINGS: LockSettings = settingsOf(
   'DEFAULTS',
 );
 
-/** Where options come from if they don't belong to a single call, and what messages call that place. */
-interface Given {
-  readonly at: Place;
-  readonly where: string;
+/** Where options come from, and what messages call that place. By default, they belong to a single call. */
+export interface Given {
+  readonly at?: Place;
+  readonly where?: string;
   /** Options that are allowed there besides those of a lock. */
   readonly extra?: readonly string[];
 }
@@ -68,6 +70,7 @@ export function resolveLockSettings(
   if (given) refuseMisplaced(options, at, where, lock);
   const names = namesAt(at);
   if (!Object.keys(options).every((name) => names.has(name) || extra.includes(name))) {
+    if (!extra.includes('coalesce')) refuseCoalesce(options, where, lock);
     refuseUnknown(givenIn(options), [...names, ...extra], where);
   }
   return settingsOf(options, defaults, lock);
@@ -77,8 +80,9 @@ const NONE: readonly string[] = [];
 
 /** Options without those of a lock that are undefined: they count as not given, in every place. */
 export function givenIn<Options extends object>(options: Options): Options {
+  const isOfLock = (name: string): boolean => name === 'coalesce' || Object.hasOwn(LOCK_OPTIONS, name);
   return Object.fromEntries(
-    Object.entries(options).filter(([name, value]) => value !== undefined || !Object.hasOwn(LOCK_OPTIONS, name)),
+    Object.entries(options).filter(([name, value]) => value !== undefined || !isOfLock(name)),
   ) as Options;
 }
 

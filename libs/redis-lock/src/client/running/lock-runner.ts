@@ -9,8 +9,10 @@ import type { Warnings } from '../../shared/warnings.js';
 import type { Holders, LockStore } from '../../store/lock-store.js';
 import { LockKey, type LockKeys } from '../key/lock-key.js';
 import { SeveralKeys } from './several-keys.js';
-import type { LockOptions } from '../options/lock-options.js';
-import { refuseUnsupported, resolveLockSettings, warnOfSeconds } from '../options/lock-settings.js';
+import { Coalescer, mayShare, type StartedRun } from './coalescer.js';
+import { checkCoalesce, refuseSeveralToCoalesce } from '../options/lock-coalescing.js';
+import type { LockOptions, RunOptions } from '../options/lock-options.js';
+import { refuseUnsupported, resolveLockSettings, warnOfSeconds, type Given } from '../options/lock-settings.js';
 import { refusePermits } from '../options/permit-options.js';
 import { TaskNames } from './task-names.js';
 import { orNotObtained, type TryRunResult } from './try-run.js';
@@ -34,6 +36,8 @@ export class LockRunner {
   /** @internal */
   readonly engine: LockEngine;
   private readonly tryDefaults: LockSettings;
+  /** By the method whose calls share runs. For `run` and `tryRun`, that is this client. */
+  private readonly coalescers = new WeakMap<object, Coalescer>();
   /** @internal */
   readonly tasks: TaskNames;
   /** @internal */
@@ -61,7 +65,10 @@ export class LockRunner {
    * LockAbortedError, LockShutdownError, LockUnavailableError, LockArgumentError. LockLostError if the work returned
    * but its lock was lost.
    */
-  async run<T>(key: LockKeys, work: LockedWork<T>, options?: LockOptions): Promise<T> {
+  async run<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<T> {
+    if (options?.coalesce !== undefined) {
+      return (await this.coalesce(this, key, work, options, this.parts.settings.lock)).outcome;
+    }
     const wanted = this.prepare(key, options, this.parts.settings.lock, work);
     return this.complete(await this.acquireChecked(wanted), work, wanted.settings.onLost);
   }
@@ -70,7 +77,11 @@ export class LockRunner {
    * Like {@link run}, but not getting the lock is a result, not an error. Makes one attempt unless you set `wait`.
    * @throws the same errors as `run`, except for LockBusyError and LockTimeoutError of this lock.
    */
-  async tryRun<T>(key: LockKeys, work: LockedWork<T>, options?: LockOptions): Promise<TryRunResult<T>> {
+  async tryRun<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<TryRunResult<T>> {
+    if (options?.coalesce !== undefined) {
+      const run = await orNotObtained(this.coalesce(this, key, work, options, this.tryDefaults));
+      return typeof run === 'string' ? { ran: false, reason: run } : { ran: true, value: await run.outcome };
+    }
     const wanted = this.prepare(key, options, this.tryDefaults, work);
     const lock = await orNotObtained(this.acquireChecked(wanted));
     return typeof lock === 'string'
@@ -104,6 +115,22 @@ export class LockRunner {
   async acquireOptional(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
     const { lock } = this.parts.settings;
     return this.acquireChecked(this.prepare(key, options, { ...lock, optional: true }));
+  }
+
+  /**
+   * Like {@link run} with `coalesce`, for a decorator. Resolves once the run has started.
+   * @param method the same object for all calls that may share a run.
+   * @param optional whether the caller goes on without the lock if it's busy.
+   * @internal
+   */
+  async startCoalesced<T>(
+    method: object,
+    key: LockKeys,
+    work: LockedWork<T>,
+    options: RunOptions,
+    optional: boolean,
+  ): Promise<StartedRun<T>> {
+    return this.coalesce(method, key, work, options, { ...this.parts.settings.lock, optional });
   }
 
   /**
@@ -152,13 +179,14 @@ export class LockRunner {
     options: LockOptions | undefined,
     defaults: LockSettings,
     work: unknown = noWork,
+    given?: Given,
   ): CheckedCall {
     const wanted = LockKey.any(key);
     const name = wanted instanceof LockKey ? wanted.text : wanted.join(', ');
     if (typeof work !== 'function') {
       throw new LockArgumentError(`Lock "${name}": the work must be a function; the options come last.`, name);
     }
-    const settings = resolveLockSettings(options, defaults, name);
+    const settings = resolveLockSettings(options, defaults, name, given);
     this.check(settings, options?.ttl, name);
     return { key: wanted, settings };
   }
@@ -181,6 +209,25 @@ export class LockRunner {
   private acquireChecked({ key, settings }: CheckedCall): Promise<LockHandle> {
     if (key instanceof LockKey) return this.engine.acquire(key, settings);
     return new SeveralKeys(this.engine, key, settings).acquire();
+  }
+
+  private async coalesce<T>(
+    method: object,
+    keys: LockKeys,
+    work: LockedWork<T>,
+    options: RunOptions,
+    defaults: LockSettings,
+  ): Promise<StartedRun<T>> {
+    const { key, settings } = this.prepare(keys, options, defaults, work, { extra: ['coalesce'] });
+    if (!(key instanceof LockKey)) refuseSeveralToCoalesce(key.join(', '));
+    const mode = checkCoalesce(options, key.text);
+    const complete = async (lock: LockHandle): Promise<T> => this.complete(lock, work, settings.onLost);
+    if (!this.parts.settings.enabled || !mayShare(key, settings)) {
+      return { outcome: complete(await this.engine.acquire(key, settings)) };
+    }
+    const coalescer = this.coalescers.get(method) ?? new Coalescer(this.engine);
+    this.coalescers.set(method, coalescer);
+    return coalescer.enter({ key, settings, mode, complete });
   }
 
   /**

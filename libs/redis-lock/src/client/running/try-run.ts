@@ -1,4 +1,3 @@
-import type { LockHandle } from '../../engine/common/lock-handle.js';
 import { LockBusyError, LockTimeoutError } from '../../shared/lock.errors.js';
 
 /** The result of `tryRun`: the value of the work, or the reason why it didn't run. */
@@ -6,7 +5,7 @@ export type TryRunResult<T> =
   { readonly ran: true; readonly value: T } | { readonly ran: false; readonly reason: 'busy' | 'timeout' };
 
 /** Turns LockBusyError and LockTimeoutError into a reason, and rethrows all other errors. */
-export async function orNotObtained<Lock extends LockHandle>(lock: Promise<Lock>): Promise<Lock | 'busy' | 'timeout'> {
+export async function orNotObtained<Lock extends object>(lock: Promise<Lock>): Promise<Lock | 'busy' | 'timeout'> {
   try {
     return await lock;
   } catch (error) {

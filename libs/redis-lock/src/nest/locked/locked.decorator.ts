@@ -1,19 +1,21 @@
 import { inspect } from 'node:util';
 import type { Observable } from 'rxjs';
 import 'reflect-metadata';
-import type { LockOptions } from '../../client/options/lock-options.js';
+import type { RunOptions } from '../../client/options/lock-options.js';
 import { MAX_PERMITS } from '../../engine/common/shares.js';
 import { DEFAULT_SETTINGS, givenIn, resolveLockSettings } from '../../client/options/lock-settings.js';
 import type { Place } from '../../client/options/option-table.js';
 import { LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
 import { withClassDefaults } from './lock-defaults.decorator.js';
-import { WithoutLock, invoke, resultOf, returnKindOf, type ReturnKind } from './locked-kinds.js';
+import { WithoutLock, invoke, promiseOf, resultOf, returnKindOf, type ReturnKind } from './locked-kinds.js';
+import { checkCoalescedMethod, methodIdentities } from './coalesced-method.js';
 import { decoratedMethod } from './decorated-method.js';
 import { lockMethod } from './locked-method.js';
 import { blameRequest, callCondition, compileMethodKey, isNotObtained, type MethodKey } from './method-key.js';
 import { callerOf } from './method-caller.js';
-import { asCall } from '../../engine/common/lock-handle.js';
+import type { LockedCall } from './method-locks.js';
+import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
 
 /** A call that didn't get its lock. */
 export interface BusyCall {
@@ -26,7 +28,7 @@ export interface BusyCall {
 }
 
 /** Options of a locked method: those of a lock, plus the ones that only decorators have. */
-export interface LockedOptions extends Omit<LockOptions, 'signal'> {
+export interface LockedOptions extends Omit<RunOptions, 'signal'> {
   /**
    * What a call does if it doesn't get the lock. `'throw'` throws LockBusyError or LockTimeoutError. `'skip'` returns
    * undefined without running the method. A function is called instead of the method, and returns a result or throws.
@@ -143,6 +145,7 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
       'returns',
       'instance',
       'when',
+      'coalesce',
     ]);
     const { onBusy = 'throw', returns, instance, when, ...lockOptions } = checked;
     const doubts: string[] = [];
@@ -152,34 +155,54 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
     );
     const kind = returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), returns);
     const inClass = withClassDefaults(lockOptions);
-    lockMethod(method, {
-      key,
-      doubts,
-      options: checked,
-      instance,
-      hasClassDefaults: true,
-      call: (locks, call, args, self) => {
-        const { options: asked, inNamespace: named } = inClass(self.constructor);
-        return invoke(kind, {
-          locks,
-          onLost: asked.onLost,
-          call,
-          method: called,
-          enter: async (signal) => {
-            if (when && !callCondition(when, args, where)) return new WithoutLock(resultOf(kind, call, called));
-            const options = signal ? { ...asked, signal } : asked;
-            const caller = callerOf(method, self, asked.reentrant);
-            if (onBusy === 'throw') return asCall(await locks.acquire(named(keyOf(args)), options), caller);
-            try {
-              return asCall(await locks.acquireOptional(named(keyOf(args)), options), caller);
-            } catch (error) {
-              if (!isNotObtained(error)) throw error;
-              return new WithoutLock(onBusy === 'skip' ? undefined : await onBusy({ error, args, self }));
-            }
-          },
-        });
-      },
-    });
+    const isUnlocked = (args: readonly unknown[]): boolean => when !== undefined && !callCondition(when, args, where);
+    /** What a call returns in place of the method's result. Rethrows unless `onBusy` handles the error. */
+    const fallback = async (error: unknown, args: readonly unknown[], self: object): Promise<unknown> => {
+      if (onBusy === 'throw' || !isNotObtained(error)) throw error;
+      return onBusy === 'skip' ? undefined : onBusy({ error, args, self });
+    };
+
+    const lockedCall: LockedCall = (locks, call, args, self) => {
+      const { options: asked, inNamespace: named } = inClass(self.constructor);
+      return invoke(kind, {
+        locks,
+        onLost: asked.onLost,
+        call,
+        method: called,
+        enter: async (signal) => {
+          if (isUnlocked(args)) return new WithoutLock(resultOf(kind, call, called));
+          const options = signal ? { ...asked, signal } : asked;
+          const caller = callerOf(method, self, asked.reentrant);
+          if (onBusy === 'throw') return asCall(await locks.acquire(named(keyOf(args)), options), caller);
+          try {
+            return asCall(await locks.acquireOptional(named(keyOf(args)), options), caller);
+          } catch (error) {
+            return new WithoutLock(await fallback(error, args, self));
+          }
+        },
+      });
+    };
+
+    const identityOf = methodIdentities();
+    const coalescedCall: LockedCall = async (locks, call, args, self, prototype) => {
+      if (isUnlocked(args)) return promiseOf(call, called);
+      const { options: asked, inNamespace: named } = inClass(self.constructor);
+      const work = (lock: LockHandle): PromiseLike<unknown> => {
+        asCall(lock, callerOf(method, self, asked.reentrant));
+        return promiseOf(call, called);
+      };
+      return locks
+        .startCoalesced(identityOf(self, prototype), named(keyOf(args)), work, asked, onBusy !== 'throw')
+        .then(
+          async ({ outcome }) => outcome,
+          async (error: unknown) => fallback(error, args, self),
+        );
+    };
+
+    const isCoalesced = lockOptions.coalesce !== undefined;
+    if (isCoalesced) checkCoalescedMethod(key, lockOptions, kind, where);
+    const call = isCoalesced ? coalescedCall : lockedCall;
+    lockMethod(method, { key, doubts, options: checked, instance, hasClassDefaults: true, call });
   };
 }
 

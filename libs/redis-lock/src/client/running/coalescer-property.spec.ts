@@ -1,0 +1,134 @@
+import { getEventListeners } from 'node:events';
+import { describe, expect, jest, test } from '@jest/globals';
+import fc from 'fast-check';
+import { isLockError, type LockClient } from 'nestjs-redis-lock';
+import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
+import { letPass } from '../../../../../test/support/no-time.js';
+import { SEED } from '../../../../../test/support/seed.js';
+
+/** What one caller does. Times are in ms, and few enough that many things happen at once. */
+const plans = fc.record({
+  node: fc.nat(1),
+  after: fc.constantFrom(0, 0, 1, 5, 10),
+  coalesce: fc.constantFrom('next' as const, 'running' as const),
+  wait: fc.constantFrom(0, 5, 10, Infinity, Infinity),
+  abortAfter: fc.option(fc.constantFrom(0, 1, 5, 10), { freq: 2 }),
+  workMs: fc.constantFrom(0, 5, 10, 20),
+  fails: fc.boolean(),
+});
+type Plan = typeof plans extends fc.Arbitrary<infer Value> ? Value : never;
+
+/** `…At` counts events, since many share a millisecond. */
+interface Call {
+  readonly plan: Plan;
+  readonly calledAt: number;
+  readonly signal: AbortSignal;
+  /** The run that did its work. */
+  own?: Run;
+  /** The run whose result or error it got. */
+  got?: Run;
+  refusal?: string;
+  endedAt?: number;
+}
+
+interface Run {
+  readonly of: Call;
+  readonly startedAt: number;
+  endedAt?: number;
+}
+
+class WorkFailed extends Error {
+  constructor(readonly run: Run) {
+    super('The work failed');
+  }
+}
+
+describe('coalesce, with random arrivals, errors and aborts on two nodes', () => {
+  const fixture = MemoryFixture.use();
+
+  async function play(clients: readonly LockClient[], all: readonly Plan[]): Promise<Call[]> {
+    let events = 0;
+    const calls: Call[] = [];
+    for (const plan of all) {
+      const { node, after, coalesce, wait, abortAfter, workMs, fails } = plan;
+      if (after > 0) await fixture.pass(after);
+      const leaving = new AbortController();
+      const call: Call = { plan, calledAt: ++events, signal: leaving.signal };
+      calls.push(call);
+      const work = async (): Promise<Run> => {
+        const run: Run = (call.own = { of: call, startedAt: ++events });
+        if (workMs > 0) await new Promise((resolve) => setTimeout(resolve, workMs));
+        run.endedAt = ++events;
+        if (fails) throw new WorkFailed(run);
+        return run;
+      };
+      void clients[node]
+        ?.run('order', work, { coalesce, wait, signal: call.signal })
+        .then(
+          (run) => (call.got = run),
+          (error: unknown) => {
+            if (error instanceof WorkFailed) call.got = error.run;
+            else call.refusal = isLockError(error) ? error.code : String(error);
+          },
+        )
+        .then(() => (call.endedAt = ++events));
+      if (abortAfter === 0) leaving.abort();
+      else if (abortAfter) setTimeout(() => leaving.abort(), abortAfter);
+    }
+    await fixture.pass(2_000);
+    return calls;
+  }
+
+  function expectRightOutcome({ plan, calledAt, signal, own, got, refusal }: Call): void {
+    // Its work runs only for a caller that is still there.
+    if (own) expect(got === own).toBe(true);
+    if (!got) {
+      const reasons = [signal.aborted && 'LOCK_ABORTED', plan.wait === 0 && 'LOCK_BUSY'];
+      if (plan.wait > 0 && plan.wait < Infinity) reasons.push('LOCK_TIMEOUT');
+      expect(reasons).toContain(refusal);
+      return;
+    }
+    expect(got.of.plan.node).toBe(plan.node);
+    expect(got.endedAt).toBeGreaterThan(calledAt);
+    if (plan.coalesce !== 'next') return;
+    expect(got.startedAt).toBeGreaterThan(calledAt);
+    expect(got.of.calledAt).toBeGreaterThanOrEqual(calledAt);
+  }
+
+  /** A run serves every caller of its node that was waiting, and no 'running' caller waits for the one after it. */
+  function expectShared(run: Run, calls: readonly Call[]): void {
+    for (const { plan, calledAt, got } of calls) {
+      if (plan.node !== run.of.plan.node || !got || got.startedAt <= run.startedAt) continue;
+      expect(calledAt).toBeGreaterThan(plan.coalesce === 'next' ? run.startedAt : (run.endedAt ?? Infinity));
+    }
+  }
+
+  test("gives every 'next' caller a run that began after its call, and leaves nothing behind", async () => {
+    const property = fc.asyncProperty(fc.array(plans, { minLength: 1, maxLength: 16, size: 'max' }), async (all) => {
+      const clients = [fixture.client().client, fixture.client().client];
+      try {
+        const calls = await play(clients, all);
+        for (const call of calls) expectRightOutcome(call);
+        const runs = calls.flatMap(({ own }) => own ?? []).toSorted((one, other) => one.startedAt - other.startedAt);
+        runs.forEach((run, index) => {
+          expect(run.startedAt).toBeGreaterThan(runs[index - 1]?.endedAt ?? 0);
+          expectShared(run, calls);
+        });
+        await fixture.expectFree();
+        expect(calls.flatMap(({ signal }) => getEventListeners(signal, 'abort'))).toEqual([]);
+        expect(clients.flatMap(runsKeptBy)).toEqual([]);
+      } finally {
+        await letPass(Promise.all(clients.map(async (client) => client.close())));
+      }
+      expect(jest.getTimerCount()).toBe(0);
+    });
+    await fc.assert(property, { seed: SEED, numRuns: 300 });
+  }, 120_000);
+});
+
+/** The keys for which a client still has a run. No public member shows them. */
+function runsKeptBy(client: LockClient): string[] {
+  type Runs = Record<'pendingByKey' | 'runningByKey', Map<string, unknown>>;
+  const runs = (Reflect.get(client, 'coalescers') as WeakMap<object, Runs>).get(client);
+  return runs ? [...runs.pendingByKey.keys(), ...runs.runningByKey.keys()] : [];
+}

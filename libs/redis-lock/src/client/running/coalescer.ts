@@ -1,0 +1,134 @@
+import { isQueuing, type LockSettings } from '../../engine/common/settings.js';
+import { presumedTransactions, runningScopes } from '../../engine/holding/scope.js';
+import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import type { LockEngine } from '../../engine/lock-engine.js';
+import { elapsedSince, now } from '../../shared/clock.js';
+import { isLockError, LockAbortedError } from '../../shared/lock.errors.js';
+import { onAbort } from '../../shared/on-abort.js';
+import type { LockKey } from '../key/lock-key.js';
+import type { CoalesceMode } from '../options/lock-coalescing.js';
+import { RunCaller, SharedRun } from './shared-run.js';
+
+/** A call with the option `coalesce`, validated. */
+export interface CoalescedCall<T> {
+  readonly key: LockKey;
+  readonly settings: LockSettings;
+  readonly mode: CoalesceMode;
+  /** Runs the work of this call under the lock, and releases the lock. */
+  readonly complete: (lock: ScopeHandle) => Promise<T>;
+}
+
+/** A run that has started. Its outcome is wrapped, so that an error of the work isn't taken for a refusal of the lock. */
+export interface StartedRun<T> {
+  readonly outcome: Promise<T>;
+}
+
+/**
+ * Lets the calls of one method share runs. Each caller of a pending run asks the engine for the lock like any other
+ * caller, so deadlines, errors, the place in the queue and the shutdown are the engine's. The first grant starts the run
+ * for all of them, and their other requests are withdrawn.
+ */
+export class Coalescer {
+  private readonly pendingByKey = new Map<string, SharedRun>();
+  private readonly runningByKey = new Map<string, SharedRun>();
+
+  constructor(private readonly engine: LockEngine) {}
+
+  /** Resolves once a run has started for the call. Rejects with a LockError if none does. */
+  async enter<T>(call: CoalescedCall<T>): Promise<StartedRun<T>> {
+    const { key, settings, mode } = call;
+    const caller = new RunCaller(mode, runningScopes());
+    const running = this.runningByKey.get(key.text);
+    if (running?.admits(caller)) return this.follow(running, caller, call);
+    const run = this.pendingByKey.get(key.text) ?? new SharedRun();
+    this.pendingByKey.set(key.text, run);
+    // Whichever request is granted, the work starts after this `await`, in the async context of its own call.
+    const lock = await this.untilStarted(run, caller, call);
+    return lock ? this.lead(run, lock, call) : this.follow(run, caller, call);
+  }
+
+  /** Resolves to the lock if the run is to do the work of this caller. */
+  private async untilStarted<T>(
+    run: SharedRun,
+    caller: RunCaller,
+    { key, settings }: CoalescedCall<T>,
+  ): Promise<ScopeHandle | undefined> {
+    const asked = now();
+    const leave = (error: unknown): void => {
+      if (!run.remove(caller)) return;
+      if (run.callers.size === 0) this.pendingByKey.delete(key.text);
+      caller.refuse(isLockError(error) ? this.engine.refused({ key, settings }, error, elapsedSince(asked)) : error);
+    };
+    run.callers.add(caller);
+    const forgetSignal = watchSignal(key, settings, leave);
+    this.request(run, caller, key, settings).catch(leave);
+    try {
+      return await caller.started;
+    } finally {
+      forgetSignal?.();
+    }
+  }
+
+  private async request(run: SharedRun, caller: RunCaller, key: LockKey, settings: LockSettings): Promise<void> {
+    const acquire = async (own: Partial<LockSettings>): Promise<void> =>
+      this.start(run, key, await this.engine.acquire(key, { ...settings, ...own }, true));
+    if (!isQueuing(settings)) {
+      // The engine would refuse a second attempt while the first is in flight. No caller's signal may end it for all.
+      run.attempt ??= acquire({ signal: undefined }).finally(() => (run.attempt = undefined));
+      return run.attempt;
+    }
+    return acquire({
+      signal: caller.withdrawn,
+      maxWaiters: run.callers.size > 1 ? Infinity : settings.maxWaiters,
+      expectsToWait: caller.mode === 'next',
+    });
+  }
+
+  private start(run: SharedRun, key: LockKey, lock: ScopeHandle): void {
+    // Its callers have left, or another of their requests was granted first.
+    if (this.pendingByKey.get(key.text) !== run) return void lock.releaseUnused();
+    this.pendingByKey.delete(key.text);
+    this.runningByKey.set(key.text, run);
+    run.start(lock);
+  }
+
+  private lead<T>(run: SharedRun, lock: ScopeHandle, { key, complete }: CoalescedCall<T>): StartedRun<T> {
+    const outcome = complete(lock).finally(() => {
+      if (this.runningByKey.get(key.text) === run) this.runningByKey.delete(key.text);
+    });
+    run.endWith(outcome);
+    return { outcome };
+  }
+
+  private follow<T>(run: SharedRun, caller: RunCaller, { key, settings }: CoalescedCall<T>): StartedRun<T> {
+    this.engine.monitor.coalesced(key, settings);
+    run.callers.add(caller);
+    let forgetSignal: (() => void) | undefined;
+    const outcome = new Promise<T>((resolve, reject) => {
+      (run.outcome as Promise<T>).then(resolve, reject);
+      forgetSignal = watchSignal(key, settings, reject);
+    }).finally(() => {
+      run.callers.delete(caller);
+      forgetSignal?.();
+    });
+    return { outcome };
+  }
+}
+
+/** Whether a call may share a run. If not, it's an ordinary call. */
+export function mayShare(key: LockKey, { reentrant, signal }: LockSettings): boolean {
+  // A rollback would undo what the other callers were told is done.
+  if (presumedTransactions().length > 0 || signal?.aborted) return false;
+  return !reentrant || !runningScopes().some(({ hold }) => hold.key.text === key.text);
+}
+
+/** Calls back when the caller's signal aborts, or at once if it has. Returns a function that cancels this. */
+function watchSignal(
+  key: LockKey,
+  { signal }: LockSettings,
+  callback: (error: LockAbortedError) => void,
+): (() => void) | undefined {
+  if (!signal) return undefined;
+  const abort = (): void => callback(new LockAbortedError(key.text, signal.reason));
+  return signal.aborted ? void abort() : onAbort(signal, abort);
+}

@@ -1,0 +1,99 @@
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import type { CoalesceMode } from '../options/lock-coalescing.js';
+
+/** The runs that are going, by the scope of their lock. */
+const runsByScope = new WeakMap<LockScope, SharedRun>();
+
+/** One run of some work under a lock, and the calls that share its outcome. It's pending until it has the lock. */
+export class SharedRun {
+  /** In order of arrival. */
+  readonly callers = new Set<RunCaller>();
+  /** The single attempt that is in flight for the callers that don't queue. */
+  attempt: Promise<void> | undefined;
+  /** The result or error of the work. */
+  readonly outcome: Promise<unknown>;
+  private settle!: (outcome: Promise<unknown>) => void;
+  private lock: ScopeHandle | undefined;
+
+  constructor() {
+    this.outcome = new Promise((resolve) => (this.settle = resolve));
+    // The caller that does the work may be the only one.
+    this.outcome.catch(() => undefined);
+  }
+
+  /** Takes a caller out of a pending run. Returns false if it has left already, or if the run has started. */
+  remove(caller: RunCaller): boolean {
+    return !this.lock && this.callers.delete(caller);
+  }
+
+  /** Starts the work of the newest `'next'` caller, or else that of the oldest caller. */
+  start(lock: ScopeHandle): void {
+    this.lock = lock;
+    runsByScope.set(lock.scope, this);
+    const callers = [...this.callers];
+    const leader = callers.findLast(({ mode }) => mode === 'next') ?? callers[0];
+    for (const caller of callers) caller.start(caller === leader ? lock : undefined);
+  }
+
+  /** Passes the outcome of the work on to the other callers. */
+  endWith(outcome: Promise<unknown>): void {
+    const end = (): void => {
+      // What the work has left running keeps its scope alive, and mustn't keep the result too.
+      if (this.lock) runsByScope.delete(this.lock.scope);
+      this.settle(outcome);
+    };
+    outcome.then(end, end);
+  }
+
+  /** Whether a new call may join this run, which has started. */
+  admits(caller: RunCaller): boolean {
+    return caller.mode === 'running' && !this.lock?.lost && !this.waitsFor(caller);
+  }
+
+  /**
+   * Whether the call comes from the work of this run, or from that of a run which this one waits for. A joined call has
+   * no deadline, so the two would wait for each other forever.
+   */
+  private waitsFor({ around }: RunCaller): boolean {
+    return around.some((scope) => {
+      const run = runsByScope.get(scope);
+      return run === this || [...(run?.callers ?? [])].some((caller) => this.waitsFor(caller));
+    });
+  }
+}
+
+/** A call that wants the outcome of a shared run. */
+export class RunCaller {
+  /** Resolves when its pending run starts: to the lock if the run is to do this caller's work. */
+  readonly started: Promise<ScopeHandle | undefined>;
+  private resolve!: (lock: ScopeHandle | undefined) => void;
+  private reject!: (error: unknown) => void;
+  private readonly request = new AbortController();
+
+  /** @param around the locks that the call was made inside of. */
+  constructor(
+    readonly mode: CoalesceMode,
+    readonly around: readonly LockScope[],
+  ) {
+    this.started = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+  }
+
+  /** Aborts once it needs no lock of its own any more. */
+  get withdrawn(): AbortSignal {
+    return this.request.signal;
+  }
+
+  start(lock: ScopeHandle | undefined): void {
+    this.request.abort('its run has started');
+    this.resolve(lock);
+  }
+
+  refuse(error: unknown): void {
+    this.request.abort('its caller has left');
+    this.reject(error);
+  }
+}

@@ -1,0 +1,31 @@
+import { checkCoalesce, refuseSeveralToCoalesce } from '../../client/options/lock-coalescing.js';
+import type { RunOptions } from '../../client/options/lock-options.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
+import type { ReturnKind } from './locked-kinds.js';
+
+/** @throws LockArgumentError if the calls of a method can't share a run. */
+export function checkCoalescedMethod(key: unknown, options: RunOptions, kind: ReturnKind, where: string): void {
+  checkCoalesce(options, where);
+  if (Array.isArray(key)) refuseSeveralToCoalesce(where);
+  if (kind === 'promise') return;
+  throw new LockArgumentError(
+    `${where}: option "coalesce" needs a method that returns a promise, because a caller that joins a stream would ` +
+      'miss its first items.',
+    where,
+  );
+}
+
+/**
+ * Returns a function that tells apart the methods behind one decorator: its calls get the same object if they may share
+ * a run. Instances of a class share, because a request-scoped provider has one for each call. Subclasses don't, and
+ * neither does an override with the method that it overrides.
+ */
+export function methodIdentities(): (self: object, prototype: object) => object {
+  const byClass = new WeakMap<object, Map<object, object>>();
+  return ({ constructor }, prototype) => {
+    const byPrototype = byClass.get(constructor) ?? new Map<object, object>();
+    const identity = byPrototype.get(prototype) ?? {};
+    byClass.set(constructor, byPrototype.set(prototype, identity));
+    return identity;
+  };
+}
