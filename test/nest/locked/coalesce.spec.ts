@@ -197,7 +197,7 @@ describeWithRedis('@Locked with coalesce', () => {
   test('joined calls are counted, and none is left waiting', async () => {
     const backend = new Backend();
     const accounts = (await start(backend, { telemetry: sdk.telemetry() })).get(Accounts);
-    const calls = [...'abc'].map(async (label) => accounts.load(7, label));
+    const calls = ['a', 'b', 'c'].map(async (label) => accounts.load(7, label));
     await waitFor(() => backend.entered.length);
     calls.push(accounts.load(7, 'd'));
     backend.gate.resolve();
@@ -213,8 +213,9 @@ describeWithRedis('@Locked with coalesce', () => {
     expect(await Promise.all([accounts.peek(7, 'a'), accounts.peek(7, 'b')])).toEqual(['a', 'a']);
     const call = { method: 'acquire', key: 'account:7', options: { coalesce: 'running' } };
     expect(locks.calls).toMatchObject([call, call]);
-    await using _ = await makeBusy(locks, 'account:7');
+    const busy = await makeBusy(locks, 'account:7');
     expect(await accounts.peek(7, 'c')).toBe('busy for c');
+    await busy.release();
   });
 
   test('a mocked service is reported', async () => {

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { isLockError, type LockClient } from 'nestjs-redis-lock';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
 import { letPass } from '../../../../../test/support/no-time.js';
+import { recordEvents } from '../../../../../test/support/outcomes.js';
 import { SEED } from '../../../../../test/support/seed.js';
 
 /** What one caller does. Times are in ms, and few enough that many things happen at once. */
@@ -28,7 +29,6 @@ interface Call {
   /** The run whose result or error it got. */
   got?: Run;
   refusal?: string;
-  endedAt?: number;
 }
 
 interface Run {
@@ -43,8 +43,24 @@ class WorkFailed extends Error {
   }
 }
 
+async function pause(ms: number): Promise<void> {
+  if (ms > 0) await new Promise((resolve) => setTimeout(resolve, ms));
+}
+
 describe('coalesce, with random arrivals, errors and aborts on two nodes', () => {
   const fixture = MemoryFixture.use();
+
+  /** A client whose acquires take this long to be answered. */
+  function clientWith(latencyMs: number): LockClient {
+    const { client, link } = fixture.client();
+    const acquire = link.acquire.bind(link);
+    link.acquire = async (command) => {
+      const reply = await acquire(command);
+      await pause(latencyMs);
+      return reply;
+    };
+    return client;
+  }
 
   async function play(clients: readonly LockClient[], all: readonly Plan[]): Promise<Call[]> {
     let events = 0;
@@ -57,21 +73,18 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
       calls.push(call);
       const work = async (): Promise<Run> => {
         const run: Run = (call.own = { of: call, startedAt: ++events });
-        if (workMs > 0) await new Promise((resolve) => setTimeout(resolve, workMs));
+        await pause(workMs);
         run.endedAt = ++events;
         if (fails) throw new WorkFailed(run);
         return run;
       };
-      void clients[node]
-        ?.run('order', work, { coalesce, wait, signal: call.signal })
-        .then(
-          (run) => (call.got = run),
-          (error: unknown) => {
-            if (error instanceof WorkFailed) call.got = error.run;
-            else call.refusal = isLockError(error) ? error.code : String(error);
-          },
-        )
-        .then(() => (call.endedAt = ++events));
+      void clients[node]?.run('order', work, { coalesce, wait, signal: call.signal }).then(
+        (run) => (call.got = run),
+        (error: unknown) => {
+          if (error instanceof WorkFailed) call.got = error.run;
+          else call.refusal = isLockError(error) ? error.code : String(error);
+        },
+      );
       if (abortAfter === 0) leaving.abort();
       else if (abortAfter) setTimeout(() => leaving.abort(), abortAfter);
     }
@@ -84,7 +97,8 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
     if (own) expect(got === own).toBe(true);
     if (!got) {
       const reasons = [signal.aborted && 'LOCK_ABORTED', plan.wait === 0 && 'LOCK_BUSY'];
-      if (plan.wait > 0 && plan.wait < Infinity) reasons.push('LOCK_TIMEOUT');
+      // A deadline that passes before the store has answered is reported as the store's fault.
+      if (plan.wait > 0 && plan.wait < Infinity) reasons.push('LOCK_TIMEOUT', 'LOCK_UNAVAILABLE');
       expect(reasons).toContain(refusal);
       return;
     }
@@ -105,7 +119,8 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
 
   test("gives every 'next' caller a run that began after its call, and leaves nothing behind", async () => {
     const property = fc.asyncProperty(fc.array(plans, { minLength: 1, maxLength: 16, size: 'max' }), async (all) => {
-      const clients = [fixture.client().client, fixture.client().client];
+      const clients = [clientWith(0), clientWith(2)];
+      const acquired = clients.map((client) => recordEvents(client, 'acquired'));
       try {
         const calls = await play(clients, all);
         for (const call of calls) expectRightOutcome(call);
@@ -114,6 +129,9 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
           expect(run.startedAt).toBeGreaterThan(runs[index - 1]?.endedAt ?? 0);
           expectShared(run, calls);
         });
+        // A lock goes unused only if it was on its way when its caller left.
+        const aborted = calls.filter(({ refusal }) => refusal === 'LOCK_ABORTED');
+        expect(acquired.flat().length).toBeLessThanOrEqual(runs.length + aborted.length);
         await fixture.expectFree();
         expect(calls.flatMap(({ signal }) => getEventListeners(signal, 'abort'))).toEqual([]);
         expect(clients.flatMap(runsKeptBy)).toEqual([]);

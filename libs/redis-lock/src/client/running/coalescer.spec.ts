@@ -180,11 +180,34 @@ describe('coalesce', () => {
     test.each([0, 1_000])('can drop a pending run by being the last to leave, with a wait of %d', async (wait) => {
       const { ran, run } = callsOf(fixture.client().client);
       const leaving = new AbortController();
-      const calls = [...'ab'].map((name) => run(name, { ...NEXT, wait, minHold: '1m', signal: leaving.signal }));
+      const calls = ['a', 'b'].map((name) => run(name, { ...NEXT, wait, minHold: '1m', signal: leaving.signal }));
       leaving.abort();
       await fixture.pass(10);
       expect([calls, ran]).toEqual([[failed('LOCK_ABORTED'), failed('LOCK_ABORTED')], []]);
       await fixture.expectFree();
+    });
+
+    test('gives up the place in the queue if it was the last one', async () => {
+      await fixture.heldElsewhere('order');
+      const leaving = new AbortController();
+      callsOf(fixture.client().client).run('a', { ...NEXT, wait: Infinity, signal: leaving.signal });
+      await fixture.pass(10);
+      expect(await fixture.store.inspect('order')).toMatchObject({ queued: 1 });
+      leaving.abort();
+      await fixture.pass(10);
+      expect(await fixture.store.inspect('order')).toMatchObject({ queued: 0 });
+    });
+
+    test('that makes one attempt gets the refusal of its own time, not an earlier one', async () => {
+      await fixture.heldElsewhere('order');
+      const { run } = callsOf(fixture.client().client);
+      run('a', RUNNING);
+      const early = run('b', { ...RUNNING, wait: 0 });
+      await fixture.pass(10);
+      const late = run('c', { ...RUNNING, wait: 0 });
+      await fixture.pass(10);
+      expect(early.error).toMatchObject({ code: 'LOCK_BUSY', holder: undefined });
+      expect(late.error).toMatchObject({ code: 'LOCK_BUSY', holder: { holder: expect.any(String) } });
     });
 
     test("gets the work's error unchanged, even one that looks like a refusal", async () => {
@@ -215,7 +238,7 @@ describe('coalesce', () => {
       const { client } = fixture.client();
       const theirs = await fixture.heldElsewhere('order');
       const request = new AsyncLocalStorage<string>();
-      const calls = [...'ab'].map((name) => {
+      const calls = ['a', 'b'].map((name) => {
         const work = (): unknown[] => [request.getStore(), currentLock(name).held, currentLock().key];
         return outcomeOf(
           request.run(name, async () => client.run(name, async () => client.run('order', work, options))),
@@ -230,7 +253,7 @@ describe('coalesce', () => {
     test.each([RUNNING, NEXT])('lets a nested call with %j re-enter and do its own work', async (options) => {
       const { client } = fixture.client();
       const nested = async (): Promise<string[]> =>
-        Promise.all([...'ab'].map(async (name) => client.run('order', () => name, options)));
+        Promise.all(['a', 'b'].map(async (name) => client.run('order', () => name, options)));
       expect(await letPass(client.run('order', nested, options))).toEqual(['a', 'b']);
     });
 
@@ -288,7 +311,7 @@ describe('coalesce', () => {
       await letPass(client.drain());
       calls.push(run('e', RUNNING));
       await fixture.pass(10);
-      expect(calls).toEqual([{ value: 'a' }, { value: 'a' }, ...[...'cde'].map(() => failed('LOCK_SHUTDOWN'))]);
+      expect(calls).toEqual([{ value: 'a' }, { value: 'a' }, ...['c', 'd', 'e'].map(() => failed('LOCK_SHUTDOWN'))]);
       expect(ran).toEqual(['a']);
     });
   });
@@ -323,7 +346,7 @@ describe('coalesce', () => {
 
     test('but not as undefined', async () => {
       const { client } = fixture.client();
-      expect(await letPass(client.run('a', () => 1, { coalesce: undefined } as never))).toBe(1);
+      expect(await letPass(client.run('a', () => 1, { coalesce: undefined }))).toBe(1);
     });
   });
 });

@@ -130,5 +130,6 @@ function watchSignal(
 ): (() => void) | undefined {
   if (!signal) return undefined;
   const abort = (): void => callback(new LockAbortedError(key.text, signal.reason));
-  return signal.aborted ? void abort() : onAbort(signal, abort);
+  if (signal.aborted) abort();
+  return onAbort(signal, abort);
 }
