@@ -94,14 +94,13 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
 
   function expectRightOutcome({ plan, calledAt, signal, own, got, refusal }: Call): void {
     // Its work runs only for a caller that is still there.
-    if (own) expect(got === own).toBe(true);
-    if (!got) {
-      const reasons = [signal.aborted && 'LOCK_ABORTED', plan.wait === 0 && 'LOCK_BUSY'];
-      // A deadline that passes before the store has answered is reported as the store's fault.
-      if (plan.wait > 0 && plan.wait < Infinity) reasons.push('LOCK_TIMEOUT', 'LOCK_UNAVAILABLE');
-      expect(reasons).toContain(refusal);
-      return;
-    }
+    expect(own === undefined || own === got).toBe(true);
+    const refusals = [undefined, signal.aborted && 'LOCK_ABORTED', plan.wait === 0 && 'LOCK_BUSY'];
+    // A deadline that passes before the store has answered is reported as the store's fault.
+    if (plan.wait > 0 && plan.wait < Infinity) refusals.push('LOCK_TIMEOUT', 'LOCK_UNAVAILABLE');
+    expect(refusals).toContain(refusal);
+    expect(got ?? refusal).toBeDefined();
+    if (!got) return;
     expect(got.of.plan.node).toBe(plan.node);
     expect(got.endedAt).toBeGreaterThan(calledAt);
     if (plan.coalesce !== 'next') return;

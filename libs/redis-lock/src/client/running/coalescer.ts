@@ -36,7 +36,7 @@ export class Coalescer {
 
   /** Resolves once a run has started for the call. Rejects with a LockError if none does. */
   async enter<T>(call: CoalescedCall<T>): Promise<StartedRun<T>> {
-    const { key, settings, mode } = call;
+    const { key, mode } = call;
     const caller = new RunCaller(mode, runningScopes());
     const running = this.runningByKey.get(key.text);
     if (running?.admits(caller)) return this.follow(running, caller, call);
