@@ -58,7 +58,7 @@ export type { HotKey } from '../engine/observing/hot-keys.js';
 export type { LockStats, TemplateStats } from '../client/inspecting/lock-stats.js';
 export { LockHandle, type ReleaseOutcome } from '../engine/common/lock-handle.js';
 export { LockKey, lockKey, type KeyValue, type LockKeys } from '../client/key/lock-key.js';
-export type { LockClientDefaults, LockOptions, ReplicaOptions } from '../client/options/lock-options.js';
+export type { LockClientDefaults, LockOptions, ReplicaOptions, RunOptions } from '../client/options/lock-options.js';
 export { DEFAULTS } from '../client/options/option-table.js';
 export {
   FencedError,

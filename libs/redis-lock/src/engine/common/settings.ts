@@ -26,6 +26,8 @@ export interface LockSettings {
   readonly internal?: boolean;
   /** Whether the caller goes on without the lock if it's busy, so that this isn't an error. */
   readonly optional?: boolean;
+  /** Whether the caller has asked for a later run, so that a long wait deserves no warning. */
+  readonly expectsToWait?: boolean;
   /** Whether it's a lock for the library's own use, which emits no events. */
   readonly silent?: boolean;
   /** When the caller first asked, if this is one of several requests that it makes. */

@@ -11,6 +11,7 @@ export function together(all: readonly ClientTelemetry[], complain: Complain): C
         each(all, complain, (one) => one.acquiring?.(lock)),
         complain,
       ),
+    coalesced: (lock) => void each(all, complain, (one) => one.coalesced?.(lock)),
     renewed: (lock, error) => void each(all, complain, (one) => one.renewed?.(lock, error)),
     taskDue: (run) => void each(all, complain, (one) => one.taskDue?.(run)),
     taskProblem: (problem) => void each(all, complain, (one) => one.taskProblem?.(problem)),

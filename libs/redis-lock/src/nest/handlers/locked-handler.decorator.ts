@@ -9,7 +9,7 @@ import { checkOptions, type LockedOptions } from '../locked/locked.decorator.js'
 import { addMethodLock } from '../locked/method-locks.js';
 
 /** Options of a locked handler. */
-export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'when'>;
+export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'when' | 'coalesce'>;
 
 /**
  * Runs a handler under a lock whose key comes from the request, before any pipe runs. The key can use these parts:

@@ -1,5 +1,6 @@
 import { Logger } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
+import { checkDirectCallers } from '../locked/direct-callers-check.js';
 import { lockDefaultsOf } from '../locked/lock-defaults.decorator.js';
 import { methodName, placeOf } from '../locked/decorated-method.js';
 import { methodLocksOf, templatesOf, textOf } from '../locked/method-locks.js';
@@ -32,6 +33,7 @@ export class LockReport {
   start(): void {
     if (isMock(this.locks)) return;
     const { warnings } = this.locks;
+    checkDirectCallers(this.modules, warnings);
     warnOfForeignPlaceholders(warnings, classesIn(this.modules), this.instance);
     for (const warning of sharedResultWarnings(classesIn(this.modules), this.instance))
       warnings.warn('DUPLICATE_IDEMPOTENT_KEY', warning);

@@ -10,6 +10,7 @@ const NEEDED: readonly unknown[] = [
   'acquireOptional',
   'acquireTask',
   'takeTick',
+  'startCoalesced',
   'complete',
   'idempotent',
   'elect',
