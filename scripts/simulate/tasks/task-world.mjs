@@ -59,7 +59,8 @@ export class TaskWorld extends World {
     const results = () => ticks.results(EPOCH_MS + this.plan.ms);
     const silent = () => (violations.length > 0 ? undefined : results().find(({ result }) => result === 'silent'));
     heal(this);
-    while ((silent() || !ticks.record) && scheduler.now < this.plan.ms + SETTLE_MS)
+    // A deployment may outlast the plan.
+    while ((silent() || !ticks.record || this.stations.length === 0) && scheduler.now < this.plan.ms + SETTLE_MS)
       await scheduler.run(scheduler.now + LOOK_MS);
     if (!ticks.record) this.violated(new Violation('silent', 'the task never got a record'));
     const left = silent();
