@@ -150,7 +150,7 @@ describe("With warnings: 'throw'", () => {
 
   test('what a task finds out at a tick is only logged', async () => {
     const locks = strict();
-    const replaced = locks.guard('report', () => 'done');
+    const replaced = locks.guard('report', () => 'done', { every: '1m' });
     locks.guard('report', () => 'later');
     expect(await replaced()).toBe('done');
     expect(codes()).toEqual(['DUPLICATE_TASK']);
@@ -204,7 +204,9 @@ describe("With warnings: 'throw'", () => {
 
     test("doesn't fail a scheduled task, which a timer calls", async () => {
       const locks = strict();
-      expect(await outlive(locks, 'scheduler:report', async (work) => locks.guard('report', work)())).toBe('done');
+      expect(
+        await outlive(locks, 'scheduler:report', async (work) => locks.guard('report', work, { minHold: 0 })()),
+      ).toBe('done');
     });
   });
 

@@ -49,6 +49,13 @@ tests:
         values: 0x120
       - series: nestjs_redis_lock_task_runs_total{client="default",template="report",instance="one",outcome="failed"}
         values: 0+1x120
+      # A paused task is due too, and adds no alert.
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="paused",instance="one",outcome="run"}
+        values: 0x120
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="paused",instance="one",outcome="skipped"}
+        values: 0+1x120
+      - series: nestjs_redis_lock_task_paused{client="default",template="paused",instance="one"}
+        values: 1x120
     promql_expr_test:
       - expr: count by (alertname, period) (ALERTS{alertstate="firing"})
         eval_time: 2h

@@ -149,6 +149,6 @@ describeWithRedisServer('The metrics of locks', () => {
       return metric?.descriptor.unit !== unit || !names?.every((each) => known.includes(each));
     });
     // Nobody has scheduled a task.
-    expect(wrong.map(({ name }) => name)).toEqual(['task.runs', 'task.problems', 'task.last_success']);
+    expect(wrong.map(({ name }) => name)).toEqual(['task.runs', 'task.problems', 'task.last_success', 'task.paused']);
   });
 });

@@ -46,5 +46,6 @@ export function everythingOnce(telemetry: LockTelemetry): void {
     client.answered?.({ script: 'acquire', durationMs: 1, error });
   }
   client.taskDue?.({ template: 'report', outcome: 'run' });
+  client.taskRecorded?.({ template: 'report', lastSuccess: Date.now(), runs: [] });
   client.taskDue?.({ template: 'report', outcome: 'skipped', code: 'LOCK_BUSY' });
 }

@@ -50,15 +50,15 @@ describe('Metrics', () => {
     expect(await counts()).toEqual([3, 0, 1]);
   });
 
-  test("take a task's last success from its record, or from its runs if it has none", async () => {
+  test("take a task's last success and its pause from its record", async () => {
     const client = sdk.telemetry().observe(healthy);
-    const before = Date.now() / 1_000;
-    client.taskRecorded?.({ template: 'recorded', lastSuccess: 5_000, runs: [] });
-    for (const template of ['recorded', 'plain']) client.taskDue?.({ template, outcome: 'run' });
-    client.taskDue?.({ template: 'failing', outcome: 'failed' });
+    client.taskRecorded?.({ template: 'recorded', lastSuccess: 5_000, runs: [], pausedUntil: Infinity });
+    client.taskDue?.({ template: 'recorded', outcome: 'run' });
+    client.taskRecorded?.({ template: 'failing', lastSuccess: undefined, runs: [], pausedUntil: Date.now() - 1 });
     expect(await sdk.value('task.last_success', { template: 'recorded' })).toBe(5);
-    expect(await sdk.value('task.last_success', { template: 'plain' })).toBeGreaterThanOrEqual(before);
     expect(await sdk.value('task.last_success', { template: 'failing' })).toBeUndefined();
+    expect(await sdk.value('task.paused', { template: 'recorded' })).toBe(1);
+    expect(await sdk.value('task.paused', { template: 'failing' })).toBe(0);
   });
 
   test('count the clients of one name together, and those that have closed too', async () => {

@@ -136,9 +136,13 @@ describeWithRedis('Warnings in a Nest application', () => {
     ['DURATION_TOO_SHORT', ShortLeader],
     ['MIN_HOLD_TOO_LONG', LongInterval],
   ])('%s is logged at startup, or fails it: %p', async (warning, provider) => {
-    await fixture.module({ providers: [provider] });
+    await fixture.module({ imports: [ScheduleModule.forRoot()], providers: [provider] });
     expect(fixture.logs.of('warn')).toEqual([expect.stringContaining(`[${warning}] `)]);
-    const imports = [fixture.lockModule(lock), fixture.lockModule({ name: 'other' } as never)];
+    const imports = [
+      ScheduleModule.forRoot(),
+      fixture.lockModule(lock),
+      fixture.lockModule({ name: 'other' } as never),
+    ];
     expect(await failedStartup({ imports, providers: [provider] })).toMatchObject({ warning });
   });
 

@@ -44,6 +44,9 @@ export interface TaskCall extends Timing {
 /** `cron` fires at once for a tick that has passed while the job was starting, up to this long ago, in ms. */
 const STARTING_MS = 1_000;
 
+/** How soon after a firing a second call may be the job's too, in ms. */
+const TWICE_MS = 250;
+
 /** The jobs that fire outside of all locks. */
 const detached = new WeakSet<object>();
 
@@ -124,8 +127,8 @@ export class TaskJob {
     // The caller may have given the job another schedule since it fired.
     if (firedAt && this.previous && firedAt <= view.noticedAt) fired ??= tickOfFiring(this.previous, firedAt);
     const tick = fired ?? view.schedule.recent(now, view.next);
-    // A firing may have led to no call at all. A job that doesn't tell when it fires gets the benefit of the doubt.
-    const isOwn = firedAt && fired ? now - firedAt < TICK_WINDOW_MS : !job.lastDate && job.lastExecution === undefined;
+    // An old firing may have led to no call at all.
+    const isOwn = firedAt && fired ? now - firedAt < TICK_WINDOW_MS : mayBeCalling(job, now) && !firedAt;
     return { tick, periodMs: tick && view.schedule.periodAfter(tick), isDirect: !isOwn };
   }
 }
@@ -134,6 +137,12 @@ export class TaskJob {
 export function isStopped(job: CronJobLike): boolean {
   const hasFiredOnce = isCronTime(job.cronTime) && job.cronTime.realDate && lastFiring(job);
   return (job.isActive ?? job.running) === false && !hasFiredOnce;
+}
+
+/** A job that is behind can fire twice at once. One that doesn't tell when it fires gets the benefit of the doubt. */
+function mayBeCalling(job: CronJobLike, now: number): boolean {
+  if (!job.lastDate && job.lastExecution === undefined) return true;
+  return now - (lastFiring(job)?.getTime() ?? 0) < TWICE_MS;
 }
 
 function lastFiring(job: CronJobLike): Date | null | undefined {
