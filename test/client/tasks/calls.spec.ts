@@ -1,6 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { CronJob, CronTime } from 'cron';
-import { currentLock, currentTask } from 'nestjs-redis-lock';
+import { currentTask } from 'nestjs-redis-lock';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
 
@@ -33,7 +33,7 @@ describe.each(BOTH)('a task with %j', (options) => {
   });
 
   test('keeps the tick of a call that comes after its job got a new time', async () => {
-    for (const _ of [1, 2]) {
+    for (let count = 0; count < 2; count++) {
       const guarded = nodes.client().guard('export', () => nodes.runs.push([currentTask().tick, 1]), {
         ...options,
         job: () => job,
@@ -63,7 +63,7 @@ describe('a tick inherits no lock', () => {
   test.each(['cron job', 'interval'])('from where its %s was started', async (kind) => {
     const locks = nodes.client();
     const found: unknown[] = [];
-    const work = async (): Promise<unknown> => found.push((await locks.tryRun('account', currentLock)).ran);
+    const work = async (): Promise<void> => void found.push((await locks.tryRun('account', () => undefined)).ran);
     const gate = deferred();
     const holding = locks.run('account', async () => {
       if (kind === 'interval') {

@@ -107,7 +107,7 @@ function behind<T extends object>(link: CronNode['link'], target: () => T): T {
   return new Proxy(target(), {
     get(_, name: string): unknown {
       const member: unknown = Reflect.get(target(), name);
-      if (name === 'answers' && member) return behind(link, () => member as object);
+      if (name === 'answers' && member) return behind(link, () => member);
       if (typeof member !== 'function') return member;
       return (...args: unknown[]): unknown => {
         link.before?.(name);

@@ -124,7 +124,7 @@ describe('a pause', () => {
 describe('runTask', () => {
   test('from a client without the task: one node runs that tick, and never beside another run', async () => {
     const gate = deferred();
-    for (const _ of [1, 2]) nodes.start({ work: async () => gate.promise });
+    for (let count = 0; count < 2; count++) nodes.start({ work: async () => gate.promise });
     await nodes.until(-10_000);
     const operator = nodes.client();
     const running = operator.runTask('export', { tick: '2026-01-05T02:00+01:00', by: 'ops' });
@@ -209,7 +209,7 @@ describe('where the record cannot be kept', () => {
   test.each(['read', 'keep'] as const)('a store that refuses to %s them runs each tick once', async (command) => {
     const retryable = command === 'keep';
     nodes.store.answers[command] = async () => Promise.reject(new LockUnavailableError('x', 'refused', { retryable }));
-    for (const _ of [1, 2]) nodes.start({});
+    for (let count = 0; count < 2; count++) nodes.start({});
     await nodes.until(HOUR + MINUTE);
     expect([nodes.runs.map(([tick]) => tick), nodes.problems]).toEqual([[TICK, TICK + HOUR], []]);
   });

@@ -170,5 +170,6 @@ function detach(job: object): void {
   const fire: unknown = Reflect.get(job, 'fireOnTick');
   if (typeof fire !== 'function' || detached.has(job)) return;
   detached.add(job);
-  Reflect.set(job, 'fireOnTick', (...args: unknown[]): unknown => runOutsideContext(() => fire.apply(job, args)));
+  const fireOutside = (...args: unknown[]): unknown => runOutsideContext((): unknown => fire.apply(job, args));
+  Reflect.set(job, 'fireOnTick', fireOutside);
 }

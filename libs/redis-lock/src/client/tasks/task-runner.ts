@@ -302,7 +302,11 @@ export class TaskRunner {
         this.finish(started, this.source.work).catch((error: unknown) => this.reporter.failed(error));
     } else {
       const lock = await locks.takeTick(task.key, BRIEF);
-      await this.begin(lock, undefined, undefined, view).finally(async () => lock.release());
+      try {
+        await this.begin(lock, undefined, undefined, view);
+      } finally {
+        await lock.release();
+      }
     }
     return false;
   }
