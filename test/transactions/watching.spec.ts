@@ -332,6 +332,7 @@ describeWithRedis('A data source without any set-up', () => {
         const spy = jest.spyOn(EntityManager.prototype, 'transaction').mockResolvedValue('spied');
         fixture.closeLater(() => spy.mockRestore());
         expect(await spied.transaction(addInvoice)).toBe('spied');
+        expect(database.warned()).toEqual([]);
       });
 
       test('in a testing module that is only compiled', async () => {

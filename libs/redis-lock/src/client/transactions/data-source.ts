@@ -58,7 +58,7 @@ function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSub
   manager.transaction = (...args: unknown[]): Promise<unknown> => {
     // A savepoint commits nothing, so its locks belong to the transaction around it.
     if (manager.queryRunner?.isTransactionActive) return transaction(...args);
-    return subscriber.around(() => transaction(...args));
+    return subscriber.around(() => transaction(...subscriber.hookCheck.around(args, subscriber.holdsLocks)));
   };
   return manager;
 }

@@ -3,6 +3,7 @@ import { Transaction } from '../../engine/holding/transaction.js';
 import type { SqlDatabase } from './database.js';
 import { enlistStatement } from './guards.js';
 import { runTransaction } from './hold-locks.js';
+import { HookCheck } from './hook-check.js';
 import { RunnerMark } from './runner-mark.js';
 import { classify } from './sql.js';
 import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-shapes.js';
@@ -18,6 +19,7 @@ const ER_LOCK_DEADLOCK = 1213;
 export class TransactionSubscriber {
   /** Whether transactions keep their locks. If not, they're only watched. */
   holdsLocks = false;
+  readonly hookCheck = new HookCheck();
   private readonly open = new WeakMap<QueryRunnerLike, WatchedTransaction>();
   /** MySQL sets the isolation level before the transaction. */
   private readonly nextLevels = new WeakMap<QueryRunnerLike, string>();
@@ -33,6 +35,7 @@ export class TransactionSubscriber {
 
   /** A helper that connects before it starts the transaction leaves only this mark with its caller. */
   onRunnerCreated(runner: QueryRunnerLike): void {
+    this.hookCheck.hasSeen.runner = true;
     leaveMark(new RunnerMark(runner, this.open));
     if (this.justCreated.push(runner) === 1) void Promise.resolve().then(() => (this.justCreated.length = 0));
   }
@@ -42,6 +45,7 @@ export class TransactionSubscriber {
   }
 
   beforeTransactionStart({ queryRunner }: TransactionEvent): void {
+    this.hookCheck.hasSeen.transaction = true;
     if (this.unsettled(queryRunner)) return;
     const innermost = openTransactions().at(-1);
     const isAnnounced = innermost?.database === this.database && !innermost.hasConnection;

@@ -1,0 +1,43 @@
+import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
+import { Warnings, type Notices } from '../../shared/warnings.js';
+import type { EntityManagerLike } from './typeorm-shapes.js';
+
+/**
+ * TypeORM doesn't promise that it calls the members that we replace on a data source. The first transaction
+ * shows whether it does.
+ */
+export class HookCheck {
+  /** Without Nest, a data source belongs to no lock client. */
+  warnings: Notices = new Warnings(console);
+  /** Whether TypeORM has ever reported a transaction, and a new query runner. */
+  readonly hasSeen = { transaction: false, runner: false };
+  /** The value of `holdsLocks` with which it has checked. */
+  private checkedWith: boolean | undefined;
+
+  /** The arguments of a `transaction()`, with a callback that checks first if that's still due. */
+  around(args: unknown[], holdsLocks: boolean): unknown[] {
+    if (this.checkedWith === holdsLocks) return args;
+    return args.map((work) => {
+      if (typeof work !== 'function') return work;
+      return (manager: EntityManagerLike | undefined): unknown => {
+        // A test's mock of `transaction()` starts none.
+        if (manager?.queryRunner?.isTransactionActive) this.check(holdsLocks);
+        return (work as (manager: unknown) => unknown)(manager);
+      };
+    });
+  }
+
+  private check(holdsLocks: boolean): void {
+    if (this.checkedWith === holdsLocks) return;
+    this.checkedWith = holdsLocks;
+    const { transaction, runner } = this.hasSeen;
+    if (!transaction) this.warn('DataSource.subscribers', 'a lock can end before the commit without a warning');
+    else if (holdsLocks && !runner) {
+      this.warn('DataSource.createEntityManager', "a query runner's transaction may not keep its locks");
+    }
+  }
+
+  private warn(member: string, consequence: string): void {
+    warnOfChangedDependency(this.warnings, { dependency: 'typeorm', member, consequence });
+  }
+}
