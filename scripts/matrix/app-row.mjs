@@ -8,6 +8,13 @@ import { withRedis, withTwoNodes } from './running-app.mjs';
 
 const template = fileURLToPath(new URL('app', import.meta.url));
 
+/** It's not among the template's files, because this repository doesn't install the package. */
+const CONFIG_SPEC = `import { expect, it } from '@jest/globals';
+import { ConfigService } from '@nestjs/config';
+
+it('loads @nestjs/config', () => expect(new ConfigService({ TTL: '5s' }).get('TTL')).toBe('5s'));
+`;
+
 /**
  * Builds the app as `nest new` makes it, runs its test, starts it twice, and locks over HTTP.
  *
@@ -19,10 +26,12 @@ const template = fileURLToPath(new URL('app', import.meta.url));
  */
 export async function tryApp(row, project, { tarball }, withCli = true) {
   await writeSources(row, project);
+  if ('@nestjs/config' in row.packages) project.write('src/config.spec.ts', inStyleOf(row, CONFIG_SPEC));
   writeSettings(row, project);
   const { '@nestjs/cli': _, ...packages } = row.packages;
   await project.install(withCli ? row.packages : packages, tarball, row.esm ? { type: 'module' } : {});
   await project.run('node', ['one-copy.cjs']);
+  if (row.oldest) await tryOptionalPeers(project);
   await (withCli ? project.bin('nest', ['build']) : project.bin('tsc', ['-p', 'tsconfig.build.json']));
   if (Number.parseInt(process.versions.node, 10) >= (row.testNeedsNode ?? 0)) {
     await withRedis((url) => test(row, project, url));
@@ -35,7 +44,8 @@ export async function tryApp(row, project, { tarball }, withCli = true) {
  * @param {import('./project.mjs').Project} project
  */
 async function writeSources(row, project) {
-  const sources = (await readdir(join(template, 'src'))).filter((name) => !row.bare || name !== 'health.module.ts');
+  const without = [row.bare && 'health.module.ts', (row.bare ?? row.oldest) && 'metrics.spec.ts'];
+  const sources = (await readdir(join(template, 'src'))).filter((name) => !without.includes(name));
   for (const path of ['one-copy.cjs', 'worker.mjs', ...sources.map((name) => `src/${name}`)]) {
     const text = inStyleOf(row, await readFile(join(template, path), 'utf8'));
     project.write(
@@ -106,6 +116,12 @@ async function test({ esm, runner, packages }, project, url) {
   const plain = !esm && Number.parseInt(packages['@nestjs/core'], 10) < 12;
   const flags = plain ? [] : ['--experimental-vm-modules'];
   await project.run('node', [...flags, 'node_modules/jest/bin/jest.js'], env);
+}
+
+/** @param {import('./project.mjs').Project} project */
+async function tryOptionalPeers(project) {
+  project.write('optional-peers.mjs', await readFile(join(template, 'optional-peers.mjs'), 'utf8'));
+  await withRedis(async (url) => void (await project.run('node', ['optional-peers.mjs'], { REDIS_URL: url })));
 }
 
 /** @param {{ ask: (path: string, method: 'GET') => Promise<{ status: number, text: string }> }[]} nodes */

@@ -1,4 +1,5 @@
-// What the matrix tries. Versions are exact: what a row says today it says tomorrow.
+// What the matrix tries. Versions are exact, unless the manual gives them: what a row says today it says tomorrow.
+import { metricsPackages, oldestPeers } from './promised.mjs';
 
 /** @typedef {{ name: string, what: string, reduced?: boolean }} Row `what`: for the table; `reduced`: whether `--reduced` has it */
 /** @typedef {typeof appRows[number]} AppRow */
@@ -26,24 +27,43 @@ const nest12 = { ...nest('12.5.1', '12.1.3', '12.0.15'), typescript: '6.0.3' };
 const schedule10 = { '@nestjs/schedule': '4.1.2' };
 const schedule11 = { '@nestjs/schedule': '6.1.3' };
 const schedule12 = { '@nestjs/schedule': '12.0.2' };
+const oldestNest = oldestPeers['@nestjs/core'] ?? '';
 const terminus10 = { '@nestjs/terminus': '10.3.0' };
 const terminus11 = { '@nestjs/terminus': '11.1.1' };
 const terminus12 = { '@nestjs/terminus': '12.2.0' };
+const config4 = { '@nestjs/config': '4.0.2' };
+const config12 = { '@nestjs/config': '12.1.1' };
 const jest = { jest: '30.5.2', 'ts-jest': '29.4.15', '@types/jest': '30.0.0' };
 const vitest = { vitest: '4.1.12', vite: '8.0.0' };
 
 /**
  * Apps as `nest new` makes them. `bare`: without any optional peer; `testNeedsNode`: the major version from which on the
- * runner can load what it tests, and below it the row has no test.
+ * runner can load what it tests, and below it the row has no test; `oldest`: it also uses TypeORM and OpenTelemetry's API.
  */
 export const appRows = [
+  {
+    name: 'oldest',
+    what: 'The oldest version of each peer, CommonJS, Jest with ts-jest',
+    esm: false,
+    runner: 'jest',
+    oldest: true,
+    reduced: true,
+    packages: {
+      ...nest10,
+      ...nest(oldestNest, oldestNest, nest10['@nestjs/cli']),
+      ...schedule10,
+      ...jest,
+      'sql.js': '1.13.0',
+      ...oldestPeers,
+    },
+  },
   {
     name: 'nest10-cjs',
     what: 'Nest 10, CommonJS, Jest with ts-jest, ioredis 5',
     esm: false,
     runner: 'jest',
     reduced: true,
-    packages: { ...nest10, ...schedule10, ...terminus10, ...ioredis5, ...jest },
+    packages: { ...nest10, ...schedule10, ...terminus10, ...config4, ...metricsPackages, ...ioredis5, ...jest },
   },
   {
     name: 'nest11-cjs',
@@ -51,14 +71,14 @@ export const appRows = [
     esm: false,
     runner: 'jest',
     reduced: true,
-    packages: { ...nest11, ...schedule11, ...terminus11, ...ioredis5, ...jest },
+    packages: { ...nest11, ...schedule11, ...terminus11, ...config4, ...metricsPackages, ...ioredis5, ...jest },
   },
   {
     name: 'nest11-esm',
     what: 'Nest 11, ESM, Jest, ioredis 6',
     esm: true,
     runner: 'jest',
-    packages: { ...nest11, ...schedule11, ...terminus11, ...ioredis6, ...jest },
+    packages: { ...nest11, ...schedule11, ...terminus11, ...config4, ...metricsPackages, ...ioredis6, ...jest },
   },
   {
     name: 'nest12-cjs',
@@ -67,21 +87,21 @@ export const appRows = [
     runner: 'jest',
     // Jest requires ES modules from Node 24.9 on.
     testNeedsNode: 25,
-    packages: { ...nest12, ...schedule12, ...terminus12, ...ioredis6, ...jest },
+    packages: { ...nest12, ...schedule12, ...terminus12, ...config12, ...metricsPackages, ...ioredis6, ...jest },
   },
   {
     name: 'nest12-vitest',
     what: 'Nest 12, ESM, vitest, ioredis 6',
     esm: true,
     runner: 'vitest',
-    packages: { ...nest12, ...schedule12, ...terminus12, ...ioredis6, ...vitest },
+    packages: { ...nest12, ...schedule12, ...terminus12, ...config12, ...metricsPackages, ...ioredis6, ...vitest },
   },
   {
     name: 'nest12-jest',
     what: 'Nest 12, ESM, Jest, ioredis 5',
     esm: true,
     runner: 'jest',
-    packages: { ...nest12, ...schedule12, ...terminus12, ...ioredis5, ...jest },
+    packages: { ...nest12, ...schedule12, ...terminus12, ...config12, ...metricsPackages, ...ioredis5, ...jest },
   },
   {
     name: 'nest12-bare',

@@ -1,0 +1,28 @@
+// What package.json and the manual promise, read from there so that the matrix can't drift from them.
+import { readFileSync } from 'node:fs';
+
+const read = (/** @type {string} */ path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
+
+/** @type {Record<string, string>} */
+const peers = JSON.parse(read('package.json')).peerDependencies;
+
+/** The oldest version that each peer range allows. */
+export const oldestPeers = Object.fromEntries(Object.entries(peers).map(([name, range]) => [name, oldestIn(range)]));
+
+/** What the manual says to install for metrics. */
+export const metricsPackages = packagesIn(/^npm install (.+)$/m.exec(read('docs/monitoring.md'))?.[1] ?? '');
+
+/** @param {string} range such as `^5.2.5 || ^6.0.0` */
+function oldestIn(range) {
+  const versions = range.split('||').map((part) => {
+    const version = /^\^(\d+\.\d+\.\d+)$/.exec(part.trim())?.[1];
+    if (!version) throw new Error(`The matrix can't read the peer range "${range}": write it as ^1.2.3 || ^2.0.0`);
+    return version;
+  });
+  return versions.sort((one, other) => one.localeCompare(other, 'en', { numeric: true }))[0] ?? '';
+}
+
+/** @param {string} line such as `a@1 @b/c@2` @returns {Record<string, string>} */
+function packagesIn(line) {
+  return Object.fromEntries([...line.matchAll(/(\S+)@(\S+)/g)].map(([, name = '', version = '']) => [name, version]));
+}
