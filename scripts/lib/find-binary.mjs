@@ -1,7 +1,7 @@
 // Where the programs are that tests and scripts start. Debian keeps daemons in /usr/sbin, which is not on every user's PATH.
 import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { findServerVersion } from './server-versions.mjs';
+import { findServerVersion, KVROCKS } from './server-versions.mjs';
 
 const usualFolders = [
   '/usr/bin',
@@ -50,6 +50,14 @@ export function findRedisServer() {
 
 export function findValkeyServer() {
   return findBinary('valkey-server');
+}
+
+export function findKvrocks() {
+  return findServerVersion(KVROCKS);
+}
+
+export function findTwemproxy() {
+  return findBinary('nutcracker');
 }
 
 /** The Lua that Dragonfly runs scripts in. */

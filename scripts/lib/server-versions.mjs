@@ -5,6 +5,9 @@ import { fileURLToPath } from 'node:url';
 /** The servers that the long suite runs on besides this machine's own, as conda-forge names them. */
 export const SERVER_VERSIONS = ['redis-server=6.2', 'redis-server=7', 'redis-server=8', 'valkey-server=9'];
 
+/** A server that isn't Redis, with a spec of its own. */
+export const KVROCKS = 'kvrocks=2.14';
+
 /**
  * Where the set-up installs one of them.
  *

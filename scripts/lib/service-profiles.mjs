@@ -12,6 +12,7 @@ import { Network } from './network.mjs';
  * @property {boolean} [shardsChannels] channels have slots too, and scripts can't publish outside their own
  * @property {Record<string, string>} [notInScripts] commands that scripts may not call, with their errors
  * @property {string} [info] its whole answer to INFO
+ * @property {(command: string[]) => string | undefined} [refuses] its error for a command that it doesn't pass on
  */
 
 const CROSSSLOT = "CROSSSLOT Keys in request don't hash to the same slot";
@@ -19,6 +20,23 @@ const OTHER_SLOT = 'ERR Script attempted to access keys that do not hash to the 
 
 /** The default rule in "Clustering Redis Databases" of the Redis Cloud documentation. @param {string} key */
 const standardSlotOf = (key) => slotOf(/.*\{(.*)\}.*/s.exec(key)?.[1] ?? key);
+
+/** INFO is "not supported for scripts" in the command tables of Redis Cloud and Redis Software. */
+export const ENTERPRISE = { notInScripts: { INFO: 'ERR This Redis command is not allowed from script' } };
+
+/** It doesn't know `SET … GET`. */
+export const REDIS_6_0 = {
+  info: 'redis_version:6.0.16\r\nrole:master\r\nmaxmemory_policy:noeviction\r\n',
+  notInScripts: { SET: 'ERR syntax error' },
+};
+
+/** Envoy's Redis proxy before it knew HELLO and TIME, with the commands that locks use. @type {Profile} */
+export const ENVOY = {
+  refuses: ([name = '', ...args]) => {
+    if (/^(auth|ping|eval|evalsha|exists|get|set|del|h(?!ello)\w+|z\w+|pexpire|pttl)$/i.test(name)) return undefined;
+    return args.length === 0 ? 'invalid request' : `unsupported command '${name}'`;
+  },
+};
 
 /** The services that the manual lists as tested against their rules. @satisfies {Record<string, Profile>} */
 export const PROFILES = {
@@ -72,7 +90,9 @@ export class Service {
    */
   #translate(command) {
     const [name = '', first = '', ...rest] = command;
-    const { clusterApi, shardsChannels, info } = this.profile;
+    const { clusterApi, shardsChannels, info, refuses } = this.profile;
+    const refusal = refuses?.(command);
+    if (refusal) return failure(refusal);
     switch (name.toUpperCase()) {
       case 'INFO':
         return info === undefined ? command : ['ECHO', info];

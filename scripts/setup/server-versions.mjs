@@ -1,11 +1,11 @@
 import { rmSync } from 'node:fs';
 import { findBinary } from '../lib/find-binary.mjs';
 import { run } from '../lib/run.mjs';
-import { findServerVersion, folderOfVersion, SERVER_VERSIONS } from '../lib/server-versions.mjs';
+import { findServerVersion, folderOfVersion, KVROCKS, SERVER_VERSIONS } from '../lib/server-versions.mjs';
 
-/** Installs other versions of Redis and Valkey into this clone. One that can't be had is no error: its tests say so. */
+/** Installs other versions of Redis and Valkey, and Kvrocks, into this clone. One that can't be had is no error: its tests say so. */
 export async function setUpServerVersions() {
-  const missing = SERVER_VERSIONS.filter((version) => !findServerVersion(version));
+  const missing = [...SERVER_VERSIONS, KVROCKS].filter((version) => !findServerVersion(version));
   if (missing.length === 0) return;
   const micromamba = findBinary('micromamba');
   if (!micromamba) {

@@ -10,6 +10,7 @@ import {
   findPostgres,
   findPrometheus,
   findRedisServer,
+  findTwemproxy,
   findValkeyServer,
 } from '../lib/find-binary.mjs';
 import { root } from '../lib/run.mjs';
@@ -31,6 +32,8 @@ const forTests = {
   'valkey-server': findValkeyServer,
   // Nothing else has a libfaketime that works, and macOS and Windows come with Chinese fonts.
   ...(process.platform === 'linux' && { faketime: findFaketime, 'fonts-wqy-zenhei': hasChineseFont }),
+  // Debian's name for twemproxy.
+  ...(process.platform === 'linux' && { nutcracker: findTwemproxy }),
 };
 
 /** The packages of `forTests` that this clone has tried to install, or has asked for. */

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Network } from '../../scripts/lib/network.mjs';
 import { findFaketime, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
+import { REDIS_6_0, Service } from '../../scripts/lib/service-profiles.mjs';
 import { documentedRights, makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithFaketime, describeWithRedisServer, newRedis } from '../support/redis.js';
@@ -149,12 +150,10 @@ describeWithRedisServer('The doctor finds', () => {
   });
 
   test('a version that is too old', async () => {
-    const proxy = await proxied();
-    proxy.rewrite('redis_version:7', () => 'redis_version:5');
-    const { findings } = await examine(['--url', proxy.url]);
-    expect(withoutTimes(findings)).toEqual([
-      expect.stringMatching(/^FAIL version: Redis 5\S+ is too old: 6\.2 or later/),
-    ]);
+    const { network } = await Service.before((await fixture.ownRedis(...KEPT)).port, REDIS_6_0);
+    fixture.closeLater(() => network.close());
+    const { findings } = await examine(['--url', network.url]);
+    expect(findings).toContain('FAIL version: Redis 6.0.16 is too old: 6.2 or later is needed');
   });
 
   test('nothing that it has left behind', async () => {

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock';
 import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
+import { REDIS_6_0, Service } from '../../../../scripts/lib/service-profiles.mjs';
 import { Cluster, startClusterNode } from '../../../../scripts/lib/topologies/index.mjs';
 import { connected } from '../../../support/connected.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
@@ -122,15 +123,10 @@ describeWithRedisServer('A Redis that cannot serve', () => {
   });
 
   test('it is too old → says so at once, and works when it is not any more', async () => {
-    const [, version = ''] = /redis_version:(\S+)/.exec(await fixture.redis.info('server')) ?? [];
-    const old = '6.0.16'.padEnd(version.length, '0').slice(0, version.length);
-    let shown = old;
-    const proxy = await fixture.proxy();
-    proxy.rewrite(`redis_version:${version}`, () => `redis_version:${shown}`);
-    const client = fixture.client({ connection: proxy.url });
-    const says = new RegExp(
-      `: Redis ${old.replaceAll('.', '\\.')} is too old: 6\\.2 or later is needed\\. Retrying will not help`,
-    );
+    const service = await Service.before(fixture.server.port, REDIS_6_0);
+    fixture.closeLater(() => service.network.close());
+    const client = fixture.client({ connection: service.connection });
+    const says = /: Redis 6\.0\.16 is too old: 6\.2 or later is needed\. Retrying will not help/;
     const expected = unavailable({ says, retryable: false, mayHaveRun: false });
     const log = await fixture.commandLog();
     const { ms } = await timed(async () => {
@@ -141,10 +137,18 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     expect(await log.scripts()).toEqual([]);
     expect(await fixture.redisKeys()).toEqual([]);
     // Somebody has updated it.
-    shown = version;
+    service.profile = {};
     await fixture.redis.client('KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
     const lock = await waitFor(async () => client.acquire('order').catch(() => undefined));
     expect(await lock.release()).toBe('released');
+  });
+
+  test('it names an old version but can run the scripts → it is used', async () => {
+    const service = await Service.before(fixture.server.port, { info: REDIS_6_0.info });
+    fixture.closeLater(() => service.network.close());
+    const client = fixture.client({ connection: service.connection });
+    expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
+    expect(fixture.warnings).toEqual([]);
   });
 });
 

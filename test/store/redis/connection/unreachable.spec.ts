@@ -10,6 +10,7 @@ import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
+import { redisStore } from '../../contract/redis-store.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { HOUSEKEEPING, reasonsOf, said, type Reasons } from './reasons.js';
 
@@ -118,6 +119,30 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     expect(await reasonsOver(`redis://:wrong@127.0.0.1:${port}`)).toEqual(
       said(/: WRONGPASS .*; check the credentials\)$/, says),
     );
+  });
+
+  test.each<[string, (port: number) => Partial<LockClientOptions>]>([
+    ['one server', (port) => ({ connection: { port, host: '127.0.0.1' } })],
+    ['a Cluster', (port) => ({ connection: clusterAt(port) })],
+    ['a Sentinel', (port) => ({ connection: { sentinels: [{ host: '127.0.0.1', port }], name: 'locks' } })],
+    ['Redlock', (port) => ({ connection: undefined, nodes: [1, 2, 3].map((db) => `redis://127.0.0.1:${port}/${db}`) })],
+  ])('a wait ends while the connection to %s is still being made → no blame', async (_, optionsAt) => {
+    const proxy = await fixture.proxy();
+    proxy.hold('answers');
+    const client = fixture.client({ ...optionsAt(proxy.port), commandTimeout: '30s' });
+    const error = await rejection(client.acquire('order', { wait: 1_000 }));
+    expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+    expect(String(error)).not.toMatch(/TLS|unreachable|respond/);
+    expect(fixture.warnings).toEqual([]);
+  });
+
+  test('a store whose time ends before its first connection is ready → says just that', async () => {
+    const proxy = await fixture.proxy();
+    proxy.hold('answers');
+    const store = redisStore(proxy.url);
+    fixture.closeLater(async () => store.close());
+    const acquiring = store.acquire({ key: 'order', member: 'a#1', leaseMs: 60_000, withinMs: 50 });
+    expect(await rejection(acquiring)).toMatchObject({ what: 'the connection to Redis is still being made' });
   });
 
   test('nobody takes the connection → says where nobody answers', async () => {

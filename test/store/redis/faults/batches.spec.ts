@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { RESERVED_TOKENS, type AcquireCommand, type AcquireReply, type LockStore } from 'nestjs-redis-lock';
 import { BATCH_SIZE } from '../../../../libs/redis-lock/src/store/redis/connection/script-sender.js';
-import { PROFILES, Service } from '../../../../scripts/lib/service-profiles.mjs';
+import { ENTERPRISE, PROFILES, Service } from '../../../../scripts/lib/service-profiles.mjs';
 import { documentedRights, makeUser } from '../../../support/acl.js';
 import { existWhileBlocked } from '../../../support/blocking-exists.js';
 import { CommandLog } from '../../../support/command-log.js';
@@ -225,24 +225,31 @@ describeWithRedisServer('Batches', () => {
     expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([ACQUIRED, ACQUIRED]);
   });
 
-  test('a server without INFO gets single calls: it may be a proxy that routes by the first key', async () => {
-    const store = fixture.open((await fixture.ownRedis('--rename-command', 'INFO', '')).url);
+  test('are on where scripts cannot call INFO, as on Redis Enterprise', async () => {
+    const service = await Service.before(fixture.server.port, ENTERPRISE);
+    fixture.closeLater(() => service.network.close());
+    const store = fixture.open(service.connection);
     await acquire(store, 'first');
     const replies = await batched(store, () => keysOf(3).map((key) => acquire(store, key)));
-    // In a batch they would share a token.
-    expect(new Set(replies.map(({ token }) => token)).size).toBe(3);
+    // Only the locks of a batch share a token.
+    expect(new Set(replies.map(({ token }) => token)).size).toBe(1);
   });
 
-  test('are off where the first key of a script picks one of several servers', async () => {
-    const other = fixture.userClient({}, (await fixture.ownRedis()).url);
+  test.each([
+    ['with INFO', []],
+    ['without INFO', ['--rename-command', 'INFO', '']],
+  ])('are off where the first key of a script picks one of several servers %s', async (_, args) => {
+    const start = async () => fixture.userClient({ enableReadyCheck: false }, (await fixture.ownRedis(...args)).url);
+    const [one, other] = [await start(), await start()];
     const probe = async (second: typeof other) =>
       probeCapabilities({
         prefix: fixture.prefix,
         slot: undefined,
-        call: async (command, ...args) => (slotOf(String(args[2])) % 2 ? second : fixture.redis).call(command, ...args),
+        call: async (command, ...args) => (slotOf(String(args[2])) % 2 ? second : one).call(command, ...args),
       });
     expect(await probe(other)).toMatchObject({ perSlot: false, batches: false });
-    expect(await probe(fixture.redis)).toMatchObject({ batches: true });
+    expect(await Promise.all([probe(one), probe(one)])).toMatchObject([{ batches: true }, { batches: true }]);
+    expect([await one.dbsize(), await other.dbsize()]).toEqual([0, 0]);
   });
 
   test("with watchdog: 'thread', no release waits for a callback that may block", async () => {

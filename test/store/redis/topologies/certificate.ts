@@ -20,9 +20,9 @@ export class Certificate {
   readonly file = join(this.directory, 'certificate.pem');
   private readonly keyFile = join(this.directory, 'key.pem');
 
-  constructor() {
+  constructor(altNames = 'DNS:localhost,IP:127.0.0.1') {
     const made = ['-keyout', this.keyFile, '-out', this.file, '-days', '2', '-subj', '/CN=localhost'];
-    const names = ['-addext', 'subjectAltName=DNS:localhost,IP:127.0.0.1'];
+    const names = ['-addext', `subjectAltName=${altNames}`];
     const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
     execFileSync(openssl ?? '', ['req', '-x509', ...key, ...made, ...names], { stdio: 'ignore' });
   }

@@ -58,6 +58,7 @@ export class Server {
       server.failure = server.reachability.reason ?? error;
       return undefined;
     });
+    if (isReady === false) await server.outage.probed;
     // A server that refuses the password may take the connection as another user.
     if (isReady === true) server.failure = server.outage.reason;
     else server.failure ??= server.reachability.reason ?? new Error('the connection was closed');

@@ -1,3 +1,4 @@
+import { clusterTls } from '../../store/redis/ioredis/cluster-tls.js';
 import type { Target } from '../connection/target.js';
 import type { Setup } from './check.js';
 import { readSlots } from './cluster-slots.js';
@@ -32,9 +33,13 @@ async function mastersOf(seeds: readonly Server[], timeoutMs: number): Promise<r
     return [node];
   }
   await Promise.all(seeds.map(async (seed) => seed.close()));
+  const tls = clusterTls(
+    node.options.tls,
+    seeds.flatMap(({ options }) => options.host ?? []),
+  );
   return Promise.all(
     [...masters.values()].map(async ({ host, port, first }) =>
-      Server.connect({ ...node.options, host, port }, timeoutMs, first),
+      Server.connect({ ...node.options, host, port, tls }, timeoutMs, first),
     ),
   );
 }

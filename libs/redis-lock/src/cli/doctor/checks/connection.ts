@@ -1,4 +1,5 @@
-import { evictionPolicyOf, whyTooOld } from '../../../store/redis/server/server-info.js';
+import { evictionPolicyOf } from '../../../store/redis/server/server-info.js';
+import { whyTooOld } from '../../../store/redis/server/too-old.js';
 import { durationText } from '../../output/duration-text.js';
 import { DEFAULTS } from '../../../client/options/option-table.js';
 import { fail, pass, skip, warn, type Check } from '../check.js';
@@ -12,13 +13,17 @@ const NODE_MARGIN = 2;
 
 const version: Check = {
   name: 'version',
-  each: async (server) => {
+  each: async (server, { prefix }) => {
     const redis = await server.info('server', 'redis_version');
-    const valkey = await server.info('server', 'valkey_version');
-    const tooOld = whyTooOld(`redis_version:${redis}`);
     if (redis === undefined) return skip('INFO does not report a version');
+    const call = server.call.bind(server);
+    const tooOld = await whyTooOld(`redis_version:${redis}`, { prefix, slot: server.slot, call });
     if (tooOld !== undefined) return fail(tooOld, 'Upgrade it, or use another server for the locks.');
-    return pass(valkey === undefined ? `Redis ${redis}` : `Valkey ${valkey}`);
+    for (const name of ['Valkey', 'Kvrocks']) {
+      const own = await server.info('server', `${name.toLowerCase()}_version`);
+      if (own !== undefined) return pass(`${name} ${own}`);
+    }
+    return pass(`Redis ${redis}`);
   },
 };
 

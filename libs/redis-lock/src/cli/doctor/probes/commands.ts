@@ -41,7 +41,7 @@ export const NEEDED: readonly Needed[] = [
   { name: 'set', args: own('1', 'PX', 5_000) },
   { name: 'get', args: own() },
   { name: 'script|load', args: () => ['return 1'], without: 'scripts are sent in full whenever Redis lacks them' },
-  { name: 'info', args: () => ['server'], without: 'the eviction policy cannot be checked, and locks are not batched' },
+  { name: 'info', args: () => ['server'], without: 'the eviction policy cannot be checked' },
   {
     name: 'pubsub|numsub',
     args: ({ inbox }) => [inbox],

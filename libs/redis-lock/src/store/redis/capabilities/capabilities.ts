@@ -1,3 +1,4 @@
+import { time } from '../../../shared/time.js';
 import { redirectionOf } from '../connection/redirection.js';
 import { tagOf } from '../connection/slots.js';
 import { isCrossSlot, isRefusal } from '../errors/redis-errors.js';
@@ -41,12 +42,22 @@ for i = 1, #KEYS do redis.call('EXISTS', KEYS[i]) end
 return type(redis.pcall('PUBLISH', ARGV[1], '')) == 'table' and 0 or 1
 `;
 
+/** Creates its keys, to expire soon. A server that takes no writes creates none. */
+const WRITE = "for i = 1, #KEYS do redis.pcall('SET', KEYS[i], '', 'PX', 10000) end";
+
+/** Deletes its keys, and returns how many there were. */
+const DELETE = `
+local deleted = 0
+for i = 1, #KEYS do if redis.pcall('DEL', KEYS[i]) == 1 then deleted = deleted + 1 end end
+return deleted
+`;
+
 /** Hash tags whose slots are spread over the whole range. */
 const TAGS = Array.from({ length: 16 }, (_, index) => index.toString(16));
 
 /**
- * Finds out what a server lets scripts do, by trying it. Writes nothing. A single Redis or a Cluster node takes one
- * round trip.
+ * Finds out what a server lets scripts do, by trying it. Leaves nothing behind. A single Redis or a Cluster node
+ * takes one round trip.
  * @throws the error that prevented an answer, such as a broken connection or a slot that is moving.
  */
 export async function probeCapabilities({ prefix, slot, call }: Probed): Promise<Capabilities> {
@@ -61,8 +72,13 @@ export async function probeCapabilities({ prefix, slot, call }: Probed): Promise
   let tokenFloor = 0;
   if (slot === undefined) {
     const spread = TAGS.map((each) => scratchKey(prefix, each));
-    const [published, batches] = await Promise.all([unless(spansSlots, run(...spread)), shareServer(spread, call)]);
-    if (published !== undefined) return { ...assumedCapabilities(false), batches, relays: await relays(published) };
+    const [published, ids] = await Promise.all([unless(spansSlots, run(...spread)), serverIds(spread, call)]);
+    if (published !== undefined) {
+      // A proxy over independent servers routes a script by its first key and checks no others, so it would store most
+      // locks of a batch where nobody else looks for them.
+      const batches = ids.has(undefined) ? await shareData(spread, call) : ids.size === 1;
+      return { ...assumedCapabilities(false), batches, relays: await relays(published) };
+    }
     try {
       await Promise.all(spread.map((each) => call('exists', each)));
       tokenFloor = tokenIn(await unless(isUnreadable, call('get', tokenCounterKey(prefix))));
@@ -76,14 +92,24 @@ export async function probeCapabilities({ prefix, slot, call }: Probed): Promise
   return { perSlot: true, batches: false, greedyTags, tokenFloor, relays: await relays(published ?? (await run(key))) };
 }
 
-/**
- * Whether scripts on these keys all run on one server. A proxy over independent servers routes a script by its first
- * key and checks no others, so it would store most locks of a batch where nobody else looks for them.
- */
-async function shareServer(keys: readonly string[], call: Probed['call']): Promise<boolean> {
+/** The servers that run the scripts on these keys. Undefined stands for one that doesn't tell a script. */
+async function serverIds(keys: readonly string[], call: Probed['call']): Promise<Set<string | undefined>> {
   const infos = keys.map((key) => call('eval', "return redis.call('INFO', 'server')", 1, key).catch(() => ''));
-  const ids = new Set((await Promise.all(infos)).map((info) => /^run_id:(\w+)/m.exec(String(info))?.[1]));
-  return ids.size === 1 && !ids.has(undefined);
+  return new Set((await Promise.all(infos)).map((info) => /^run_id:(\w+)/m.exec(String(info))?.[1]));
+}
+
+/** Whether each key that one script has written is found by a script on that key alone. */
+async function shareData(spread: readonly string[], call: Probed['call']): Promise<boolean> {
+  // Other clients may be probing too.
+  const suffix = time.random().toString(36).slice(2);
+  const keys = spread.map((key) => `${key}:${suffix}`);
+  const run = (lua: string, ...on: string[]): Promise<unknown> =>
+    unless(isRefusal, call('eval', lua, on.length, ...on));
+  await run(WRITE, ...keys);
+  const deleted = await Promise.all(keys.map((key) => run(DELETE, key)));
+  if (deleted.every((count) => count === 1)) return true;
+  await run(DELETE, ...keys);
+  return false;
 }
 
 /** The answer, or undefined after an expected error. */

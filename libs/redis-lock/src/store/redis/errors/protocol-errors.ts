@@ -19,13 +19,17 @@ function textIn(buffer: string): string {
 }
 
 /** Explains an error that was written for authors of parsers or TLS. Returns any other error unchanged. */
-export function explainProtocolError(error: Error & { readonly buffer?: string }): Error {
+export function explainProtocolError(error: Error & { readonly buffer?: string; readonly code?: string }): Error {
   const [, first] = NO_REPLY.exec(error.message) ?? [];
   if (first !== undefined) {
     const words = error.buffer ? textIn(error.buffer) : first;
     const [, other] = OTHERS.find(([begins]) => begins.test(words)) ?? [];
     const speaks = other ? `: it speaks ${other}` : '';
     return new Error(`the server is not Redis${speaks}; check host and port`, { cause: error });
+  }
+  if (error.code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
+    const remedy = 'connect by a name in the certificate, or set "tls.servername" to one';
+    return new Error(`TLS failed: ${error.message.trim()}; ${remedy}`, { cause: error });
   }
   const [, why] = OPENSSL.exec(error.message) ?? [];
   if (why === undefined) return error;

@@ -21,6 +21,9 @@ function lasting(begins: RegExp, means: string, remedy?: string): Answer {
   return { begins, means, remedy, retryable: false, mayHaveRun: true };
 }
 
+/** What twemproxy does with INFO, TIME, SCRIPT, PUBLISH and every other command that it doesn't know. */
+export const CLOSES_ON_INFO = 'it responds to PING but closes the connection on INFO, as twemproxy does';
+
 const NO_CLUSTER = lasting(
   /^ERR This instance has cluster support disabled/,
   'this Redis is not a Cluster',
@@ -89,6 +92,7 @@ const ANSWERS: readonly Answer[] = [
     'the Redis proxy rejects the lock scripts',
     'turn its script check off (see docs/deployment.md)',
   ),
+  lasting(new RegExp(`^${CLOSES_ON_INFO}`), 'this proxy is not supported', 'connect to Redis directly'),
   CROSS_SLOT,
   NO_CLUSTER,
   lasting(/^ERR .*command [`'"]?cluster/i, "this Redis does not report the Cluster's slot map"),
@@ -105,6 +109,8 @@ const REFUSALS: readonly RegExp[] = [
   /^(ERR )?un(known|supported) (sub)?command/i,
   /^ERR command .* not (support|allowed)/i,
   /^ERR no permission/i,
+  // Envoy's reply to a command without arguments that it doesn't know.
+  /^invalid request$/,
 ];
 
 /**
@@ -133,12 +139,17 @@ export function notConnected(key: string, reason: unknown): LockUnavailableError
   return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false });
 }
 
+/** The same if a caller's time ended before the first connection was made, and nothing points to a fault. */
+export function stillConnecting(key: string): LockUnavailableError {
+  return new LockUnavailableError(key, 'the connection to Redis is still being made', { mayHaveRun: false });
+}
+
 /** The same if no node of a Cluster is known. A server that refuses to name them does so until somebody changes it. */
 export function noNode(key: string, reason: Error | undefined): LockUnavailableError {
+  if (!reason) return stillConnecting(key);
   const text = textOf(reason);
   const refusal = isRefusal(reason) || NO_CLUSTER.begins.test(text) ? (answerOf(text) ?? REFUSED) : undefined;
-  const why = reason ? ` (${text})` : '';
-  const what = `${refusal ? explain(refusal) : 'no Cluster node is reachable'}${why}`;
+  const what = `${refusal ? explain(refusal) : 'no Cluster node is reachable'} (${text})`;
   return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false, retryable: !refusal });
 }
 

@@ -1,12 +1,16 @@
 import type { Redis } from 'ioredis';
+import { time } from '../../../shared/time.js';
 import { withTimeout } from '../../../shared/timeout.js';
-import { isHousekeeping } from './redis-errors.js';
-import { isUnanswered, silent } from './unanswered.js';
+import { CLOSES_ON_INFO, isHousekeeping } from './redis-errors.js';
+import { isClosed, isUnanswered, silent } from './unanswered.js';
 
-/** How long to listen, in ms. A server that closes at once has spoken by then; one that is silent stays silent. */
-const LISTENS_MS = 1_000;
+/** How long the probe lasts at most, in ms. */
+const PROBE_MS = 1_000;
 
-/** Connects at once and only once. ioredis 5 sends nothing over such a connection, and ioredis 6 only its HELLO. */
+/** How long it only listens, in ms. A server that turns everybody away has said so by then. */
+const LISTEN_MS = 100;
+
+/** Connects at once and only once, and sends nothing by itself. */
 const MUTE = {
   lazyConnect: false,
   username: undefined,
@@ -22,30 +26,49 @@ const MUTE = {
 /**
  * Finds out why a server refuses connections. A full or protected server tells each new client why, and closes. A
  * client that has already sent several commands often gets a socket error instead of that message. So this connects
- * once more and just listens.
+ * once more and listens, and only then sends commands, one at a time.
  */
 export class RefusalProbe {
-  /** What the server said, or why there was no connection. Undefined if it had nothing to say. */
+  /** What the server said or did, or why there was no connection. Undefined if that shows nothing. */
   readonly heard: Promise<Error | undefined>;
+  /** Whether the server has replied to a command, which rules out a TLS mismatch. */
+  hasReplied = false;
   private readonly redis: Redis;
+  private timer: NodeJS.Timeout | undefined;
 
   constructor(client: Redis) {
     const redis = client.duplicate(MUTE);
     this.redis = redis;
     const heard = new Promise<Error | undefined>((resolve) => {
+      let isAsking = false;
+      let awaitsInfo = false;
+      const ask = async (): Promise<void> => {
+        isAsking = true;
+        const pong = await redis.call('ping').catch((error: unknown) => error);
+        if (pong instanceof Error && !/^(NOAUTH|NOPERM) /.test(pong.message)) {
+          if (pong.name === 'ReplyError') resolve(pong);
+          return;
+        }
+        this.hasReplied = awaitsInfo = true;
+        const info = await redis.call('info', 'replication').catch((error: unknown) => error);
+        awaitsInfo = info instanceof Error && info.name !== 'ReplyError';
+      };
       // ioredis reports an answer that no command asked for as an error of its own.
-      redis.on('error', (error) => isHousekeeping(error) || resolve(error));
-      redis.on('connect', () => redis.stream.once('data', (chunk: Buffer) => resolve(errorIn(chunk))));
-      redis.on('end', () => resolve(undefined));
+      redis.on('error', (error) => isHousekeeping(error) || (isAsking && isClosed(error)) || resolve(error));
+      redis.on('connect', () => {
+        redis.stream.once('data', (chunk: Buffer) => isAsking || resolve(errorIn(chunk)));
+        this.timer = time.setTimeout(() => void ask(), LISTEN_MS);
+      });
+      redis.on('end', () => resolve(awaitsInfo ? new Error(CLOSES_ON_INFO) : undefined));
     });
-    // A server that accepted the connection has nothing to say until it is asked.
     const late = (): Error | undefined => (isUnanswered(redis) ? silent(redis) : undefined);
-    this.heard = withTimeout(heard, LISTENS_MS, () => new Error('Nothing was said'))
+    this.heard = withTimeout(heard, PROBE_MS, () => new Error('Nothing was said'))
       .catch(late)
       .finally(() => this.stop());
   }
 
   stop(): void {
+    time.clearTimeout(this.timer);
     if (this.redis.status !== 'end') this.redis.disconnect();
   }
 }

@@ -15,6 +15,11 @@ export function isUnanswered({ status, stream }: Redis): boolean {
   return status === 'connecting' && Boolean(stream) && !stream.connecting && !stream.destroyed;
 }
 
+/** Whether a socket's error only says that the other end has closed it. */
+export function isClosed({ code }: NodeJS.ErrnoException): boolean {
+  return code === 'EPIPE' || code === 'ECONNRESET';
+}
+
 /** What the current attempt to connect is waiting for. Undefined if there is none. */
 export function whyNotYet(redis: Redis): Error | undefined {
   if (isUnanswered(redis)) return silent(redis);

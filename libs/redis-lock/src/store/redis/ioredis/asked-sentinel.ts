@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import { isHousekeeping } from '../errors/redis-errors.js';
-import { isUnanswered } from '../errors/unanswered.js';
+import { isClosed, isUnanswered } from '../errors/unanswered.js';
 
 /** Why a Sentinel doesn't name the master. */
 export class SentinelError extends Error {
@@ -14,7 +14,7 @@ export class SentinelError extends Error {
 
 /** A Sentinel that ioredis is asking, and why it doesn't answer. */
 export class AskedSentinel {
-  private failure: (Error & { code?: string }) | undefined;
+  private failure: Error | undefined;
 
   constructor(readonly client: Redis) {
     client.on('error', (error) => (this.failure = error));
@@ -35,7 +35,7 @@ export class AskedSentinel {
     if (error.name === 'ReplyError') return this.refuses(error);
     if (error instanceof SentinelError) return error;
     const { failure } = this;
-    const hasClosed = !failure || isHousekeeping(failure) || ['EPIPE', 'ECONNRESET'].includes(failure.code ?? '');
+    const hasClosed = !failure || isHousekeeping(failure) || isClosed(failure);
     return hasClosed ? undefined : this.unreachable(failure);
   }
 

@@ -6,6 +6,8 @@ import { isRedisUrl, optionsIn } from './redis-url.js';
 /** The nodes given at the start, and the options given with them that apply to every node. */
 export interface KnownNodes {
   readonly nodes: { host: string; port: number }[];
+  /** Their hosts as you named them. */
+  readonly hosts: readonly string[];
   readonly common: RedisOptions;
 }
 
@@ -16,8 +18,8 @@ export interface KnownNodes {
  */
 export function knownNodes(given: readonly ClusterNode[]): KnownNodes {
   const common: Record<string, unknown> = {};
-  const nodes = given.map((node) => {
-    const { host = '127.0.0.1', port = 6_379, db = 0, ...others } = optionsOf(node);
+  const all = given.map(optionsOf);
+  const nodes = all.map(({ host = '127.0.0.1', port = 6_379, db = 0, ...others }) => {
     if (Number(db) !== 0) {
       // The first release ignores it, so its locks would be in database 0 and wouldn't exclude ours.
       const remedy = 'Remove it, or on Valkey 9 or later set "db" in "redisOptions"';
@@ -31,7 +33,9 @@ export function knownNodes(given: readonly ClusterNode[]): KnownNodes {
   });
   // Only URLs say explicitly that there is no TLS.
   const { tls, ...rest } = common;
-  return { nodes, common: tls ? { ...rest, tls } : rest };
+  // The options of a URL leave out the default host.
+  const hosts = all.map(({ host = 'localhost' }) => host);
+  return { nodes, hosts, common: tls ? { ...rest, tls } : rest };
 }
 
 function optionsOf(node: ClusterNode): Omit<RedisOptions, 'tls'> & { tls?: unknown } {

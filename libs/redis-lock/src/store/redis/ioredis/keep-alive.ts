@@ -19,7 +19,7 @@ export function keepAlive(redis: Redis, limitMs: number): void {
   const look = (): void => {
     const { stream } = redis;
     // A connection that waits for replicas answers nothing else.
-    const isIdle = stream.bytesRead === read && redis.commandQueue?.peekFront()?.command.name !== 'wait';
+    const isIdle = stream.bytesRead === read && redis.commandQueue?.peekFront?.()?.command?.name !== 'wait';
     read = stream.bytesRead;
     if (!isIdle) return;
     // A refusal is a sign of life too.

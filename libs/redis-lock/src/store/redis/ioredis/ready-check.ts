@@ -7,12 +7,17 @@ type Answered = (error: Error | null | undefined, about?: string) => void;
  * Lets a connection become ready even if its server doesn't answer INFO. ioredis sends INFO first, and drops the
  * connection if the command is unknown. It needs the role, by which it recognizes the master of Sentinels, and gets
  * nothing else: {@link greet} finds out whether the server is still loading its data.
+ * @param onBypassed called if ioredis has checked the connection in another way
  */
-export function easeReadyCheck(redis: Redis): void {
-  const info = async (answered: Answered): Promise<unknown> =>
-    redis.call('info', 'replication', (error, about) => {
+export function easeReadyCheck(redis: Redis, onBypassed?: () => void): void {
+  let wasCalled = false;
+  const info = async (answered: Answered): Promise<unknown> => {
+    wasCalled = true;
+    return redis.call('info', 'replication', (error, about) => {
       if (error && !isRefusal(error)) answered(error);
       else answered(null, /^role:.*$/m.exec(String(about))?.[0] ?? '');
     });
+  };
+  if (typeof redis.info === 'function') redis.once('ready', () => wasCalled || onBypassed?.());
   redis.info = info as unknown as Redis['info'];
 }

@@ -1,11 +1,14 @@
 import { Cluster, Redis, type ClusterNode, type ClusterOptions, type RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { stayAuthenticated } from './authenticate.js';
 import { knownNodes } from './cluster-nodes.js';
+import { clusterTls } from './cluster-tls.js';
 import { hidePassword } from './hide-password.js';
 import { keepAlive } from './keep-alive.js';
 import type { Login } from './login.js';
+import { checkPrivateClusterMembers, checkPrivateMembers, warnOfIoredis } from './private-members.js';
 import { easeReadyCheck } from './ready-check.js';
 import { AttentiveSentinelConnector } from './sentinel-connector.js';
 import { completeSlots } from './slots-answer.js';
@@ -53,6 +56,12 @@ export type RedisConnectionSource = RedisServerSource | RedisClusterSource;
 /** How many command timeouts a server has for its first answer. */
 const READY_AFTER = 2;
 
+/** ioredis 6 would open with HELLO, which some proxies refuse in words that it doesn't know. Locks don't need RESP3. */
+const RESP2: object = { protocol: 2, replyMapping: 'legacy' };
+
+/** For a connection beside one that already warns. */
+const MUTE: Notices = { warn: () => undefined };
+
 function retryDelay(times: number): number {
   return Math.min(1_000, 25 * 2 ** Math.min(times, 10)) * (0.75 + time.random() / 2);
 }
@@ -68,9 +77,11 @@ export function openRedis(
   commandTimeoutMs: number,
   reconnects = true,
   login?: Login,
+  warnings = MUTE,
 ): Redis {
   let left: unknown;
   const ours: RedisOptions = {
+    ...RESP2,
     lazyConnect: true,
     enableOfflineQueue: false,
     enableReadyCheck: true,
@@ -102,7 +113,8 @@ export function openRedis(
     failoverDetector: true,
   };
   const redis = connect(source, ours);
-  easeReadyCheck(redis);
+  checkPrivateMembers(redis, warnings);
+  easeReadyCheck(redis, () => warnOfIoredis(warnings, 'ready check', 'a server without INFO may be unreachable'));
   endIfUnanswered(redis, READY_AFTER * commandTimeoutMs);
   keepAlive(redis, Math.max(READY_AFTER * commandTimeoutMs, TLS_MS));
   redis.on('error', hidePassword);
@@ -120,12 +132,18 @@ export function isCluster(source: unknown): source is RedisClusterSource {
  * Opens an ioredis Cluster of ours, which only finds out the slots. See {@link openRedis} for the options that we set.
  * @throws LockArgumentError
  */
-export function openCluster(source: RedisClusterSource, commandTimeoutMs: number, login?: Login): Cluster {
+export function openCluster(
+  source: RedisClusterSource,
+  commandTimeoutMs: number,
+  login?: Login,
+  warnings = MUTE,
+): Cluster {
   const options: ClusterOptions = source.options ?? {};
-  const { nodes, common } = knownNodes(nodesOf(source));
+  const { nodes, hosts, common } = knownNodes(nodesOf(source));
   const redisOptions = { ...options.redisOptions, ...common };
   // TLS in the options says more than TLS in a URL.
-  if (options.redisOptions?.tls) redisOptions.tls = options.redisOptions.tls;
+  const tls = clusterTls(options.redisOptions?.tls || common.tls, hosts);
+  if (tls) redisOptions.tls = tls;
   const ours: ClusterOptions = {
     lazyConnect: false,
     enableOfflineQueue: false,
@@ -142,6 +160,7 @@ export function openCluster(source: RedisClusterSource, commandTimeoutMs: number
     dnsLookup: lookupBy(options.dnsLookup),
     redisOptions: {
       ...redisOptions,
+      ...RESP2,
       lazyConnect: true,
       disableClientInfo: true,
       keyPrefix: '',
@@ -153,7 +172,10 @@ export function openCluster(source: RedisClusterSource, commandTimeoutMs: number
   const cluster = isClusterClient(source)
     ? (source.duplicate(nodes as never[], ours) as Cluster)
     : new Cluster(nodes, { ...options, ...ours });
-  completeSlots(cluster, login);
+  checkPrivateClusterMembers(cluster, warnings);
+  completeSlots(cluster, login, () =>
+    warnOfIoredis(warnings, 'request for the slots', 'a changed password or a node without an address stops all locks'),
+  );
   return cluster;
 }
 

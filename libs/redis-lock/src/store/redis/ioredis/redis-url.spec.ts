@@ -46,6 +46,7 @@ describe('Nodes of a Cluster', () => {
   test('what one URL says is true of all nodes', () => {
     const nodes = ['rediss://locks:secret@a:7000/0', 'rediss://b:7001', 'rediss://c?family=6'];
     expect(knownNodes(nodes)).toEqual({
+      hosts: ['a', 'b', 'c'],
       nodes: [
         { host: 'a', port: 7000 },
         { host: 'b', port: 7001 },
@@ -57,6 +58,7 @@ describe('Nodes of a Cluster', () => {
 
   test('addresses say where they are, and nothing else', () => {
     expect(knownNodes([{ host: 'a', port: 7000 }, 'b:7001', 7002, 'redis://c'])).toEqual({
+      hosts: ['a', 'b', 'localhost', 'c'],
       nodes: [
         { host: 'a', port: 7000 },
         { host: 'b', port: 7001 },

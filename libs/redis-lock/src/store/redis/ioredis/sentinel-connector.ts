@@ -111,6 +111,14 @@ export function onceEachSentinel(warnings: Notices): (away: SentinelError) => vo
   };
 }
 
+/** Whether ioredis has the private members that a client's {@link AttentiveSentinelConnector}, if any, builds on. */
+export function fitsSentinelConnector(redis: Redis): boolean {
+  const { connector } = redis as unknown as { connector: unknown };
+  if (!(connector instanceof AttentiveSentinelConnector)) return true;
+  const overridden = ['resolve', 'connectToSentinel'].every((name) => name in Base.prototype);
+  return overridden && typeof connector.connecting === 'boolean' && typeof connector.options === 'object';
+}
+
 /** See {@link AttentiveSentinelConnector.whyNotYet}. */
 export function whyNoMasterYet(redis: Redis): Error | undefined {
   const { connector } = redis as unknown as { connector: unknown };

@@ -15,8 +15,11 @@ type Answered = (error: Error | null, ranges?: Range[]) => void;
  *   has no host, which means the node that was asked (see CLUSTER SLOTS in the Redis documentation).
  * - Something that isn't Redis may answer. ioredis then only says that the connection was closed.
  * - The password may have changed.
+ * @param onBypassed called if ioredis has read the slots in another way
  */
-export function completeSlots(cluster: Cluster, login?: Login): void {
+export function completeSlots(cluster: Cluster, login?: Login, onBypassed?: () => void): void {
+  let wasCalled = false;
+  cluster.once('refresh', () => wasCalled || onBypassed?.());
   cluster.on('+node', (node: Redis) => {
     if (login) authenticate(node, async () => login.recent());
     const duplicate = node.duplicate.bind(node);
@@ -32,6 +35,7 @@ export function completeSlots(cluster: Cluster, login?: Login): void {
       });
       const ask = asking.cluster.bind(asking) as (subcommand: 'SLOTS', answered: Answered) => Promise<unknown>;
       const askForSlots = (subcommand: 'SLOTS', answered: Answered): void => {
+        wasCalled = true;
         const complete: Answered = (error, ranges) =>
           answered(
             error && (stranger ?? error),

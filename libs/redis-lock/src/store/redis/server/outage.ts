@@ -12,10 +12,15 @@ export interface OutageOptions {
   readonly ends: string;
 }
 
+/** All that is certain of a server that has left a connection unanswered. */
+const NO_RESPONSE = 'a connection got no response';
+
 /** Why a server or a Cluster is out of reach. Callers can ask for the reason, and each outage is logged once. */
 export class Outage {
   /** The reason as far as is known. Undefined while the server can be reached. */
   reason: Error | undefined;
+  /** Resolves once {@link hear} has found out what it can. */
+  probed: Promise<void> | undefined;
   private told = false;
   private probe: RefusalProbe | undefined;
   private stopped = false;
@@ -39,18 +44,18 @@ export class Outage {
   }
 
   /**
-   * Listens to what the server says to a client that stays silent; only then is the reason known.
-   * @param guess the reason if the server says nothing, and what callers are told until then
+   * Probes the server; only then is the reason known.
+   * @param guess the reason if the server says nothing to the probe either
    */
   hear(client: Redis, guess: Error | undefined): void {
-    this.reason ??= guess;
+    if (guess) this.reason ??= new Error(NO_RESPONSE);
     if (this.probe || this.stopped) return;
     const probe = runOutsideContext(() => new RefusalProbe(client));
     this.probe = probe;
-    void probe.heard.then((heard) => {
+    this.probed = probe.heard.then((heard) => {
       if (this.probe !== probe) return;
       this.probe = undefined;
-      const reason = heard ?? guess;
+      const reason = heard ?? (guess && probe.hasReplied ? new Error(NO_RESPONSE) : guess);
       if (reason) this.is(reason);
     });
   }

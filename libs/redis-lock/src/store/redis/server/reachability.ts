@@ -2,10 +2,7 @@ import type { Redis } from 'ioredis';
 import { isAboutDatabase, isHousekeeping } from '../errors/redis-errors.js';
 import type { Outage } from './outage.js';
 import { whyNoMasterYet } from '../ioredis/sentinel-connector.js';
-import { closesUnanswered, whyNotYet } from '../errors/unanswered.js';
-
-/** The codes of a socket that the other end has closed. */
-const CLOSED = ['EPIPE', 'ECONNRESET'];
+import { closesUnanswered, isClosed, whyNotYet } from '../errors/unanswered.js';
 
 /** Finds out why a connection fails or breaks. What the server said counts more than what the socket reported. */
 export class Reachability {
@@ -27,12 +24,12 @@ export class Reachability {
     return this.outage.reason ?? whyNoMasterYet(this.redis) ?? whyNotYet(this.redis);
   }
 
-  private failed(error: Error & { code?: string }): void {
+  private failed(error: Error): void {
     if (isAboutDatabase(error)) return;
     if (error.message.startsWith('All sentinels are unreachable')) return this.noMaster(error);
     if (this.attempt === 'explained' || isHousekeeping(error)) return;
     // A 'close' event follows.
-    if (this.attempt === 'runs' && CLOSED.includes(error.code ?? '')) return;
+    if (this.attempt === 'runs' && isClosed(error)) return;
     this.attempt = 'explained';
     this.outage.is(error);
   }

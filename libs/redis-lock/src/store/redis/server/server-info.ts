@@ -1,16 +1,13 @@
 /** The oldest version in which the scripts' `SET … GET` works. */
 const NEEDED = { major: 6, minor: 2 };
 
-/**
- * Why a server is too old for the scripts, according to INFO. Undefined if it isn't, or doesn't say. Other servers that
- * speak the Redis protocol name the Redis version that they resemble.
- */
-export function whyTooOld(info: string): string | undefined {
+/** The Redis version in INFO, if it's older than the scripts need. */
+export function olderVersionIn(info: string): string | undefined {
   const [, version, major, minor] = /^redis_version:((\d+)\.(\d+)\S*)/m.exec(info) ?? [];
   if (version === undefined) return undefined;
   if (Number(major) > NEEDED.major || (Number(major) === NEEDED.major && Number(minor) >= NEEDED.minor))
     return undefined;
-  return `Redis ${version} is too old: ${NEEDED.major}.${NEEDED.minor} or later is needed`;
+  return version;
 }
 
 /** Whether `min-replicas-to-write` is set, according to INFO, on a Redis that doesn't apply it to scripts. */

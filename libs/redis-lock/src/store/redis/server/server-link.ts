@@ -3,16 +3,17 @@ import type { Notices } from '../../../shared/warnings.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { ScriptAdapter, type ScriptAdapterOptions } from '../capabilities/script-adapter.js';
+import type { Probed } from '../capabilities/capabilities.js';
 import { greet, type Ack, type Greeting } from './greeting.js';
 import type { ObservedCommands } from './observed-commands.js';
 import { onceEach } from './once-each.js';
 import { Outage } from './outage.js';
 import { Reachability } from './reachability.js';
-import { isAboutDatabase, notConnected, wrongDatabase } from '../errors/redis-errors.js';
+import { isAboutDatabase, notConnected, stillConnecting, wrongDatabase } from '../errors/redis-errors.js';
 import type { Login } from '../ioredis/login.js';
 import { closeRedis, openRedis, type RedisServerSource } from '../ioredis/redis-options.js';
 import { ServerClock } from './server-clock.js';
-import { whyTooOld } from './server-info.js';
+import { whyTooOld } from './too-old.js';
 import { onceEachSentinel, SENTINEL_AWAY } from '../ioredis/sentinel-connector.js';
 import { warnOf } from './server-warnings.js';
 import { time } from '../../../shared/time.js';
@@ -25,6 +26,9 @@ const LOADING_MS = 100;
 
 /** Stop waiting for the connection a little early, so that a caller with the same time limit still hears the reason. */
 export const PATIENCE = 0.98;
+
+/** The part of the command timeout that a caller must have waited before a slow connection counts as a fault. */
+const OVERDUE = 0.5;
 
 export interface ServerLinkOptions extends Pick<ScriptAdapterOptions, 'prefix' | 'ownSlot'> {
   readonly source: RedisServerSource;
@@ -73,13 +77,9 @@ export class ServerLink {
     this.own = onceEach(warnings);
     const until = isOneOfMany ? '' : ', so locks cannot be acquired until it is back';
     this.outage = new Outage({ warnings, begins: `Redis is unreachable${until}`, ends: 'Redis is back.' });
-    this.redis = openRedis(source, commandTimeoutMs, true, options.login);
+    this.redis = openRedis(source, commandTimeoutMs, true, options.login, options.common ?? this.own);
     this.reachability = new Reachability(this.redis, this.outage);
-    this.adapter = new ScriptAdapter({
-      ...options,
-      warnings: options.common ?? this.own,
-      call: (command, ...args) => this.inTime(this.redis.call(command, ...args), 2 * commandTimeoutMs),
-    });
+    this.adapter = new ScriptAdapter({ ...options, warnings: options.common ?? this.own, call: this.call });
     this.redis.on('connecting', () => (this.unfit = undefined));
     this.redis.on('error', (error) => isAboutDatabase(error) && (this.unfit = wrongDatabase(error)));
     this.redis.on(SENTINEL_AWAY, onceEachSentinel(warnings));
@@ -110,9 +110,7 @@ export class ServerLink {
    */
   async untilReady(name: string, withinMs: number): Promise<void> {
     if (this.prepared) return;
-    const isReady = await withTimeout(this.ready, PATIENCE * withinMs, () =>
-      notConnected(name, this.options.login?.whyNotYet ?? this.reachability.reason),
-    );
+    const isReady = await withTimeout(this.ready, PATIENCE * withinMs, () => this.notReady(name, withinMs));
     if (isReady) return;
     const what = this.retired ? 'the node has left the Cluster' : 'the client was closed';
     throw new LockUnavailableError(name, what, { mayHaveRun: false, retryable: this.retired });
@@ -137,6 +135,17 @@ export class ServerLink {
     await closeRedis(this.redis, this.options.commandTimeoutMs);
   }
 
+  private readonly call: Probed['call'] = (command, ...args) =>
+    this.inTime(this.redis.call(command, ...args), 2 * this.options.commandTimeoutMs);
+
+  /** A healthy server needs a moment too, so a short wait says nothing about it. */
+  private notReady(name: string, waitedMs: number): LockUnavailableError {
+    const { login, commandTimeoutMs } = this.options;
+    const isOverdue = waitedMs >= OVERDUE * commandTimeoutMs;
+    const reason = login?.whyNotYet ?? (isOverdue ? this.reachability.reason : this.outage.reason);
+    return reason || this.generation > 0 ? notConnected(name, reason) : stillConnecting(name);
+  }
+
   private whenPrepared(): Promise<boolean> {
     return new Promise((resolve) => (this.becomeReady = resolve));
   }
@@ -147,7 +156,7 @@ export class ServerLink {
     const isOver = (): boolean => this.redis.status !== 'ready' || this.redis.stream !== stream;
     const greeting = await this.greeted(isOver).catch((error: Error) => void stream.destroy(error));
     if (!greeting || isOver()) return;
-    this.unfit ??= whyTooOld(greeting.info);
+    this.unfit ??= greeting.tooOld;
     this.outage.over();
     this.prepared = true;
     this.becomeReady(true);
@@ -159,8 +168,8 @@ export class ServerLink {
   }
 
   /** What the server says once it has loaded its data. Until then, we ask with one script. */
-  private async greeted(isOver: () => boolean): Promise<Greeting | undefined> {
-    const { scripts } = this.options;
+  private async greeted(isOver: () => boolean): Promise<(Greeting & { tooOld: string | undefined }) | undefined> {
+    const { scripts, prefix = 'lock', ownSlot } = this.options;
     let greeting = await this.greet(scripts);
     while (greeting.isLoading) {
       this.outage.is(new Error('LOADING Redis is loading the dataset in memory'));
@@ -169,7 +178,7 @@ export class ServerLink {
       greeting = await this.greet(scripts.slice(0, 1));
       if (!greeting.isLoading) greeting = await this.greet(scripts);
     }
-    return greeting;
+    return { ...greeting, tooOld: await whyTooOld(greeting.info, { prefix, slot: ownSlot?.(), call: this.call }) };
   }
 
   private async greet(scripts: ServerLinkOptions['scripts']): Promise<Greeting> {

@@ -1,0 +1,23 @@
+import { isIP } from 'node:net';
+import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
+
+/**
+ * The TLS options for the nodes of a Cluster. A service such as Azure Managed Redis lists its nodes by IP address, but
+ * its certificate has only the host name that you connect to. So a node at an IP address may present a certificate for
+ * one of the given hosts instead. Options that already say how to identify a server stay as they are.
+ */
+export function clusterTls(
+  tls: ConnectionOptions | undefined,
+  hosts: readonly string[],
+): ConnectionOptions | undefined {
+  if (!tls || tls.servername || tls.checkServerIdentity) return tls;
+  const names = hosts.filter((host) => !isIP(host));
+  return {
+    ...tls,
+    checkServerIdentity: (host, certificate) => {
+      const mismatch = checkServerIdentity(host, certificate);
+      if (!mismatch || !isIP(host)) return mismatch;
+      return names.some((name) => !checkServerIdentity(name, certificate)) ? undefined : mismatch;
+    },
+  };
+}

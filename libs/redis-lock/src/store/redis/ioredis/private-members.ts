@@ -1,0 +1,88 @@
+import type { Cluster, Redis } from 'ioredis';
+import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
+import type { Notices } from '../../../shared/warnings.js';
+import { fitsSentinelConnector } from './sentinel-connector.js';
+
+/** A member that ioredis doesn't document, and how to tell that it's still there. */
+interface PrivateMember<Client> {
+  readonly member: string;
+  readonly consequence: string;
+  readonly fits: (client: Client) => boolean;
+}
+
+const NO_LOGIN = 'a password from "credentials" or a changed one is not used';
+
+/** ioredis sets these in its constructor. */
+const FROM_THE_START: readonly PrivateMember<Redis>[] = [
+  {
+    member: 'Redis.connector',
+    consequence: NO_LOGIN,
+    fits: (redis) => has(Reflect.get(redis, 'connector'), { connect: 'function', disconnect: 'function' }),
+  },
+  {
+    member: 'SentinelConnector',
+    consequence: 'a Sentinel that hangs can keep the master from being found',
+    fits: fitsSentinelConnector,
+  },
+];
+
+const ONCE_CONNECTED: readonly PrivateMember<Redis>[] = [
+  {
+    member: 'Redis.stream',
+    consequence: 'a dead connection is not replaced',
+    fits: ({ stream }) => has(stream, { bytesRead: 'number', destroy: 'function', cork: 'function' }),
+  },
+  {
+    member: 'Redis.condition',
+    consequence: `${NO_LOGIN}, and idle subscriptions are not checked`,
+    fits: ({ condition }) => ['auth', 'subscriber'].every((name) => name in Object(condition)),
+  },
+  {
+    member: 'Redis.commandQueue',
+    consequence: 'a long wait for replicas can be taken for a dead connection',
+    fits: ({ commandQueue }) => has(commandQueue, { peekFront: 'function' }),
+  },
+];
+
+const OF_A_CLUSTER: readonly PrivateMember<Cluster>[] = [
+  {
+    member: 'Cluster.startupNodes',
+    consequence: "TLS and the password in the URLs of your own Cluster client don't apply to its other nodes",
+    fits: (cluster) => Array.isArray(Reflect.get(cluster, 'startupNodes')),
+  },
+  {
+    member: 'Cluster.refreshSlotsCache',
+    consequence: 'locks fail in a Cluster',
+    fits: (cluster) => has(cluster, { refreshSlotsCache: 'function' }),
+  },
+];
+
+/** Warns of each private member that a new connection lacks. */
+export function checkPrivateMembers(redis: Redis, warnings: Notices): void {
+  // A stand-in for ioredis has only what the library calls.
+  if (!has(redis, { pipeline: 'function' })) return;
+  check(redis, FROM_THE_START, warnings);
+  redis.once('connect', () => check(redis, ONCE_CONNECTED, warnings));
+  redis.on('error', (error) => {
+    if (error.name !== 'ReplyError' || 'command' in error) return;
+    warnOfIoredis(warnings, 'ReplyError.command', 'locks are taken in database 0 if Redis refuses yours');
+  });
+}
+
+/** The same for a Cluster. */
+export function checkPrivateClusterMembers(cluster: Cluster, warnings: Notices): void {
+  check(cluster, OF_A_CLUSTER, warnings);
+}
+
+/** See {@link warnOfChangedDependency}. */
+export function warnOfIoredis(warnings: Notices, member: string, consequence: string): void {
+  warnOfChangedDependency(warnings, { dependency: 'ioredis', member, consequence });
+}
+
+function check<Client>(client: Client, members: readonly PrivateMember<Client>[], warnings: Notices): void {
+  for (const { member, consequence, fits } of members) if (!fits(client)) warnOfIoredis(warnings, member, consequence);
+}
+
+function has(owner: unknown, types: Readonly<Record<string, string>>): boolean {
+  return Object.entries(types).every(([name, type]) => typeof Reflect.get(Object(owner), name) === type);
+}

@@ -1,0 +1,23 @@
+import type { Probed } from '../capabilities/capabilities.js';
+import { tagOf } from '../connection/slots.js';
+import { scratchKey } from '../physical-key.js';
+import { olderVersionIn } from './server-info.js';
+
+/** The newest thing that the scripts need. It writes nothing, and returns its error or ''. */
+const TRIAL = `
+local reply = redis.pcall('SET', KEYS[1], '', 'XX', 'KEEPTTL', 'GET')
+return type(reply) == 'table' and reply.err or ''
+`;
+
+/**
+ * Why a server is too old for the scripts, or undefined if it isn't. The version in INFO only raises the question:
+ * Kvrocks, for one, calls itself Redis 4.0.0 and runs them all.
+ */
+export async function whyTooOld(info: string, { prefix, slot, call }: Probed): Promise<string | undefined> {
+  const version = olderVersionIn(info);
+  if (version === undefined) return undefined;
+  const error = await call('eval', TRIAL, 1, scratchKey(prefix, tagOf(slot ?? 0))).catch(String);
+  // A replica refuses the command before it reads the arguments.
+  const mayRunScripts = error === '' || /READONLY/.test(String(error));
+  return mayRunScripts ? undefined : `Redis ${version} is too old: 6.2 or later is needed`;
+}

@@ -1,0 +1,76 @@
+import { readFileSync } from 'node:fs';
+import type { ConnectionOptions, PeerCertificate } from 'node:tls';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { Cluster } from 'ioredis';
+import { clusterTls } from '../../../../libs/redis-lock/src/store/redis/ioredis/cluster-tls.js';
+import { freePort } from '../../../../scripts/lib/servers.mjs';
+import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
+import { examine } from '../../../cli/support/cli.js';
+import { ClientFixture } from '../../../support/client-fixture.js';
+import { rejection } from '../../../support/outcomes.js';
+import { PATIENT } from '../../../support/redis.js';
+import { waitFor } from '../../../support/wait-for.js';
+import { Certificate, describeWithTls } from './certificate.js';
+
+describeWithTls('A Cluster whose slots name an IP address that its certificate lacks, as on Azure', () => {
+  const fixture = ClientFixture.of(() => ({ commandTimeout: PATIENT }));
+  let certificate: Certificate;
+  let cluster: Awaited<ReturnType<typeof startCluster>>;
+  let port: number;
+
+  beforeAll(async () => {
+    certificate = new Certificate('DNS:localhost');
+    port = await freePort(10_000);
+    const args = [...certificate.serverArgs(port), '--tls-cluster', 'yes', '--cluster-announce-ip', '127.0.0.1'];
+    cluster = await startCluster({ masters: 1, replicasPerMaster: 0, args });
+  });
+  afterAll(async () => {
+    await cluster.stop();
+    certificate.remove();
+  });
+
+  const trusting = () => ({ redisOptions: { family: 4, tls: { ca: readFileSync(certificate.file) } } });
+
+  test.each([
+    ['a URL', () => ({ cluster: [`rediss://localhost:${port}`], options: trusting() })],
+    ['your own client', () => new Cluster([{ host: 'localhost', port }], { ...trusting(), lazyConnect: true })],
+  ])('grants locks when it is given by name in %s', async (_, connection) => {
+    const client = fixture.client({ connection: connection() });
+    expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
+    expect(fixture.warnings).toEqual([]);
+  });
+
+  test('passes the doctor', async () => {
+    const { all } = await examine(['--cluster', `localhost:${port}`, '--tls-ca', certificate.file, '--timeout', '15s']);
+    expect(all.filter((line) => line.startsWith('FAIL'))).toEqual([]);
+    expect(all).toContain('PASS slots: All are served');
+  });
+
+  test.each([
+    ['by its address', '127.0.0.1', trusting, /does not match certificate.*"tls.servername"/],
+    ['without trust in its issuer', 'localhost', () => ({}), /self.signed certificate/],
+  ])('is refused when it is given %s', async (_, host, options, reason) => {
+    const client = fixture.client({ connection: { cluster: [`rediss://${host}:${port}`], options: options() } });
+    expect(await waitFor(() => fixture.warnings[0])).toMatch(reason);
+    expect(await rejection(client.acquire('order', { wait: 100 }))).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+  });
+});
+
+describe('The certificate of a node in a Cluster that was given as shop.example', () => {
+  test.each([
+    ['10.0.0.1', 'DNS:shop.example', true],
+    ['10.0.0.1', 'IP Address:10.0.0.1', true],
+    ['10.0.0.1', 'DNS:other.example', false],
+    ['10.0.0.1', 'IP Address:10.0.0.2', false],
+    ['node.example', 'DNS:node.example', true],
+    ['node.example', 'DNS:shop.example', false],
+  ])('at %s, for %s: accepted is %s', (host, subjectaltname, isAccepted) => {
+    const check = clusterTls({}, ['shop.example', '10.0.0.2'])?.checkServerIdentity;
+    expect(check?.(host, { subject: {}, subjectaltname } as PeerCertificate) === undefined).toBe(isAccepted);
+  });
+
+  test.each<ConnectionOptions>([{ servername: 'own.example' }, { checkServerIdentity: () => undefined }])(
+    'is checked as your options say: %j',
+    (tls) => expect(clusterTls(tls, ['shop.example'])).toBe(tls),
+  );
+});
