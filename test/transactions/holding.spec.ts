@@ -271,7 +271,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       });
 
       test('are only a possible cause while the pool has room', async () => {
-        const { source, locks } = await node({ holdsLocks: false, lock: { wait: 50 } });
+        const { source, locks } = await node({ holdsLocks: false, lock: { wait: 1_000 } });
         await fixture.lockElsewhere('invoice');
         const waiting = source.transaction(async () => locks.run(['invoice', 'other'], () => 1));
         await expect(waiting).rejects.toThrow(/1 waiter is inside a transaction.*Or raise "wait"/);

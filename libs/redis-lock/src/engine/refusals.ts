@@ -8,6 +8,9 @@ import type { PoolWaiters } from './pool-waiters.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { LockRequest } from './waiting/request.js';
 
+/** A healthy Redis can take this long to receive a command, in ms. */
+const HEALTHY_MS = 250;
+
 /** Used while nobody knows who holds the key. */
 const AHEAD = 'another caller in this process is acquiring it';
 
@@ -57,7 +60,11 @@ export function refusalOf(
 export function lateIn(queue: KeyQueue, request: LockRequest, waitedMs: number, pool: PoolWaiters): LockError {
   const unreachable = queue.unreachableFor(request);
   const holder = queue.holderFor(request);
-  if (!holder || unreachable) return unanswered(request.key.text, waitedMs, unreachable?.cause);
+  if (!holder || unreachable) {
+    const known = unreachable?.cause instanceof LockUnavailableError ? unreachable.cause : undefined;
+    const premature = !unreachable || known?.premature || (known?.late && request.settings.waitMs < HEALTHY_MS);
+    return unanswered(request.key.text, waitedMs, unreachable?.cause, premature);
+  }
   const cause = pool.explain(request.key);
   const likeliest = cause?.isCertain ? cause : (keptByTransaction(queue.hold) ?? cause);
   return timedOut(request, request.around?.() ?? [], waitedMs, holder, queue.waitingFor(request), likeliest);
@@ -103,8 +110,8 @@ export function timedOut(
   return new LockTimeoutError(key.text, waitedMs, holder, waiting, holding, together, likelyCause);
 }
 
-export function unanswered(key: string, waitedMs: number, cause?: unknown): LockUnavailableError {
+export function unanswered(key: string, waitedMs: number, cause?: unknown, premature = false): LockUnavailableError {
   const why = cause instanceof LockUnavailableError ? `; ${cause.what}` : '';
   const what = `Redis did not grant or refuse the lock within ${Math.round(waitedMs)} ms${why}`;
-  return new LockUnavailableError(key, what, { cause });
+  return new LockUnavailableError(key, what, { cause, premature });
 }

@@ -153,6 +153,11 @@ export class LockUnavailableError extends LockError {
    * @internal
    */
   readonly recovering: boolean;
+  /**
+   * Whether the caller's time ended before anything pointed to a fault.
+   * @internal
+   */
+  readonly premature: boolean;
   /** How many replicas confirmed the lock, if too few did. The lock has then been released. */
   readonly acknowledged: number | undefined;
 
@@ -167,18 +172,19 @@ export class LockUnavailableError extends LockError {
       late?: boolean;
       /** @internal */
       recovering?: boolean;
+      /** @internal */
+      premature?: boolean;
       acknowledged?: number;
     } = {},
   ) {
-    const hint =
-      options.retryable === false
-        ? 'Retrying will not help until this is fixed.'
-        : 'Check Redis and the network, then retry.';
+    const retry = options.premature ? 'Allow more time, or retry.' : 'Check Redis and the network, then retry.';
+    const hint = options.retryable === false ? 'Retrying will not help until this is fixed.' : retry;
     super(`Lock "${key}": ${what}. ${hint}`, key, options);
     this.retryable = options.retryable ?? true;
     this.mayHaveRun = options.mayHaveRun ?? true;
     this.late = options.late ?? false;
     this.recovering = options.recovering ?? false;
+    this.premature = options.premature ?? false;
     this.acknowledged = options.acknowledged;
   }
 }

@@ -132,7 +132,8 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     const client = fixture.client({ ...optionsAt(proxy.port), commandTimeout: '30s' });
     const error = await rejection(client.acquire('order', { wait: 1_000 }));
     expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
-    expect(String(error)).not.toMatch(/TLS|unreachable|respond/);
+    expect(String(error)).toContain('. Allow more time, or retry.');
+    expect(String(error)).not.toMatch(/TLS|reachable|respond|Check Redis/);
     expect(fixture.warnings).toEqual([]);
   });
 
@@ -143,6 +144,13 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     fixture.closeLater(async () => store.close());
     const acquiring = store.acquire({ key: 'order', member: 'a#1', leaseMs: 60_000, withinMs: 50 });
     expect(await rejection(acquiring)).toMatchObject({ what: 'the connection to Redis is still being made' });
+  });
+
+  test.each([1, 2, 5])('the first call to a healthy Redis has wait: %d → no blame', async (wait) => {
+    const client = fixture.client({ commandTimeout: '30s' });
+    const outcome = await client.run('order', () => 'served', { wait }).catch(String);
+    expect(outcome).toMatch(/^served$|\. Allow more time, or retry\.$/);
+    expect(outcome).not.toMatch(/TLS|unreachable/);
   });
 
   test('nobody takes the connection → says where nobody answers', async () => {

@@ -110,6 +110,7 @@ export class Nodes {
   }
 
   private tooFewReady(name: string, cause: unknown): LockUnavailableError {
+    if (cause instanceof LockUnavailableError && cause.premature) return cause;
     const ready = this.all.filter(({ isReady }) => isReady).length;
     const why = cause instanceof LockUnavailableError ? ` (${cause.what})` : '';
     const what = `only ${ready} of ${this.all.length} nodes are reachable, ${this.majority} are needed${why}`;

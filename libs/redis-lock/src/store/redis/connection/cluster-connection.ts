@@ -58,7 +58,7 @@ export class ClusterConnection implements Servers {
       begins: 'The Cluster is unreachable, so locks cannot be acquired until it is back',
       ends: 'The Cluster is back.',
     });
-    this.cluster = openCluster(source, commandTimeoutMs, options.login);
+    this.cluster = openCluster(source, commandTimeoutMs, options.login, warnings);
     this.cluster.on('refresh', () => this.learn());
     this.cluster.on('error', (error: ClusterError) => this.explain(error));
     this.refreshing = time.setInterval(() => this.refresh(), SLOTS_REFRESH_MS).unref();

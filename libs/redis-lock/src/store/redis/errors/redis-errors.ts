@@ -141,7 +141,10 @@ export function notConnected(key: string, reason: unknown): LockUnavailableError
 
 /** The same if a caller's time ended before the first connection was made, and nothing points to a fault. */
 export function stillConnecting(key: string): LockUnavailableError {
-  return new LockUnavailableError(key, 'the connection to Redis is still being made', { mayHaveRun: false });
+  return new LockUnavailableError(key, 'the connection to Redis is still being made', {
+    mayHaveRun: false,
+    premature: true,
+  });
 }
 
 /** The same if no node of a Cluster is known. A server that refuses to name them does so until somebody changes it. */

@@ -1,0 +1,24 @@
+import { expect, test } from '@jest/globals';
+import { appRows } from '../../scripts/matrix/rows.mjs';
+import { pages, readPage } from './pages.js';
+
+test.each(['@nestjs/schedule', '@nestjs/terminus', '@nestjs/config'])(
+  'the manual names the version of %s that the matrix tests on each Nest',
+  (name) => {
+    const tested = appRows.flatMap((row) => {
+      const packages: Partial<Record<string, string>> = row.packages;
+      const [own, nest] = [packages[name], packages['@nestjs/core']].map((version) => version?.split('.')[0]);
+      return own === undefined ? [] : `${own} (Nest ${nest})`;
+    });
+    for (const page of ['docs/getting-started.md', 'docs/zh/getting-started.md']) {
+      const row = readPage(page)
+        .split('\n')
+        .find((line) => line.startsWith(`| \`${name}\``));
+      expect(row).toContain([...new Set(tested)].join(', '));
+    }
+  },
+);
+
+test.each(pages)("%s installs none of Nest's packages without a version", (page) => {
+  expect(readPage(page).match(/(install|add|npm i|安装)\s*`?@nestjs\/[\w-]+(?![\w@-])/giu)).toBeNull();
+});
