@@ -7,7 +7,7 @@ import { Violation } from '../ledger.mjs';
  * @property {number} attempt the highest that began with a valid lease
  * @property {Set<number>} returned the attempts whose work returned
  * @property {string} [completed] the run that Redis has recorded as successful
- * @property {'missed' | 'exhausted'} [reported]
+ * @property {'missed' | 'exhausted' | 'paused'} [reported]
  */
 
 /** Judges what becomes of each tick, from the runs, the events, and every record that Redis stores. */
@@ -56,6 +56,10 @@ export class TickLedger {
   stored(record) {
     const { period } = this.task;
     if (record.since && !this.record?.since) this.first = (Math.floor(record.since / period) + 1) * period;
+    // A resume by a clock that is behind can shorten a pause after the record has passed its ticks.
+    for (let tick = record.tick; tick > (this.record?.tick ?? 0) && tick >= this.first; tick -= period) {
+      if (this.isPaused(tick)) this.of(tick).reported ??= 'paused';
+    }
     this.record = record;
     for (const { tick, attempt = 0, at, ms, failed, by } of record.runs) {
       if (tick === undefined || ms === undefined || failed) continue;

@@ -34,6 +34,12 @@ describe('attempts', () => {
     },
   );
 
+  test('a run that stops its job and throws is retried', async () => {
+    const { job } = nodes.start({ attempts: 2, work: async () => Promise.resolve(job.stop()).then(fail) });
+    await nodes.until(MINUTE);
+    expect(nodes.problems).toMatchObject([{ kind: 'exhausted', tick: TICK, attempt: 2 }]);
+  });
+
   test('the count survives crashes, and a stale node marks nothing as done', async () => {
     const gate = deferred();
     const all = [1, 2, 3].map(() => {

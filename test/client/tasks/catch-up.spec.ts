@@ -83,7 +83,7 @@ describe('catchUp', () => {
 
   test.each<[string, () => unknown]>([
     ['another expression', () => nodes.start({ catchUp, cronTime: '1 * * * *' })],
-    ['another time zone', () => nodes.start({ catchUp, timeZone: 'Europe/Paris' })],
+    ['another time zone', () => nodes.start({ catchUp, timeZone: 'Asia/Kolkata' })],
     ['a stopped job', () => nodes.start({ catchUp }).job.stop()],
     ['a lost record', () => Object.assign(nodes, { store: new MemoryLockStore() }).start({ catchUp })],
   ])('a restart with %s catches up nothing', async (_, restart) => {
@@ -113,14 +113,45 @@ describe('catchUp', () => {
     expect([nodes.runs, nodes.problems]).toEqual([[], []]);
   });
 
-  test('a job that is still stopped after a restart owes nothing when it is started', async () => {
-    await downUntil(5 * MINUTE);
+  test.each([
+    ['after the tick, and is still stopped', MINUTE, true],
+    ['before the tick, and is still stopped', -10_000, true],
+    ['after the tick, and is started again', MINUTE, false],
+  ])('a stopped job whose node restarts %s, owes nothing', async (_, downAt, isStopped) => {
+    const before = nodes.start({ catchUp });
+    await nodes.until(-30_000);
+    await before.job.stop();
+    await nodes.until(downAt);
+    await before.stop();
+    await nodes.until(5 * MINUTE);
     const { job } = nodes.start({ catchUp });
-    await job.stop();
+    if (isStopped) await job.stop();
     await nodes.until(6 * MINUTE);
     job.start();
     await nodes.until(HOUR + MINUTE);
     expect([nodes.runs, nodes.problems]).toEqual([[[TICK + HOUR, 1]], []]);
+  });
+
+  test.each(['is started a little after its node', 'spells its zone another way'])(
+    'a job that %s catches up',
+    async (how) => {
+      await downUntil(5 * MINUTE);
+      const { job } = nodes.start({ catchUp, timeZone: how.includes('zone') ? 'Etc/UTC' : 'UTC' });
+      if (how.includes('started')) await job.stop();
+      await nodes.until(5 * MINUTE + 2_000);
+      job.start();
+      await nodes.until(6 * MINUTE);
+      expect(nodes.runs).toEqual([[TICK, 1]]);
+    },
+  );
+
+  test('a date that was cancelled does not run, although the job has fired before', async () => {
+    const { job } = nodes.start({ catchUp });
+    await nodes.until(MINUTE);
+    job.setTime(new CronTime(new Date(TICK + 5 * MINUTE)));
+    await job.stop();
+    await nodes.until(10 * MINUTE);
+    expect(nodes.runs).toEqual([[TICK, 1]]);
   });
 
   test('setTime invents no tick', async () => {

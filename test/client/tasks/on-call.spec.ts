@@ -146,6 +146,27 @@ describe('runTask', () => {
     await expect(letPass(nodes.client().runTask('export'))).rejects.toThrow('no node that has the task "export" is up');
   });
 
+  test('a node whose job is stopped leaves a tick to one that follows the schedule', async () => {
+    const web = nodes.start({ work: fail });
+    await web.job.stop();
+    nodes.start({});
+    await nodes.until(-50_000);
+    expect(await letPass(web.locks.runTask('export', { tick: TICK - HOUR }))).toMatchObject({ ran: true });
+  });
+
+  test("runs the work with the job's context", async () => {
+    const locks = nodes.client();
+    const job = { cronTime: undefined, context: { name: 'the context' } };
+    const guarded = locks.guard(
+      'own',
+      function (this: { name: string }) {
+        return this.name;
+      },
+      { job: () => job },
+    );
+    expect([await locks.runTask('own'), guarded]).toEqual([{ ran: true, value: 'the context' }, expect.anything()]);
+  });
+
   test('a success ends the retries of its tick', async () => {
     const { locks } = nodes.start({ attempts: 5, work: async () => nodes.runs.length === 1 && fail() });
     await nodes.until(100);
@@ -194,6 +215,15 @@ describe('bad input changes nothing:', () => {
 });
 
 describe('where the record cannot be kept', () => {
+  test('a task that starts during an outage is listed soon after it', async () => {
+    const { link } = nodes.start({});
+    link.isDown = true;
+    await nodes.until(-40_000);
+    link.isDown = false;
+    await nodes.until(-20_000);
+    expect(await nodes.client().listTasks()).toMatchObject([{ name: 'export' }]);
+  });
+
   test('a store without records runs each tick once, and refuses the calls that need them', async () => {
     Object.assign(nodes.store, { answers: undefined });
     const { locks } = nodes.start({});

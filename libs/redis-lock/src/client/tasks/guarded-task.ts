@@ -63,15 +63,17 @@ export function guardTask<Args extends unknown[], Result>(
     locks.tasks.find(task.key.text) === runner ? (jobFrom(job) ?? firedBy ?? registeredJob()) : firedBy;
   const tooLong = task.warnOfSkippedTicks(locks.warnings, where, () => intervalMs);
   if (tooLong) throw tooLong;
-  const source = { called: where, job: findJob, intervalMs, work: (): unknown => Reflect.apply(work, findJob(), []) };
+  const workAsJob = (): unknown => Reflect.apply(work, findJob()?.context ?? findJob(), []);
+  const source = { called: where, job: findJob, intervalMs, work: workAsJob };
   const runner: TaskRunner = new TaskRunner(locks, task, source);
   runner.register(true);
 
   let isChecked = false;
+  let calls = 0;
   /** Never throws: a timer makes this call, and wouldn't handle its rejection. */
   const checkSchedule = (found: CronJobLike | undefined, wasKnown: boolean): void => {
-    // While the application starts, the job may be yet to come.
-    if (isChecked || (!found && locks.tasks.isStarting)) return;
+    // The job may be yet to come.
+    if (isChecked || (!found && (locks.tasks.isStarting || (job && calls++ === 0)))) return;
     isChecked = true;
     const { warnings } = locks;
     const cron = found?.cronTime;

@@ -40,6 +40,8 @@ describe('the tick of a call', () => {
   it.each([
     [new CronTime('0 8 * * *', 'Asia/Shanghai')],
     [new CronTime('30 5 * * *', null, 330)],
+    [new CronTime('2 0 * * *', null, 2)],
+    [new CronTime('55 23 * * *', null, -5)],
     [new CronTime('0 0 * * *', 'UTC')],
   ])('follows the time zone of the schedule', (time) => {
     expect(tickOf(time, at('2026-05-04T00:00:00.200Z'))).toEqual({

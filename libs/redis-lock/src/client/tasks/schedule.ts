@@ -167,7 +167,8 @@ export class Schedule {
 /** Each version of `cron` stores a zone or an offset in its own way, but all of them return their dates in it. */
 function zoneOf(time: CronTimeLike): string | undefined {
   try {
-    return time.sendAt?.().zoneName ?? undefined;
+    // Luxon may name an offset `UTC+0:2`, which it can't read back.
+    return time.sendAt?.().zoneName?.replace(/:(\d)$/, ':0$1');
   } catch {
     // No date ever matches.
     return undefined;

@@ -27,7 +27,8 @@ export class TaskControl {
 
   constructor(private readonly locks: LockRunner) {
     this.peers = new TaskPeers(locks);
-    locks.tasks.onAdd = (): void => (this.keepsRecords && !locks.engine.isShuttingDown ? this.peers.listen() : undefined);
+    locks.tasks.onAdd = (): void =>
+      this.keepsRecords && !locks.engine.isShuttingDown ? this.peers.listen() : undefined;
   }
 
   get keepsRecords(): boolean {
@@ -71,7 +72,10 @@ export class TaskControl {
     const { tick, by } = resolveRunOptions(options, key);
     const local = this.locks.tasks.find(key);
     if (!local) await this.find('runTask', name);
-    const started = local
+    // Only a node with the job can tell whether a time is one of its ticks.
+    const isLocal =
+      local && (tick === undefined || local.declared() || !this.keepsRecords || !this.locks.parts.store.peers);
+    const started = isLocal
       ? await orNotObtained(local.startByHand(tick, by))
       : await this.peers.startElsewhere({ name, tick, by });
     if (typeof started === 'string') return started;

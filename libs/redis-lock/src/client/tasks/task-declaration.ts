@@ -6,7 +6,7 @@ import type { Declared } from './task-record.js';
 /** At how many of its own ticks a node must have found another schedule before it warns. */
 const DISAGREEMENTS = 3;
 
-/** How long the same code may have two schedules, in ms. A rolling deployment that changes it is over by then. */
+/** How long a task may have two schedules or two methods, in ms. A rolling deployment that changes one is over by then. */
 const DEPLOYMENT_MS = 10 * 60_000;
 
 interface DeclaredSource {
@@ -31,15 +31,13 @@ export class TaskDeclaration {
     const { called, intervalMs } = this.source;
     const at = time.wallNow();
     if (intervalMs !== undefined) return { at, called, schedule: `every ${intervalMs} ms` };
-    const nextTick = this.job.upcoming(at);
+    const nextTick = this.isStarted() ? this.job.upcoming(at) : undefined;
     return { at, called, schedule: this.job.view?.schedule.text, nextTick };
   }
 
   /** Like {@link own}, but undefined unless this node follows a schedule. */
   active(): Declared | undefined {
-    const job = this.source.job();
-    const isStarted = job && this.job.see(job) && !isStopped(job);
-    return isStarted || this.source.intervalMs !== undefined ? this.own() : undefined;
+    return this.isStarted() || this.source.intervalMs !== undefined ? this.own() : undefined;
   }
 
   /** A node that follows no schedule only fills a gap. */
@@ -54,25 +52,33 @@ export class TaskDeclaration {
     this.calls++;
   }
 
-  /** Warns if other nodes keep telling another schedule. */
+  /** Warns if other nodes keep telling another schedule, or other code. */
   compare(theirs: Declared | undefined): void {
     if (theirs?.schedule === undefined || this.calls === 0) return;
     const { at, schedule, called } = this.own();
-    if (schedule === undefined || schedule === theirs.schedule) return;
-    // Such as `* * * * *` in two time zones.
-    if (theirs.nextTick !== undefined && theirs.nextTick === this.job.view?.schedule.next(theirs.at)) return;
+    if (schedule === undefined) return;
+    const isOtherCode = theirs.called !== undefined && theirs.called !== called;
+    // `* * * * *` has the same ticks in all time zones.
+    const isOtherSchedule =
+      schedule !== theirs.schedule && (theirs.nextTick ?? NaN) !== this.job.view?.schedule.next(theirs.at);
+    if (!isOtherCode && !isOtherSchedule) return;
     if (this.disagreement?.schedule !== schedule) this.disagreement = { schedule, since: at, count: 0, atCall: 0 };
     const { disagreement } = this;
     if (disagreement.atCall === this.calls) return;
     disagreement.atCall = this.calls;
-    const isOtherCode = theirs.called !== undefined && theirs.called !== called;
-    if (++disagreement.count < DISAGREEMENTS || (!isOtherCode && at - disagreement.since < DEPLOYMENT_MS)) return;
+    const mayBeDeployment = !(isOtherCode && isOtherSchedule) && at - disagreement.since < DEPLOYMENT_MS;
+    if (++disagreement.count < DISAGREEMENTS || mayBeDeployment) return;
     this.warnings.warn(
       'TASK_SCHEDULES_DIFFER',
-      `Nodes disagree about the schedule of the task "${this.name}": ${called} has "${schedule}" here, and ` +
+      `Nodes disagree about the task "${this.name}": ${called} has "${schedule}" here, and ` +
         `${theirs.called ?? 'another node'} has "${theirs.schedule}". Each loses ticks to the other, or runs them a second time. ` +
         'Give each application its own "prefix" and each task its own name, and set "timeZone".',
       { once: `${this.name} ${schedule}` },
     );
+  }
+
+  private isStarted(): boolean {
+    const job = this.source.job();
+    return job !== undefined && this.job.see(job) !== undefined && !isStopped(job);
   }
 }

@@ -8,6 +8,8 @@ import type { Timing } from './task-timing.js';
 /** The part of a `CronJob` that the library reads. */
 export interface CronJobLike {
   readonly cronTime: unknown;
+  /** The `this` of its callbacks. */
+  readonly context?: unknown;
   /** Whether the job is started. */
   readonly isActive?: boolean;
   /** The same before version 4 of `cron`. */
@@ -31,8 +33,9 @@ export interface LocalView {
   fired?: { readonly firstTick: number; readonly tick: number; readonly startBy: number } | undefined;
   /** The latest tick whose lock showed that a node had started it, which may be one that keeps no record. */
   started: number;
-  /** Ticks up to this time passed while the job was stopped. */
+  /** When the job was last seen stopped or deleted, and when a tick last passed in that state. */
   stoppedAt: number;
+  skippedUntil: number;
 }
 
 /** What a call of a task's function is for. */
@@ -54,9 +57,11 @@ const detached = new WeakSet<object>();
 export class TaskJob {
   /** Undefined until a job has been seen. */
   view: LocalView | undefined;
+  /** If so, a job that is stopped has been stopped on purpose, and isn't one that is yet to be started. */
+  hasBeenActive = false;
+  private hasWarned = false;
   private previous: LocalView | undefined;
   private lookedAt = time.wallNow();
-  private hasBeenActive = false;
   /** The firings that a call has been taken for. `cron` makes a new `Date` for each. */
   private readonly claimed = new WeakSet<Date>();
 
@@ -71,26 +76,33 @@ export class TaskJob {
     if (this.view && now < knownSince) this.view.next = -Infinity;
     if (this.view?.schedule.text === schedule.text) return this.view;
     this.previous = this.view;
-    return (this.view = { schedule, knownSince, noticedAt: now, next: -Infinity, started: 0, stoppedAt: 0 });
+    return (this.view = {
+      schedule,
+      knownSince,
+      noticedAt: now,
+      next: -Infinity,
+      started: 0,
+      stoppedAt: 0,
+      skippedUntil: 0,
+    });
   }
 
   /**
    * Like {@link see}, and notes the ticks that pass while the job is stopped. Call it at each tick.
-   * Returns undefined for a stopped job.
+   * Returns undefined for a job that is stopped or gone.
    */
   seeActive(job: CronJobLike | undefined): LocalView | undefined {
-    const view = this.see(job);
-    if (!job || !view) return undefined;
-    const now = this.lookedAt;
+    const isActive = job !== undefined && this.see(job) !== undefined && !isStopped(job);
+    const { view } = this;
+    if (!view) return undefined;
+    const now = time.wallNow();
     const hasPassed = view.next > -Infinity && view.next <= now;
     if (hasPassed) view.last = view.next;
     view.next = this.upcoming(now) ?? Infinity;
-    if (!isStopped(job)) {
-      this.hasBeenActive = true;
-      return view;
-    }
-    // A job that is stopped from the start may have been stopped before the restart too.
-    if (hasPassed || !this.hasBeenActive) view.stoppedAt = now;
+    this.hasBeenActive ||= isActive;
+    if (isActive) return view;
+    view.stoppedAt = now;
+    if (hasPassed) view.skippedUntil = now;
     view.fired = undefined;
     return undefined;
   }
@@ -111,6 +123,7 @@ export class TaskJob {
     const firing = job && this.see(job) && lastFiring(job);
     if (!firing || this.claimed.has(firing)) return undefined;
     this.claimed.add(firing);
+    this.hasBeenActive = true;
     return firing.getTime();
   }
 
@@ -131,11 +144,19 @@ export class TaskJob {
     const isOwn = firedAt && fired ? now - firedAt < TICK_WINDOW_MS : mayBeCalling(job, now) && !firedAt;
     return { tick, periodMs: tick && view.schedule.periodAfter(tick), isDirect: !isOwn };
   }
+
+  /** For a firing without a tick: a job can't fire by a schedule that has no ticks, unless we misread it. */
+  warnIfUnreadable(warnings: Notices): void {
+    if (this.hasWarned || this.view?.schedule.next(0) !== Infinity) return;
+    this.hasWarned = true;
+    warnOfUnreadableJob(warnings);
+  }
 }
 
 /** A job for a single date stops by itself when it fires, which doesn't count. */
 export function isStopped(job: CronJobLike): boolean {
-  const hasFiredOnce = isCronTime(job.cronTime) && job.cronTime.realDate && lastFiring(job);
+  const { cronTime } = job;
+  const hasFiredOnce = isCronTime(cronTime) && cronTime.realDate && Number(lastFiring(job)) >= Number(cronTime.source);
   return (job.isActive ?? job.running) === false && !hasFiredOnce;
 }
 

@@ -138,8 +138,12 @@ export class TaskPeers {
     if (message.type === 'changed') return tasks.find(taskKey(message.name))?.refresh();
     if (message.type === 'run') return void (message.node === engine.instance && this.serve(message.id, message));
     if (message.type !== 'find') return this.requests.get(message.id)?.(message);
-    if (!tasks.find(taskKey(message.name)) || tasks.isStarting || engine.isShuttingDown) return;
-    void this.send({ type: 'offer', id: message.id, node: engine.instance });
+    const task = tasks.find(taskKey(message.name));
+    if (!task || tasks.isStarting || engine.isShuttingDown) return;
+    const offer = (): void => void this.send({ type: 'offer', id: message.id, node: engine.instance });
+    // A node whose job is disabled leaves the run to one that follows the schedule, if there is one.
+    if (task.declared()) offer();
+    else time.setTimeout(offer, OFFER_MS / 4).unref();
   }
 
   private async serve(id: string, { name, tick, by }: Order): Promise<void> {

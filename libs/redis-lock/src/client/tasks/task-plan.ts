@@ -37,7 +37,8 @@ export function planTask(
   const isClockWrong = Math.max(stored.tick, stored.since, stored.open?.retryAt ?? 0) > now + WRONG_CLOCK_MS;
   const isPaused = currentPause(settings, now) !== undefined;
   let record = withoutRunning(stored);
-  if (view && recovery) record = aligned(record, view, isClockWrong, now);
+  if (view && recovery)
+    record = aligned(isClockWrong ? { ...record, since: now, tick: 0 } : record, settings, view, now);
 
   if (record.open) {
     const { tick, attempt, attempts = recovery ? 0 : Infinity } = record.open;
@@ -123,9 +124,22 @@ function abandonedIn({ runs, open }: TaskRecord): TaskProblem[] {
 }
 
 /** Adds what this node knows to the record. */
-function aligned(record: TaskRecord, view: LocalView, isClockWrong: boolean, now: number): TaskRecord {
-  const schedule = view.schedule.text;
-  if (isClockWrong) return { ...record, schedule, since: now, tick: view.started };
-  const since = schedule === record.schedule ? Math.max(record.since, view.stoppedAt) : now;
-  return { ...record, schedule, since, tick: Math.max(record.tick, view.started) };
+function aligned(record: TaskRecord, settings: TaskSettings, view: LocalView, now: number): TaskRecord {
+  const stoppedAt = (settings.stoppedAt ?? 0) > now + WRONG_CLOCK_MS ? 0 : (settings.stoppedAt ?? 0);
+  // A job that was stopped before a restart, and is stopped after it, has been stopped all the while.
+  const isStillStopped = stoppedAt > Math.max(record.since, record.tick);
+  const since = Math.max(
+    followedSince(record, view, now),
+    stoppedAt,
+    isStillStopped ? view.stoppedAt : view.skippedUntil,
+  );
+  return { ...record, schedule: view.schedule.text, since, tick: Math.max(record.tick, view.started) };
+}
+
+/** Since when the record's ticks have been those of this node's schedule. */
+function followedSince({ schedule: text, since, declared }: TaskRecord, { schedule }: LocalView, now: number): number {
+  if (text === schedule.text) return since;
+  // Another spelling, or another schedule with the same next tick, still owes that tick.
+  const isSameTick = declared?.schedule === text && declared.nextTick === schedule.next(declared.at);
+  return isSameTick ? Math.max(since, declared.at) : now;
 }

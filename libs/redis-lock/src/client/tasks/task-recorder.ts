@@ -70,13 +70,16 @@ export class TaskRecorder {
     return { record, isStored };
   }
 
-  /** Tells this node's schedule, if that is news. Taking the task's lock for it could make a node skip its run. */
-  async declare(state: TaskState): Promise<void> {
+  /**
+   * Tells this node's schedule, if that is news. Taking the task's lock for it could make a node skip its run.
+   * @param stoppedAt when this node last saw that its job had been stopped, if the others need to know.
+   * @throws LockBusyError, and what else `acquire` throws.
+   */
+  async declare(state: TaskState, stoppedAt = 0): Promise<void> {
     const { declaration } = this.deps;
-    if (!this.locks.parts.store.answers || !declaration.isNewerThan(latestDeclared(state))) return;
-    await this.ledger
-      .changeSettings((settings) => ({ ...settings, declared: declaration.own() }), 0)
-      // Another node is at it, or Redis is full. The next run tells it too.
-      .catch(() => undefined);
+    const declared = declaration.isNewerThan(latestDeclared(state)) && { declared: declaration.own() };
+    const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
+    if (!this.locks.parts.store.answers || !(declared || stopped)) return;
+    await this.ledger.changeSettings((settings) => ({ ...settings, ...declared, ...stopped }), 0);
   }
 }

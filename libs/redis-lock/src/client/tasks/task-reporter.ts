@@ -57,8 +57,8 @@ export class TaskReporter {
       const reason = isPaused ? 'the task is paused' : (taken ?? 'another run or its cooldown has the lock');
       locks.warnings.warn(
         'TASK_CALL_DROPPED',
-        `${called} was called directly and did not run, because ${reason}. To run a task outside its schedule, use ` +
-          'runTask, which tells you whether it ran.',
+        `${called} was called outside its schedule and did not run, because ${reason}. Use runTask, which tells you ` +
+          'whether it ran, instead of a direct call or "runOnInit". If a second job calls the task, remove that job.',
       );
     }
     locks.engine.monitor.taskDue({ template, outcome: 'skipped', code });
@@ -99,7 +99,7 @@ function describe(problem: TaskProblem): string {
     return `missed its ${ticks}: no node could start in time. Use runTask with that tick if the work is still needed.`;
   }
   return problem.kind === 'abandoned'
-    ? `did not finish attempt ${problem.attempt} at its tick of ${at}: the node died or lost the lock. The work may be partly done.`
+    ? `did not finish attempt ${problem.attempt} at its tick of ${at}: the node died, lost the lock or could not record the end. The work may be partly done.`
     : `gave up on its tick of ${at} after attempt ${problem.attempt}. Fix the cause, then use runTask with that tick.`;
 }
 

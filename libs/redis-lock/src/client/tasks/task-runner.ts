@@ -1,4 +1,5 @@
 import { asCall } from '../../engine/common/lock-handle.js';
+import { mayPass } from '../../engine/common/retries.js';
 import { recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
@@ -108,6 +109,7 @@ export class TaskRunner {
     const firedAt = this.job.claimFiring(job);
     if (firedAt !== undefined) await locks.tasks.turns.next();
     const call = this.job.identify(job, firedAt) ?? { periodMs: source.intervalMs, isDirect };
+    if (firedAt !== undefined && call.tick === undefined) this.job.warnIfUnreadable(locks.warnings);
     if (!isTimed(call) && findTask()?.name === task.name) {
       // A task that calls itself is still in the same run.
       return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), async () => work());
@@ -268,27 +270,25 @@ export class TaskRunner {
 
   /** See {@link Watched.check}. */
   private async check(view: LocalView | undefined): Promise<boolean> {
+    const { locks, task, job, recovery } = this;
+    // Not a job that is kept off this node, nor one whose task has been replaced.
+    const wasStopped = recovery && !view && job.hasBeenActive && locks.tasks.find(task.key.text) === this;
     try {
       const state = await this.recorder.read();
-      if (view && this.recovery && !(await this.recover(state, view))) return false;
-      await this.recorder.declare(state);
+      // A tick that has begun gets its retries, even if the job has stopped since.
+      if (recovery && (view ?? wasStopped) && !(await this.recover(state, view))) return false;
+      await this.recorder.declare(state, wasStopped ? job.view?.stoppedAt : undefined);
       return true;
     } catch (error) {
-      if (this.recovery && !isReasonToSkip(error)) this.reporter.failed(error);
-      return !this.recovery;
+      if (recovery && !isReasonToSkip(error)) this.reporter.failed(error);
+      return !recovery && !mayPass(error);
     }
   }
 
   /** Starts the run that `catchUp` or `attempts` call for. Returns whether the task is settled until its next tick. */
-  private async recover(state: TaskState, view: LocalView): Promise<boolean> {
+  private async recover(state: TaskState, view: LocalView | undefined): Promise<boolean> {
     const { locks, task, taskLocks } = this;
-    const now = time.wallNow();
-    const { tick } = state.record;
-    if (view.fired && view.fired.tick <= tick && tick <= now) view.fired = undefined;
-    // The closed lock of its tick is all that a node of an earlier release may leave.
-    const recent = view.schedule.last(Math.max(view.started, tick, now - 2 * TICK_WINDOW_MS), now);
-    if (recent !== undefined && (await taskLocks.isTickClosed(recent))) view.started = Math.max(view.started, recent);
-
+    if (view) await this.noteStarted(state.record, view);
     const { run, record, isSettled } = planTask(state, view, this.recovery, time.wallNow());
     if (!run && isSame(record, state.record)) return isSettled;
     // Asking for a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
@@ -296,7 +296,7 @@ export class TaskRunner {
     if ((await taskLocks.isTaskLocked()) || this.calling > 0) return false;
     this.refuseInShutdown();
     if (run) {
-      const started = await this.start({ ...run, periodMs: view.schedule.periodAfter(run.tick) }, view);
+      const started = await this.start({ ...run, periodMs: view?.schedule.periodAfter(run.tick) }, view);
       // No scheduler is there to log the error.
       if ('lock' in started)
         this.finish(started, this.source.work).catch((error: unknown) => this.reporter.failed(error));
@@ -311,19 +311,28 @@ export class TaskRunner {
     return false;
   }
 
+  /** The closed lock of its tick is all that a node of an earlier release may leave. */
+  private async noteStarted({ tick }: TaskRecord, view: LocalView): Promise<void> {
+    const now = time.wallNow();
+    if (view.fired && view.fired.tick <= tick && tick <= now) view.fired = undefined;
+    const recent = view.schedule.last(Math.max(view.started, tick, now - 2 * TICK_WINDOW_MS), now);
+    if (recent === undefined || !(await this.taskLocks.isTickClosed(recent))) return;
+    view.started = Math.max(view.started, recent);
+  }
+
   private async refuseUnknownTick(tick: number): Promise<void> {
     const { source, task } = this;
     const schedule = this.job.see(source.job())?.schedule;
-    if (schedule ? schedule.recent(tick) === tick : source.intervalMs === undefined) return;
+    if (schedule?.recent(tick) === tick) return;
     // The schedule may have changed since.
     const { record } = await this.recorder.read();
     if (hasStarted(record, tick) || [record.missed?.tick, record.lastFailure?.tick].includes(tick)) return;
     const before = schedule?.last(tick - LONGEST_PERIOD_MS, tick);
-    throw new LockArgumentError(
-      `runTask: ${new Date(tick).toISOString()} is no tick of the task "${task.name}", whose schedule is ` +
-        `"${this.declaration.own().schedule}".${before === undefined ? '' : ` The last tick before it is ${new Date(before).toISOString()}.`}`,
-      task.key.text,
-    );
+    const reason = schedule
+      ? `is no tick of the task "${task.name}", whose schedule is "${schedule.text}"`
+      : `can't be a tick of the task "${task.name}", because no node that is up has a cron job for it`;
+    const hint = before === undefined ? '' : ` The last tick before it is ${new Date(before).toISOString()}.`;
+    throw new LockArgumentError(`runTask: ${new Date(tick).toISOString()} ${reason}.${hint}`, task.key.text);
   }
 
   private refuseInShutdown(): void {

@@ -18,6 +18,8 @@ export interface TaskSettings {
   /** In the order in which they were made. Their times come from different clocks, and may overlap. */
   readonly pauses: readonly Pause[];
   readonly declared?: Declared | undefined;
+  /** With `catchUp` or `attempts`: when a node last saw that the application had stopped or deleted its job. */
+  readonly stoppedAt?: number | undefined;
 }
 
 export const NO_SETTINGS: TaskSettings = { pauses: [] };
@@ -26,7 +28,8 @@ export function parseSettings(text: string | undefined): TaskSettings | undefine
   const settings = parseJson(text) as TaskSettings | null | undefined;
   if (!Array.isArray(settings?.pauses)) return undefined;
   const pauses = (settings.pauses as readonly Pause[]).filter((each) => isTime(each?.since) && isTime(each.until ?? 0));
-  return { ...settings, pauses, declared: declaredIn(settings.declared) };
+  const stoppedAt = isTime(settings.stoppedAt) ? settings.stoppedAt : undefined;
+  return { ...settings, pauses, declared: declaredIn(settings.declared), stoppedAt };
 }
 
 /** The pause that is in force. Its start doesn't matter: it comes from another clock. */

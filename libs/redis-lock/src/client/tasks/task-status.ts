@@ -45,8 +45,7 @@ export async function readStatus(locks: LockRunner, name: string): Promise<TaskS
   const { until, resumedBy } = state.settings.pauses.at(-1) ?? {};
   return {
     name,
-    // The schedule of a single date is stored as a number.
-    schedule: schedule && isTime(Number(schedule)) ? new Date(Number(schedule)).toISOString() : schedule,
+    schedule: schedule && readable(schedule),
     nextTick,
     runs,
     lastSuccess,
@@ -78,6 +77,12 @@ function merged(record: TaskRecord, history: TaskRecord): TaskRecord {
   const added = history.runs.filter((run) => !isKnown(run) && !isRunning(run));
   const lastSuccess = Math.max(record.lastSuccess ?? 0, history.lastSuccess ?? 0) || undefined;
   return { ...record, runs: [...record.runs, ...added].sort(latestFirst).slice(0, KEPT_RUNS), lastSuccess };
+}
+
+/** A single date and an offset are stored as bare numbers. */
+function readable(schedule: string): string {
+  if (isTime(Number(schedule))) return new Date(Number(schedule)).toISOString();
+  return schedule.replace(/ (-?\d+)$/, ' (utcOffset $1)');
 }
 
 function latestFirst(one: RecordedRun, other: RecordedRun): number {

@@ -79,18 +79,21 @@ export class TaskWatch {
     const hasChanged = view !== this.view || now < before;
     this.view = view;
     if (!hasChanged && now < this.dueAt) return;
-    const dueAt = (view?.next ?? Infinity) + AFTER_TICK_MS;
-    this.dueAt = dueAt;
+    // The ticks that pass after the application has stopped a job are checked too, to tell the other nodes.
+    const followed = view ?? (task.recovers && task.job.hasBeenActive ? task.job.view : undefined);
+    this.dueAt = (followed?.next ?? Infinity) + AFTER_TICK_MS;
     if (!(await task.check(view))) this.dueAt = 0;
   }
 
   private sleep(ms: number): void {
     time.clearTimeout(this.timer);
-    this.timer = TaskWatch.timerFor(new WeakRef(this), Math.max(1, ms));
+    // A retry must not get lost with a job for one date, which nothing may refer to any more.
+    const watch = this.dueAt === 0 && this.task.recovers ? { deref: (): TaskWatch => this } : new WeakRef(this);
+    this.timer = TaskWatch.timerFor(watch, Math.max(1, ms));
   }
 
-  /** Nobody tells us when a job is deleted, so the timer must not keep its task alive. */
-  private static timerFor(watch: WeakRef<TaskWatch>, ms: number): NodeJS.Timeout {
+  /** Nobody tells us when a job is deleted, so the timer must not keep a settled task alive. */
+  private static timerFor(watch: { deref(): TaskWatch | undefined }, ms: number): NodeJS.Timeout {
     return runOutsideContext(() => time.setTimeout(() => void watch.deref()?.wake(), ms).unref());
   }
 }

@@ -68,12 +68,11 @@ export class TaskMethod {
     this.runner.register();
   }
 
-  /** The job of `@Cron`. A method without a schedule may have one that the application registers under the task's name. */
+  /** The job of `@Cron`, or else one that the application has registered under the task's name. */
   job(): CronJobLike | undefined {
     const { cron, intervalMs } = this.schedule;
     const jobs = cronJobsOf.get(this.locks);
-    if (cron) return jobs?.of(cron);
-    return intervalMs === undefined ? jobs?.named(this.task.name) : undefined;
+    return intervalMs === undefined ? ((cron && jobs?.of(cron)) ?? jobs?.named(this.task.name)) : undefined;
   }
 
   /** Handles a call of the method. One that the library has made already has the lock. */
