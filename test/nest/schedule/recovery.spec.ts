@@ -281,7 +281,9 @@ describe('@CronLocked with catchUp and attempts', () => {
     const onTick = locks.guard('own', () => registry.deleteCronJob('own'), options);
     registry.addCronJob('own', CronJob.from({ cronTime: '0 2 5 1 *', timeZone: 'UTC', onTick, start: true }));
     await jest.advanceTimersByTimeAsync(80_000);
-    expect(keep.mock.lastCall?.[0].keepMs).toBeGreaterThan(366 * 86_400_000);
+    expect(keep.mock.calls.findLast(([{ key }]) => key === 'scheduler:own')?.[0].keepMs).toBeGreaterThan(
+      366 * 86_400_000,
+    );
     expect(JSON.parse((await store.answers.read('scheduler:own')) ?? '{}').lastSuccess).toBeGreaterThanOrEqual(TICK);
   });
 
