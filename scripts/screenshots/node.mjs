@@ -9,7 +9,7 @@ const shop = {
   module: class Shop {},
   imports: [
     RedisLockModule.forRoot({ connection: REDIS_URL, prefix: LOCK_PREFIX, shutdown: { drain: 0 } }),
-    LockDashboardModule.forRoot({ path: 'locks', insecure: true, actions: true }),
+    LockDashboardModule.forRoot({ path: 'locks', insecure: true, actions: true, taskActions: true }),
   ],
 };
 const app = await NestFactory.create(shop, { logger: ['error'] });

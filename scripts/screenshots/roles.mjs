@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { CronJob } from 'cron';
 
 /** @typedef {import('nestjs-redis-lock').LockService} Locks */
 
@@ -46,11 +47,12 @@ async function web(locks) {
 async function worker(locks) {
   const catalogue = locks.readWrite('catalogue');
   again(1, 20_000, () => catalogue.write.run(() => someTime(500, 1_500), { wait: '10s' }));
-  schedule(locks, 'send-invoices', 15_000, () => someTime(800, 2_500));
-  schedule(locks, 'import-prices', 20_000, () => someTime(2_000, 6_000));
-  schedule(locks, 'clean-carts', 30_000, async () => {
+  schedule(locks, 'send-invoices', '*/15 * * * * *', () => someTime(800, 2_500));
+  schedule(locks, 'import-prices', '*/20 * * * * *', () => someTime(2_000, 6_000));
+  schedule(locks, 'send-newsletter', '0 6 * * *', idle);
+  schedule(locks, 'clean-carts', '*/30 * * * * *', async () => {
     await someTime(100, 900);
-    if (Math.random() < 0.3) throw new Error('The database is busy');
+    throw new Error('The database is busy');
   });
 }
 
@@ -59,12 +61,20 @@ async function stuck(locks) {
   await locks.acquire(STUCK);
   await locks.acquire('report:2026-11');
   await worker(locks);
+  await locks.runTask('send-newsletter', { by: 'ann' });
+  await locks.pauseTask('send-newsletter', { until: '8h', by: 'ann' });
 }
 
-/** @param {Locks} locks @param {string} name @param {number} every @param {() => Promise<void>} work */
-function schedule(locks, name, every, work) {
-  const run = locks.guard(name, work, { every });
-  setInterval(() => void run().catch(() => undefined), every);
+/** @param {Locks} locks @param {string} name @param {string} cronTime @param {() => Promise<void>} work */
+function schedule(locks, name, cronTime, work) {
+  /** @type {CronJob} */
+  const job = CronJob.from({
+    cronTime,
+    timeZone: 'UTC',
+    onTick: locks.guard(name, work, { job: () => job }),
+    errorHandler: () => undefined,
+    start: true,
+  });
 }
 
 /** @param {Locks} locks */

@@ -26,6 +26,13 @@ describeIf(has('bash'), 'bash')('The completion of bash', () => {
     expect(await complete('release', '--y')).toEqual(['--yes']);
     expect(await complete('list', '--tls-c')).toEqual(['--tls-ca', '--tls-cert']);
   });
+
+  test('knows the subcommands of tasks, and their flags', async () => {
+    expect(await complete('tasks', 'r')).toEqual(['run', 'resume']);
+    expect(await complete('tasks', 'run', 'report', '--ti')).toEqual(['--tick', '--timeout']);
+    expect(await complete('tasks', 'pause', 'report', '--un')).toEqual(['--until']);
+    expect(await complete('tasks', 'report', '--ti')).toEqual(['--timeout']);
+  });
 });
 
 describeIf(has('zsh'), 'zsh')('The completion of zsh', () => {

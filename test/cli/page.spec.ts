@@ -8,7 +8,12 @@ import { sections, tableRows } from '../docs/markdown.js';
 import { readPage } from '../docs/pages.js';
 
 const page = sections(readPage('docs/dashboard-and-cli.md'));
-const program = createProgram();
+
+/** Every command, each followed by its subcommands. */
+const commands = createProgram().commands.flatMap((command) => [
+  { name: command.name(), command },
+  ...command.commands.map((sub) => ({ name: `${command.name()} ${sub.name()}`, command: sub })),
+]);
 
 /** The cells of the first columns of a table, without backticks. */
 function cells(title: string, columns: number): string[] {
@@ -20,9 +25,7 @@ const usageOf = (argument: Argument): string => (argument.required ? `<${argumen
 
 describe('The page on the command line', () => {
   test('has every command', () => {
-    const usages = program.commands.map((command) =>
-      [command.name(), ...command.registeredArguments.map(usageOf)].join(' '),
-    );
+    const usages = commands.map(({ name, command }) => [name, ...command.registeredArguments.map(usageOf)].join(' '));
     expect(cells('The command line', 1)).toEqual([...usages, 'help [command]']);
   });
 
@@ -32,12 +35,15 @@ describe('The page on the command line', () => {
 
   test('has every flag', () => {
     const common = [...CONNECTION_FLAGS, ...OUTPUT_FLAGS].map(([flags]) => flags);
-    const own = program.commands.flatMap((command) =>
+    const own = commands.flatMap(({ name, command }) =>
       command.options
         .filter(({ flags }) => !common.includes(flags))
-        .map(({ flags }) => `${command.name()} ${flags.replace(/^-\w, /, '')}`),
+        .map(({ flags }) => `${name} ${flags.replace(/^-\w, /, '')}`),
     );
     expect(cells('Flags', 1)).toEqual(common);
-    expect(cells('Command flags', 2).sort()).toEqual(own.sort());
+    const documented = tableRows(page.get('Command flags') ?? '').flatMap(([names = '', flag = '']) =>
+      names.split(', ').map((name) => `${name} ${flag}`.replaceAll('`', '')),
+    );
+    expect(documented.sort()).toEqual(own.sort());
   });
 });

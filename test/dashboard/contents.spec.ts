@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { Injectable } from '@nestjs/common';
-import { CronLocked, LockService, type LockClient } from 'nestjs-redis-lock';
+import { LockService, type LockClient } from 'nestjs-redis-lock';
 import { hostname } from 'node:os';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import type { TestServer } from '../nest/support/test-server.js';
@@ -12,22 +11,11 @@ import { PageStream } from './support/page-stream.js';
 
 const HERE = { host: hostname(), pid: process.pid };
 
-@Injectable()
-class Jobs {
-  @CronLocked('report')
-  async report(): Promise<void> {}
-
-  @CronLocked('broken')
-  async broken(): Promise<void> {
-    throw new Error('on purpose');
-  }
-}
-
 describeWithRedis('What the page for locks shows', () => {
   const fixture = NestFixture.use();
 
   async function node(): Promise<TestServer> {
-    return fixture.server({ imports: [dashboard({ actions: true })], providers: [Jobs] });
+    return fixture.server({ imports: [dashboard({ actions: true })] });
   }
 
   async function look(server: TestServer, key?: string): Promise<PageStream> {
@@ -138,41 +126,6 @@ describeWithRedis('What the page for locks shows', () => {
     expect(forced).toMatchObject({ ...HERE, detail: 'ada', token: held.fencingToken });
     const free = await page.until('it is free', ({ open }) => open?.held === 0 && open);
     expect(free).toMatchObject({ holders: [], waiting: 0, handedOff: false });
-  });
-
-  test('the scheduled tasks: where they ran, and where they were skipped', async () => {
-    const [one, other] = [await node(), await node()];
-    const [ran, alsoDue] = [one.app.get(Jobs), other.app.get(Jobs)];
-    const elsewhere = await fixture.lockElsewhere('scheduler:report');
-    await alsoDue.report();
-    await elsewhere.release();
-    await ran.report();
-    await rejection(ran.broken());
-    const page = await look(other);
-    const tasks = await page.until(
-      'both tasks have run',
-      ({ tasks: rows }) => rows?.length === 2 && rows.every(({ runs }) => runs[0]?.ms !== undefined) && rows,
-    );
-    expect(tasks).toEqual([
-      { key: 'scheduler:broken', runs: [expect.objectContaining({ ...HERE, failed: true })], skipped: [] },
-      {
-        key: 'scheduler:report',
-        lastSuccess: expect.any(Number),
-        runs: [expect.objectContaining({ ...HERE, failed: false })],
-        skipped: [expect.objectContaining({ ...HERE, code: 'LOCK_BUSY' })],
-      },
-    ]);
-  });
-
-  test('the last runs of a task whose process is gone', async () => {
-    const gone = await node();
-    await gone.app.get(Jobs).report();
-    await gone.app.close();
-    const page = await look(await node());
-    const runs = await page.until('the run is there', ({ tasks }) =>
-      tasks?.find(({ key, runs: all }) => key === 'scheduler:report' && all.length > 0),
-    );
-    expect(runs.runs).toEqual([{ ...HERE, at: expect.any(Number), ms: expect.any(Number), failed: false }]);
   });
 
   test('what the locks of all processes have done, soon after it happened', async () => {

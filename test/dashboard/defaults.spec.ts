@@ -28,6 +28,13 @@ describeWithRedis('LockDashboardModule in an application', () => {
     expect(warnings()).toEqual([expect.stringContaining('anyone who can reach "/locks" can see all locks. Set')]);
   });
 
+  test('says so too if everybody may run and pause tasks', async () => {
+    await fixture.server({
+      imports: [LockDashboardModule.forRoot({ path: 'locks', insecure: true, taskActions: true })],
+    });
+    expect(warnings()).toEqual([expect.stringContaining('can see all locks, and run and pause all tasks. Set')]);
+  });
+
   test('says nothing if guards decide', async () => {
     await fixture.server({ imports: [LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard] })] });
     expect(warnings()).toEqual([]);

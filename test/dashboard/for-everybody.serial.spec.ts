@@ -4,6 +4,8 @@ import { expect, test } from '@jest/globals';
 import type { AxeResults } from 'axe-core';
 import type { Page } from 'playwright-core';
 import { NestFixture } from '../nest/support/nest-fixture.js';
+import { dailyTask } from '../support/daily-task.js';
+import { rejection } from '../support/outcomes.js';
 import { describeWithRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { describeWithBrowser } from './support/browser.js';
@@ -14,7 +16,7 @@ const PHONE = { width: 360, height: 740 };
 const LONG = 'aLongNameWithoutAnySpace'.repeat(6);
 /** The views, and what comes last in each. */
 const VIEWS = {
-  '#/': '.locks tr.trouble',
+  '#/': '.alerts ~ .locks tr.trouble',
   '#/activity': 'canvas',
   '#/processes': '.processes tbody tr',
   '#/tasks': '.tasks tbody tr',
@@ -31,8 +33,11 @@ describeWithRedis('The page for locks is for everybody', () => {
   describeWithBrowser('in a browser', (browser) => {
     /** An application whose lock `order:7` keeps a caller waiting. */
     async function start(holder: { host?: string } = {}): Promise<string> {
-      const { url, locks } = await fixture.server({ imports: [dashboard({ actions: true })] });
-      await locks.run('scheduler:report', () => undefined);
+      const { url, locks } = await fixture.server({ imports: [dashboard({ actions: true, taskActions: true })] });
+      const task = dailyTask(fixture, locks, LONG.slice(0, 150));
+      task.work = () => Promise.reject(new Error('e'.repeat(300)));
+      for (let run = 0; run < 2; run++) await rejection(locks.runTask(task.name));
+      await locks.pauseTask(task.name, { by: 'b'.repeat(100) });
       await lockOnHost(fixture, 'order:7', { heldMs: 240_000, ...holder });
       await lockOnHost(fixture, LONG);
       locks.run('order:7', () => undefined, { wait: '1m' }).catch(() => undefined);

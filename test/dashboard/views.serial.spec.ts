@@ -1,7 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { Injectable } from '@nestjs/common';
 import { CronTime } from 'cron';
-import { CronLocked } from 'nestjs-redis-lock';
 import type { Locator, Page } from 'playwright-core';
 import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/task-record.js';
 import { scheduleText } from '../../libs/redis-lock/src/client/tasks/tick-range.js';
@@ -15,18 +13,6 @@ import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/lock
 
 const HERE = `(pid ${process.pid})`;
 const DAY = 86_400_000;
-const DESKTOP = { width: 1280, height: 800 };
-const PHONE = { width: 360, height: 740 };
-
-@Injectable()
-class Jobs {
-  fails = false;
-
-  @CronLocked('report')
-  async report(): Promise<void> {
-    if (this.fails) throw new Error('on purpose');
-  }
-}
 
 describeWithRedis('The page for locks', () => {
   const fixture = NestFixture.use();
@@ -89,28 +75,6 @@ describeWithRedis('The page for locks', () => {
       expect(await waiting).toBe('done');
     });
 
-    test.each([
-      ['desktop', DESKTOP],
-      ['phone', PHONE],
-    ])('has the runs of each scheduled task, and who skipped it, on a %s', async (_, viewport) => {
-      const { url, app } = await fixture.server({ imports: [dashboard()], providers: [Jobs] });
-      const jobs = app.get(Jobs);
-      const elsewhere = await fixture.lockElsewhere('scheduler:report');
-      await jobs.report();
-      await elsewhere.release();
-      await jobs.report();
-      jobs.fails = true;
-      await rejection(jobs.report());
-      const page = await openLocks(browser, `${url}/locks`, { viewport });
-      await open(page, 'Tasks');
-      const row = rowOf(page, 'scheduler:report');
-      expect(await textOf(row)).toMatch(/⚠ Failed after \d+ms/);
-      const cells = row.getByRole('cell');
-      expect(await textOf(cells.filter({ hasText: 'another node had it' }))).toContain(HERE);
-      expect(await textOf(cells.filter({ hasText: 'Done in' }))).toMatch(/\d\d:\d\d:\d\d Done in \d+ms$/);
-      expect(await textOf(cells.nth(2))).toMatch(/\d\d:\d\d:\d\d\s?\d+s$/);
-    });
-
     test('has the missed ticks of a task, and the run that used up its attempts when its node died', async () => {
       const { url, locks } = await fixture.server({ imports: [dashboard()] });
       const hour = new Date(Date.now() - DAY / 2);
@@ -131,7 +95,7 @@ describeWithRedis('The page for locks', () => {
       fixture.closeLater(() => void guarded);
       const page = await openLocks(browser, `${url}/locks`);
       await open(page, 'Tasks');
-      const text = await textOf(rowOf(page, 'scheduler:export').filter({ hasText: 'Missed 2 ticks up to' }));
+      const text = await textOf(rowOf(page, 'export').filter({ hasText: 'Missed 2 ticks up to' }));
       expect(text).toContain('⚠ Abandoned · attempt 2 · no attempts left');
       expect(text).toMatch(/3d 1[23]h/);
     });

@@ -35,13 +35,13 @@ function draw(): void {
 }
 
 function filterBy(filter: string): void {
-  history.replaceState(history.state, '', hrefOfFilter(filter));
+  history.replaceState(history.state, '', hrefOfFilter(filter, route.view === 'tasks' ? 'tasks' : 'locks'));
   route = readRoute(location.hash);
   draw();
 }
 
 function navigate(): void {
-  // It asks about the lock that was open.
+  // It asks about something in the view that was open.
   document.querySelector('dialog')?.close();
   route = readRoute(location.hash);
   // Whoever comes back to a lock would see who held it back then.

@@ -29,6 +29,11 @@ export class Running {
   /** Ends it, and returns its exit code; null if the signal has killed it. */
   async end(signal: NodeJS.Signals = 'SIGINT'): Promise<number | null> {
     this.child.kill(signal);
+    return this.exit();
+  }
+
+  /** Waits until it has ended, and returns its exit code. */
+  async exit(): Promise<number | null> {
     const [code] = await this.closed;
     return code as number | null;
   }

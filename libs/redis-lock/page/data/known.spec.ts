@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Activity, ActivityPoint, LockRow } from '../../src/dashboard/frames.js';
+import type { Activity, ActivityPoint, LockRow, TaskRow } from '../../src/dashboard/frames.js';
 import { Known } from './known.js';
 
 const lock = (key: string, waiting = 0): LockRow => ({
@@ -36,6 +36,16 @@ describe('what the page knows', () => {
     expect(known.more).toBe(true);
     known.apply({ now: 3, locks: { all: true, changed: [lock('d')], gone: [], more: false } });
     expect([...known.locks.keys()]).toEqual(['d']);
+  });
+
+  test('changes task by task, and takes the list of an earlier release as complete', () => {
+    const task = (key: string): TaskRow => ({ key, runs: [], skipped: [] });
+    const known = new Known();
+    known.apply({ now: 1, tasks: [task('a'), task('b')], taskList: { all: true, gone: [], isLoading: true } });
+    known.apply({ now: 2, tasks: [task('c')], taskList: { all: false, gone: ['a'], isLoading: false } });
+    expect([[...known.tasks.keys()], known.areTasksLoading]).toEqual([['b', 'c'], false]);
+    known.apply({ now: 3, tasks: [task('d')] });
+    expect([...known.tasks.keys()]).toEqual(['d']);
   });
 
   test('keeps as many points as the server says, each once', () => {

@@ -6,6 +6,7 @@ import type {
   OpenLock,
   ProcessRow,
   Setup,
+  TaskList,
   TaskRow,
 } from '../../src/dashboard/frames.js';
 
@@ -17,7 +18,9 @@ export class Known {
   more = false;
   activity: Activity | undefined;
   processes: readonly ProcessRow[] = [];
-  tasks: readonly TaskRow[] = [];
+  readonly tasks = new Map<string, TaskRow>();
+  /** Whether the server is still looking for tasks. */
+  areTasksLoading = true;
   open: OpenLock | undefined;
   problems: readonly string[] = [];
   /** Whether the server hears of no other process. */
@@ -34,11 +37,11 @@ export class Known {
     this.#ahead = frame.now - Date.now();
     this.setup = frame.setup ?? this.setup;
     this.processes = frame.processes ?? this.processes;
-    this.tasks = frame.tasks ?? this.tasks;
     this.open = frame.open ?? this.open;
     this.problems = frame.problems ?? this.problems;
     this.deaf = frame.deaf ?? this.deaf;
     if (frame.locks) this.#change(frame.locks);
+    if (frame.tasks) this.#changeTasks(frame.tasks, frame.taskList);
     if (frame.activity) this.activity = this.#extend(frame.activity);
   }
 
@@ -47,6 +50,14 @@ export class Known {
     for (const key of gone) this.locks.delete(key);
     for (const row of changed) this.locks.set(row.key, row);
     this.more = more;
+  }
+
+  /** A server of an earlier release, which a page can reach during a deployment, always sends all tasks. */
+  #changeTasks(changed: readonly TaskRow[], list: TaskList = { all: true, gone: [], isLoading: false }): void {
+    if (list.all) this.tasks.clear();
+    for (const key of list.gone) this.tasks.delete(key);
+    for (const row of changed) this.tasks.set(row.key, row);
+    this.areTasksLoading = list.isLoading;
   }
 
   #extend(activity: Activity): Activity {

@@ -10,6 +10,10 @@ describe('route', () => {
     expect(readRoute(hrefOfFilter('order: 7&8'))).toEqual({ view: 'locks', filter: 'order: 7&8' });
   });
 
+  test('keeps the filter of the tasks', () => {
+    expect(readRoute(hrefOfFilter('a/b?', 'tasks'))).toEqual({ view: 'tasks', filter: 'a/b?' });
+  });
+
   test.each(['locks', 'activity', 'processes', 'tasks'] as const)('leads to %s', (view) => {
     expect(readRoute(hrefOf(view)).view).toBe(view);
   });

@@ -5,7 +5,7 @@ export interface Route {
   readonly view: View | 'lock';
   /** The lock that is open. */
   readonly key?: string;
-  /** What the locks are filtered by. */
+  /** What the locks or the tasks are filtered by. */
   readonly filter: string;
 }
 
@@ -16,15 +16,14 @@ export const hrefOf = (view: View): string => (view === 'locks' ? '#/' : `#/${vi
 
 export const hrefOfLock = (key: string): string => `#/lock/${encodeURIComponent(key.toWellFormed())}`;
 
-export const hrefOfFilter = (filter: string): string =>
-  filter === '' ? '#/' : `#/?filter=${encodeURIComponent(filter.toWellFormed())}`;
+export const hrefOfFilter = (filter: string, view: View = 'locks'): string =>
+  filter === '' ? hrefOf(view) : `${hrefOf(view)}?filter=${encodeURIComponent(filter.toWellFormed())}`;
 
 export function readRoute(hash: string): Route {
   const [, view = '', rest = ''] = /^#\/(\w*)(.*)$/s.exec(hash) ?? [];
   if (view === 'lock' && rest.length > 1) return { view, key: decode(rest.slice(1)), filter: '' };
-  if (VIEWS.has(view)) return { view: view as View, filter: '' };
   const filter = rest.startsWith('?filter=') ? decode(rest.slice('?filter='.length)) : '';
-  return { view: 'locks', filter };
+  return { view: VIEWS.has(view) ? (view as View) : 'locks', filter };
 }
 
 function decode(text: string): string {

@@ -2,14 +2,15 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Connection } from '../data/connection.js';
 import type { Known } from '../data/known.js';
 import { hrefOf, type View } from '../data/route.js';
+import { isFailing } from '../data/tasks.js';
 import { findTrouble } from '../data/trouble.js';
 import { time } from '../texts/format.js';
 import { chooseLanguage, language, LANGUAGES, text } from '../texts/index.js';
 import { activityView } from './activity.js';
+import { dialogView } from './dialog.js';
 import { lockView } from './lock.js';
 import { locksView } from './locks.js';
 import { processesView } from './processes.js';
-import { releaseDialog } from './release-dialog.js';
 import { tasksView } from './tasks.js';
 import { chooseTheme, theme } from './theme.js';
 import type { Ui } from './ui.js';
@@ -37,13 +38,13 @@ export function app(ui: Ui): TemplateResult {
       ${known.setup && text.about(known.setup.instance, known.setup.prefix, known.setup.version)}
     </footer>
     <div class="banners">${lost(connection)} ${problems(known)}</div>
-    ${releaseDialog(now, redraw)}
+    ${dialogView(now, redraw)}
   `;
 }
 
 /** What the tab says, so that trouble shows in it too. */
 export function title({ known, now }: Pick<Ui, 'known' | 'now'>): string {
-  const { length } = findTrouble(known.locks.values(), now);
+  const length = findTrouble(known.locks.values(), now).length + [...known.tasks.values()].filter(isFailing).length;
   return length === 0 ? text.title : `(${length}) ${text.title}`;
 }
 

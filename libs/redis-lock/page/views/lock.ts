@@ -6,7 +6,8 @@ import { text } from '../texts/index.js';
 import { leaseLeft } from './lease.js';
 import { share } from './lock-row.js';
 import { foreign, nothingHere, processName } from './parts.js';
-import { askForRelease, outcomeFor } from './release-dialog.js';
+import { outcomeFor } from './dialog.js';
+import { askForRelease } from './release-dialog.js';
 import { timeline } from './timeline.js';
 import type { Ui } from './ui.js';
 
@@ -20,7 +21,7 @@ export function lockView(ui: Ui, key: string): TemplateResult {
     <h1 class="key">${foreign(key)}</h1>
     <p class="muted">${row ? about(row) : undefined}</p>
     <p class="verdict ${row && isInTrouble(row, now) ? 'trouble' : ''}">${row ? state(row, now) : text.loading}</p>
-    <p class="outcome" role="status">${outcomeFor(key)}</p>
+    <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
     ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
     ${
       open

@@ -1,13 +1,14 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
-import { live } from 'lit-html/directives/live.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { LockRow } from '../../src/dashboard/frames.js';
 import { heldFor, waitedFor } from '../data/trouble.js';
 import { text } from '../texts/index.js';
+import { filterBox } from './filter-box.js';
 import { lockRow } from './lock-row.js';
 import { nothingHere } from './parts.js';
 import { summary } from './summary.js';
+import { taskAlerts } from './task-alerts.js';
 import type { Ui } from './ui.js';
 
 /** A browser is quick with this many rows, however many locks there are. */
@@ -29,21 +30,7 @@ export function locksView(ui: Ui): TemplateResult {
   if (rows.length < Math.min(shown, found.length)) requestAnimationFrame(ui.redraw);
   order = rows.map(({ key }) => key);
   return html`
-    ${summary(known, now)}
-    <div class="tools">
-      <input
-        type="search"
-        id="filter"
-        spellcheck="false"
-        autocomplete="off"
-        aria-keyshortcuts="/"
-        aria-label=${text.filter}
-        placeholder=${text.filter}
-        .value=${live(ui.route.filter)}
-        @input=${({ target }: Event) => ui.filterBy((target as HTMLInputElement).value)}
-      />
-      <span class="muted">${text.showing(found.length, known.locks.size)}</span>
-    </div>
+    ${summary(known, now)} ${taskAlerts(known)} ${filterBox(ui, text.filter, found.length, known.locks.size)}
     <table class="locks" role="table" @pointermove=${() => (pointedAt = performance.now())}>
       <thead role="rowgroup">
         <tr role="row">

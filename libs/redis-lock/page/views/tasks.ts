@@ -1,89 +1,50 @@
-import { html, type TemplateResult } from 'lit-html';
+import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { TaskRow, TaskRun } from '../../src/dashboard/frames.js';
-import { age, time } from '../texts/format.js';
+import { byUrgency, nameOf } from '../data/tasks.js';
 import { text } from '../texts/index.js';
-import { keyLink, nothingHere, processName } from './parts.js';
+import { filterBox } from './filter-box.js';
+import { nothingHere } from './parts.js';
+import { taskRow } from './task-row.js';
 import type { Ui } from './ui.js';
 
-/** When each scheduled task has run, and where it was skipped. */
-export function tasksView({ known, now }: Ui): TemplateResult {
+/** A browser is quick with this many rows, however many tasks there are. */
+const PAGE = 100;
+
+let shown = PAGE;
+
+/** The scheduled tasks, first those that need attention. */
+export function tasksView(ui: Ui): TemplateResult {
+  const { setup, tasks, areTasksLoading } = ui.known;
   const heading = html`<h1 id="tasks">${text.scheduledTasks}</h1>`;
-  if (!known.setup) return html`${heading}${nothingHere(text.loading)}`;
-  if (known.tasks.length === 0) return html`${heading}${nothingHere(text.noTasks)}`;
-  return html`${heading}
+  if (!setup) return html`${heading}${nothingHere(text.loading)}`;
+  const noRecords = setup.keepsTaskRecords ? nothing : html`<p class="muted">${text.noRecords}</p>`;
+  if (tasks.size === 0) {
+    return html`${heading}${noRecords}${nothingHere(areTasksLoading ? text.findingTasks : text.noTasks)}`;
+  }
+  const wanted = ui.route.filter.trim().toLowerCase();
+  const found = byUrgency([...tasks.values()].filter((row) => nameOf(row).toLowerCase().includes(wanted)));
+  const columns = [text.task, text.nextTick, text.lastRun, text.lastSuccess, text.skippedBy, text.earlier];
+  return html`${heading} ${noRecords} ${filterBox(ui, text.filterTasks, found.length, tasks.size)}
     <table class="tasks" role="table" aria-labelledby="tasks">
       <thead role="rowgroup">
         <tr role="row">
-          <th scope="col" role="columnheader">${text.task}</th>
-          <th scope="col" role="columnheader">${text.lastRun}</th>
-          <th scope="col" role="columnheader">${text.result}</th>
-          <th scope="col" role="columnheader" class="wide">${text.lastSuccess}</th>
-          <th scope="col" role="columnheader" class="wide">${text.skippedBy}</th>
-          <th scope="col" role="columnheader" class="wide">${text.earlier}</th>
+          ${columns.map((column) => html`<th scope="col" role="columnheader">${column}</th>`)}
         </tr>
       </thead>
       <tbody role="rowgroup">
         ${repeat(
-          known.tasks,
+          found.slice(0, shown),
           ({ key }) => key,
-          (row) => taskRow(row, now),
+          (row) => taskRow(row, ui),
         )}
       </tbody>
-    </table>`;
+    </table>
+    ${found.length === 0 ? nothingHere(text.noTaskMatch) : nothing}
+    ${found.length > shown ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
+    ${setup.taskActions ? nothing : html`<p class="muted hint">${text.tasksReadOnly}</p>`}`;
 }
 
-function taskRow(
-  { key, runs: [last, ...earlier], skipped, lastSuccess, missed }: TaskRow,
-  now: number,
-): TemplateResult {
-  const isBehind = missed !== undefined && missed.tick > (lastSuccess ?? 0);
-  return html`<tr role="row" class=${last?.failed || isBehind ? 'trouble' : ''}>
-    <th scope="row" role="rowheader">${keyLink(key)}</th>
-    <td role="cell">
-      ${last ? time(last.at) : '–'}<span class="second">${last ? age(now - last.at) : undefined}</span>
-    </td>
-    <td role="cell">
-      ${last ? result(last, now) : undefined}
-      <span class="second"><bdi>${last ? processName(last) : undefined}</bdi></span>
-    </td>
-    <td role="cell" class="below">
-      <span class="name">${text.lastSuccess}</span>
-      <ul class="keys">
-        <li>${lastSuccess ? html`${time(lastSuccess)}<span class="second">${age(now - lastSuccess)}</span>` : '–'}</li>
-        ${missed && html`<li class=${isBehind ? '' : 'runs'}>⚠ ${text.missed(missed.count, time(missed.tick))}</li>`}
-      </ul>
-    </td>
-    <td role="cell" class="below">
-      <span class="name">${text.skippedBy}</span>
-      <ul class="keys">
-        ${[...Map.groupBy(skipped, ({ code }) => code)].map(
-          ([code, nodes]) =>
-            html`<li>
-              <bdi>${nodes.map(processName).join(', ')}</bdi>
-              <span class="second">${code === 'LOCK_BUSY' ? text.elsewhere : code}</span>
-            </li>`,
-        )}
-      </ul>
-    </td>
-    <td role="cell" class="below">
-      <span class="name">${text.earlier}</span>
-      <ul class="runs">
-        ${earlier.map((run) => html`<li title=${processName(run)}>${time(run.at)} ${result(run, now)}</li>`)}
-      </ul>
-    </td>
-  </tr>`;
-}
-
-function result(run: TaskRun, now: number): string {
-  const { attempt = 1, exhausted } = run;
-  return [outcome(run, now), attempt > 1 && text.attempt(attempt), exhausted && text.exhausted]
-    .filter(Boolean)
-    .join(' · ');
-}
-
-function outcome({ at, ms, failed, abandoned }: TaskRun, now: number): string {
-  if (abandoned) return `⚠ ${text.abandoned}`;
-  if (ms === undefined) return text.running(age(now - at));
-  return failed ? `⚠ ${text.failed(ms)}` : text.ran(ms);
+function showMore(ui: Ui): void {
+  shown += PAGE;
+  ui.redraw();
 }

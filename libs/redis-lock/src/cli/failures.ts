@@ -4,7 +4,7 @@ import { isLockError } from '../shared/lock.errors.js';
 export const EXIT = {
   /** Found, done, or nothing wrong. */
   ok: 0,
-  /** Nothing is held where you asked for it, nothing was released, or the doctor found a fault. */
+  /** Nothing is held where you asked for it, nothing was released, a run failed, or the doctor found a fault. */
   finding: 1,
   /** The command can't be understood, or Redis can't be asked. */
   failed: 2,

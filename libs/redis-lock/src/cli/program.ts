@@ -8,6 +8,7 @@ import { addInspect } from './commands/inspect.js';
 import { addList } from './commands/list.js';
 import { addRelease } from './commands/release.js';
 import { addStats } from './commands/stats.js';
+import { addTasks } from './commands/tasks.js';
 import { addWatch } from './commands/watch.js';
 import { describeFailure, EXIT, UsageError } from './failures.js';
 import { printable } from './output/printable.js';
@@ -18,7 +19,7 @@ const { version } = createRequire(import.meta.url)('nestjs-redis-lock/package.js
 /** Makes the program with all its commands. */
 export function createProgram(): Command {
   const program = new Command('nestjs-redis-lock')
-    .description('Inspects and force-releases locks in Redis, and checks your setup.')
+    .description('Inspects and force-releases locks in Redis, controls scheduled tasks, and checks your setup.')
     .version(version, '-V, --version', 'show the version')
     .helpOption('-h, --help', 'show this help')
     .helpCommand('help [command]', 'show help for a command')
@@ -32,6 +33,7 @@ export function createProgram(): Command {
     addDashboard,
     addRelease,
     addStats,
+    addTasks,
     addDoctor,
     addConformance,
     addCompletion,

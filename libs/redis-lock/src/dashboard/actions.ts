@@ -16,5 +16,17 @@ export interface ReleaseAnswer {
   readonly removed: readonly string[];
 }
 
+/** The body of a POST: does something to the scheduled task of this name. */
+export type TaskRequest =
+  | { readonly action: 'run'; readonly task: string; readonly tick?: number | undefined }
+  | { readonly action: 'pause'; readonly task: string; readonly until?: string | undefined }
+  | { readonly action: 'resume'; readonly task: string };
+
+/** The response to it. A request to run a task is answered when the run begins. */
+export interface TaskResponse {
+  /** Where the run began; absent if the task's lock was taken, and for other actions. */
+  readonly started?: { readonly host: string; readonly pid: number };
+}
+
 /** The body of an answer that isn't 200. */
 export type Refusal = { readonly message: string };

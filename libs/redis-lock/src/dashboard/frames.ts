@@ -12,7 +12,9 @@ export interface Frame {
   readonly locks?: LockChanges;
   readonly activity?: Activity;
   readonly processes?: readonly ProcessRow[];
+  /** The tasks that have changed. */
   readonly tasks?: readonly TaskRow[];
+  readonly taskList?: TaskList;
   /** The lock that the page has open; see {@link StreamQuery}. */
   readonly open?: OpenLock;
   /** What is wrong, in English; empty once nothing is. */
@@ -29,6 +31,10 @@ export interface Setup {
   readonly version: string;
   /** Whether the page may release locks. */
   readonly actions: boolean;
+  /** Whether it may run, pause and resume tasks. */
+  readonly taskActions: boolean;
+  /** Whether the store keeps records of tasks. Without them, no task can be paused. */
+  readonly keepsTaskRecords: boolean;
 }
 
 /** The locks that have changed. */
@@ -210,7 +216,17 @@ export interface ProcessRow {
   readonly waitingFor: readonly string[];
 }
 
-/** A scheduled task. */
+/** What else a page needs to keep its list of tasks up to date. */
+export interface TaskList {
+  /** Whether the frame has all tasks, so that the page forgets those that it knows. */
+  readonly all: boolean;
+  /** The keys of tasks that no longer exist. */
+  readonly gone: readonly string[];
+  /** Whether the server is still looking for tasks. */
+  readonly isLoading: boolean;
+}
+
+/** A scheduled task. Processes of all releases report these too, with only the runs, the misses and the skips. */
 export interface TaskRow {
   /** The key of its lock, such as `scheduler:report`. */
   readonly key: string;
@@ -221,12 +237,28 @@ export interface TaskRow {
   /** When the last successful run ended. */
   readonly lastSuccess?: number | undefined;
   /** Where the last tick was skipped, because another process had it. */
-  readonly skipped: readonly {
-    readonly at: number;
-    readonly host: string;
-    readonly pid: number;
-    readonly code: string;
-  }[];
+  readonly skipped: readonly TaskSkip[];
+  /** Such as `0 2 * * * Europe/Paris`. */
+  readonly schedule?: string | undefined;
+  readonly nextTick?: number | undefined;
+  /** Whether `nextTick` had passed when the record was read, and no node had taken it. */
+  readonly isOverdue?: boolean;
+  /** The latest run that failed, even if it has left `runs`. */
+  readonly lastFailure?: TaskRun | undefined;
+  /** A tick that waits for its next attempt. */
+  readonly retry?: { readonly tick: number; readonly attempt: number; readonly at: number } | undefined;
+  /** Set while the task is paused. Without `until`, that lasts until somebody resumes it. */
+  readonly pause?: { readonly since: number; readonly until?: number | undefined; readonly by: string } | undefined;
+  /** Who last ended a pause, and when. */
+  readonly resumed?: { readonly at: number; readonly by: string } | undefined;
+}
+
+/** The last tick that a process didn't run. */
+export interface TaskSkip {
+  readonly at: number;
+  readonly host: string;
+  readonly pid: number;
+  readonly code: string;
 }
 
 export interface TaskRun {
@@ -241,6 +273,10 @@ export interface TaskRun {
   readonly exhausted?: boolean;
   readonly tick?: number;
   readonly attempt?: number;
+  /** The name and first line of its error. */
+  readonly error?: string;
+  /** Who started it, if it was run by hand. */
+  readonly by?: string;
   readonly host: string;
   readonly pid: number;
 }

@@ -27,23 +27,27 @@ export interface Call<Flags> {
   readonly output: Output;
 }
 
-/** Adds a command that asks Redis. The flags of all such commands are the same, and each has its own besides. */
+/**
+ * Adds a command that asks Redis. The flags of all such commands are the same, and each has its own besides.
+ * @param parent the program, or the command that gets a subcommand.
+ */
 export function addCommand<Flags = object>(
-  program: Command,
+  parent: Command,
   text: CommandText,
   run: (call: Call<Flags>) => Promise<ExitCode>,
-): void {
+): Command {
   const { usage, summary, description, flags = [], examples, exits } = text;
-  const command = program.command(usage).summary(summary).description(description).allowExcessArguments(false);
-  const name = command.name();
+  const command = parent.command(usage).summary(summary).description(description).allowExcessArguments(false);
+  const help = parent.parent ? `${parent.name()} ${command.name()} --help` : `help ${command.name()}`;
   addFlags(command, 'Options:', [...flags, ...OUTPUT_FLAGS]);
   addFlags(command, 'Connection:', CONNECTION_FLAGS);
-  command
+  return command
     .helpOption('-h, --help', 'show this help')
-    .showHelpAfterError(`See: nestjs-redis-lock help ${name}`)
+    .showHelpAfterError(`See: nestjs-redis-lock ${help}`)
     .addHelpText('after', () => `\n${afterOptions(examples, exits)}`)
     .action(async () => {
-      const given = command.opts<Flags & ConnectionFlags & OutputFlags>();
+      // A parent takes the flags that it shares with its subcommand.
+      const given = command.optsWithGlobals<Flags & ConnectionFlags & OutputFlags>();
       const args = command.processedArgs.filter((arg): arg is string => arg !== undefined);
       refuseUrls([...args, ...valuesWithoutUrl(given)]);
       process.exitCode = await run({ args, flags: given, target: readTarget(given), output: new Output(given) });

@@ -13,27 +13,29 @@ const PORT = 7420;
 
 /** `dashboard` serves the page for locks. */
 export function addDashboard(program: Command): void {
-  addCommand<{ port?: string; actions?: boolean }>(
+  addCommand<{ port?: string; actions?: boolean; taskActions?: boolean }>(
     program,
     {
       usage: 'dashboard',
       summary: 'serve a live dashboard for your browser',
       description:
-        'Serves a live dashboard of holders, waiters and hot keys until you press Ctrl-C. It listens on ' +
+        'Serves a live dashboard of holders, waiters, hot keys and tasks until you press Ctrl-C. It listens on ' +
         `localhost only. From another machine, use a tunnel: ssh -L ${PORT}:127.0.0.1:${PORT} <host>`,
       flags: [
         ['--port <number>', `the port to listen on; 0 picks a free one (default: ${PORT})`],
         ['--actions', 'allow force-releasing locks from the dashboard'],
+        ['--task-actions', 'allow running, pausing and resuming tasks from the dashboard'],
       ],
       examples: ['dashboard', 'dashboard --actions --port 8080'],
       exits: ['Stopped by the user', 'Never'],
     },
-    async ({ flags: { port, actions = false }, target, output }) => {
+    async ({ flags: { port, actions = false, taskActions = false }, target, output }) => {
       const at = portOf(port);
       await withClient(target, refuseWhatLasts);
       const { PageServer } = await import('../../dashboard/server/page-server.js');
       const serve = async (client: LockClient): Promise<void> => {
-        await using page = await LocalPage.open(new PageServer({ client, instance: 'default', actions }), at);
+        const pages = new PageServer({ client, instance: 'default', actions, taskActions });
+        await using page = await LocalPage.open(pages, at);
         const ended = askedToEnd();
         output.write({ url: page.url }, () => `Open ${page.url} (Ctrl-C to stop)`);
         await ended;

@@ -3,11 +3,11 @@ import type { ForcedHolder, ForcedRelease } from '../../client/inspecting/forced
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
 import { withClient } from '../connection/session.js';
-import { EXIT, UsageError } from '../failures.js';
+import { EXIT } from '../failures.js';
 import { detailsText, isClosed } from '../locks/details-text.js';
 import { holderText, placeOf } from '../locks/lock-columns.js';
 import { underPrefix } from '../locks/prefix-text.js';
-import { confirm } from '../output/confirm.js';
+import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
 import { printable } from '../output/printable.js';
 import { addCommand } from './command.js';
@@ -33,8 +33,7 @@ export function addRelease(program: Command): void {
       exits: ['The lock was released', "Nobody held it, or you didn't confirm"],
     },
     async ({ args: [key = ''], flags: { yes, member, by }, target, output }) => {
-      if (!yes && !process.stdin.isTTY)
-        throw new UsageError('Cannot ask for confirmation without a terminal', 'Pass --yes.');
+      if (!yes) requireTerminal();
       return withClient(target, async (client) => {
         const lock = await client.inspect(key);
         const has = ({ holders, waiters }: LockDetails): boolean =>

@@ -12,6 +12,7 @@ interface Entry {
   readonly name: string;
   readonly summary: string;
   readonly flags: readonly { readonly long: string; readonly what: string; readonly takes: boolean }[];
+  readonly subcommands: readonly Entry[];
 }
 
 function entriesOf(program: Command): readonly Entry[] {
@@ -23,14 +24,21 @@ function entriesOf(program: Command): readonly Entry[] {
       what: description,
       takes: required,
     })),
+    subcommands: entriesOf(command),
   }));
 }
 
 function bash(program: Command): string {
   const entries = entriesOf(program);
-  const cases = entries.map(
-    ({ name, flags }) => `    ${name}) words="${flags.map(({ long }) => long).join(' ')} --help" ;;`,
-  );
+  const flagsOf = ({ flags }: Entry): string => `${flags.map(({ long }) => long).join(' ')} --help`;
+  const cases = entries.map((entry) => {
+    const { name, subcommands } = entry;
+    if (subcommands.length === 0) return `    ${name}) words="${flagsOf(entry)}" ;;`;
+    return `    ${name}) words="${flagsOf(entry)}"
+      if [ "$COMP_CWORD" -eq 2 ]; then words="${subcommands.map((sub) => sub.name).join(' ')} $words"; else case "\${COMP_WORDS[2]}" in
+${subcommands.map((sub) => `        ${sub.name}) words="${flagsOf(sub)}" ;;`).join('\n')}
+      esac; fi ;;`;
+  });
   return `_nestjs_redis_lock() {
   local words="${entries.map(({ name }) => name).join(' ')} help"
   if [ "$COMP_CWORD" -gt 1 ]; then case "\${COMP_WORDS[1]}" in
@@ -50,11 +58,18 @@ const quoted = (text: string): string => `'${text.replaceAll("'", '’')}'`;
 function zsh(program: Command): string {
   const safe = (text: string): string => text.replace(/[[\]:\\]/g, '\\$&');
   const entries = entriesOf(program);
-  const cases = entries.map(({ name, flags }) => {
-    const specs = flags.map(({ long, what, takes }) =>
-      quoted(`*${long}[${safe(what)}]${takes ? ':value:_files' : ''}`),
-    );
-    return `    ${name}) _arguments ${specs.join(' ')} '*:key:' ;;`;
+  const argumentsOf = ({ flags, subcommands }: Entry): string => {
+    const specs = flags.map(({ long, what, takes }) => `*${long}[${safe(what)}]${takes ? ':value:_files' : ''}`);
+    if (subcommands.length > 0) specs.push(`1:command:(${subcommands.map(({ name }) => name).join(' ')})`);
+    return `_arguments ${specs.map(quoted).join(' ')} '*:key:'`;
+  };
+  const cases = entries.map((entry) => {
+    const { name, subcommands } = entry;
+    if (subcommands.length === 0) return `    ${name}) ${argumentsOf(entry)} ;;`;
+    return `    ${name}) case $(( CURRENT > 2 )):$words[2] in
+${subcommands.map((sub) => `      1:${sub.name}) ${argumentsOf(sub)} ;;`).join('\n')}
+      *) ${argumentsOf(entry)} ;;
+    esac ;;`;
   });
   return `#compdef ${NAME}
 _nestjs_redis_lock() {
@@ -70,12 +85,22 @@ if [ "$funcstack[1]" = "_nestjs_redis_lock" ]; then _nestjs_redis_lock "$@"; els
 }
 
 function fish(program: Command): string {
-  const lines = entriesOf(program).flatMap(({ name, summary, flags }) => [
-    `complete -c ${NAME} -n __fish_use_subcommand -f -a ${name} -d ${quoted(summary)}`,
-    ...flags.map(
+  const seen = (...entries: readonly Entry[]): string =>
+    `__fish_seen_subcommand_from ${entries.map(({ name }) => name).join(' ')}`;
+  const offer = (when: string, { name, summary }: Entry): string =>
+    `complete -c ${NAME} -n '${when}' -f -a ${name} -d ${quoted(summary)}`;
+  const offerFlags = (when: string, { flags }: Entry): string[] =>
+    flags.map(
       ({ long, what, takes }) =>
-        `complete -c ${NAME} -n '__fish_seen_subcommand_from ${name}' -l ${long.slice(2)}${takes ? ' -r' : ''} -d ${quoted(what)}`,
-    ),
+        `complete -c ${NAME} -n '${when}' -l ${long.slice(2)}${takes ? ' -r' : ''} -d ${quoted(what)}`,
+    );
+  const lines = entriesOf(program).flatMap((entry) => [
+    offer('__fish_use_subcommand', entry),
+    ...offerFlags(seen(entry), entry),
+    ...entry.subcommands.flatMap((sub) => [
+      offer(`${seen(entry)}; and not ${seen(...entry.subcommands)}`, sub),
+      ...offerFlags(`${seen(entry)}; and ${seen(sub)}`, sub),
+    ]),
   ]);
   return `${lines.join('\n')}\n`;
 }

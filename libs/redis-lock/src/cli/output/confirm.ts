@@ -1,4 +1,10 @@
 import { createInterface } from 'node:readline/promises';
+import { UsageError } from '../failures.js';
+
+/** @throws UsageError if nobody can be asked. */
+export function requireTerminal(): void {
+  if (!process.stdin.isTTY) throw new UsageError('Cannot ask for confirmation without a terminal', 'Pass --yes.');
+}
 
 /** Asks a question that takes yes or no. Anything but yes is no, also the end of the input. */
 export async function confirm(question: string): Promise<boolean> {

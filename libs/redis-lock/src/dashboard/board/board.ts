@@ -13,8 +13,10 @@ import { Gathering } from './gathering.js';
 import { rowOf } from './lock-rows.js';
 import { LockWatch } from './lock-watch.js';
 import { OpenLocks } from './open-locks.js';
-import { processesOf, tasksOf } from './process-rows.js';
+import { processesOf } from './process-rows.js';
 import { Shown, type State } from './shown.js';
+import { tasksOf } from './task-rows.js';
+import { TaskWatch } from './task-watch.js';
 
 /** The time between two frames, in ms. */
 const FRAME_MS = 500;
@@ -42,6 +44,7 @@ export class Board {
   private readonly viewers = new Map<Viewer, Seat>();
   private readonly gathering: Gathering;
   private readonly watch: LockWatch;
+  private readonly tasks: TaskWatch;
   private readonly openLocks: OpenLocks;
   private shown = new Shown();
   private ticking: NodeJS.Timeout | undefined;
@@ -75,6 +78,16 @@ export class Board {
       servers: () => this.gathering.servers,
       urgent: () => this.gathering.waits.keys(),
     });
+    this.tasks = new TaskWatch({
+      client,
+      servers: () => this.gathering.servers,
+      reported: () => this.gathering.reports.flatMap(({ tasks }) => tasks.map(({ key }) => key)),
+    });
+  }
+
+  /** Lets the pages see at once what an action has done to a task. */
+  async taskChanged(name: string): Promise<void> {
+    await this.tasks.changed(name);
   }
 
   /** Shows a page everything, then what changes. Returns what to call when the page has gone. */
@@ -99,6 +112,7 @@ export class Board {
     this.shown = new Shown();
     this.gathering.start();
     this.watch.start();
+    void this.tasks.refresh();
     this.ticking = setInterval(() => this.tick(), FRAME_MS);
   }
 
@@ -111,6 +125,7 @@ export class Board {
   private tick(): void {
     // If Redis is away, the look at all locks says so.
     this.openLocks.look().catch(() => undefined);
+    void this.tasks.refresh();
     try {
       const news = this.shown.news(this.state());
       for (const [viewer, seat] of this.viewers) this.tell(viewer, seat, news);
@@ -138,7 +153,7 @@ export class Board {
   }
 
   private state(): State {
-    const { watch, gathering, activity } = this;
+    const { watch, tasks, gathering, activity } = this;
     const { reports } = gathering;
     activity.update();
     return {
@@ -148,12 +163,18 @@ export class Board {
       edition: activity.edition,
       summary: { templates: activity.templates, hotKeys: addedUp(reports.flatMap(({ hotKeys }) => hotKeys)) },
       processes: processesOf(watch.rows.values(), reports),
-      tasks: tasksOf(reports),
+      tasks: tasksOf(tasks.rows, reports),
+      areTasksLoading: tasks.isLoading,
       deaf: gathering.isDeaf,
-      problems: watch.error
-        ? [`Could not list the locks in Redis: ${watch.error}`]
-        : this.client.engine.health.problems().map(({ message }) => message),
+      problems: this.problems(),
     };
+  }
+
+  private problems(): string[] {
+    const { watch, tasks, client } = this;
+    if (watch.error) return [`Could not list the locks in Redis: ${watch.error}`];
+    const problems = client.engine.health.problems().map(({ message }) => message);
+    return tasks.error ? [...problems, `Could not read the tasks in Redis: ${tasks.error}`] : problems;
   }
 
   /** How many callers wait. One that waits behind a holder of its own process isn't in Redis, but its process reports it. */

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
 import { adminOf } from '../../client/inspecting/admin-of.js';
 import { detailsOf, type LockDetails } from '../../client/inspecting/lock-details.js';
+import { isTaskBookkeeping } from '../../client/tasks/task-keys.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ListReply } from '../../store/lock-store.js';
 import type { LockRow } from '../frames.js';
@@ -78,6 +79,7 @@ export class LockWatch {
       const page = await this.ask(cursor);
       if (signal.aborted) return;
       for (const lock of page.locks) {
+        if (isTaskBookkeeping(lock.key)) continue;
         if (seen.size >= MOST_LOCKS && !this.rows.has(lock.key)) continue;
         seen.add(lock.key);
         this.rows.set(lock.key, this.rowOf(detailsOf(lock)));
@@ -94,7 +96,7 @@ export class LockWatch {
 
   /** What people look for must be there, however long it takes to see everything. Returns how many commands it took. */
   private async lookAtUrgent(seen: Set<string>): Promise<number> {
-    const urgent = [...this.parts.urgent()].slice(0, MOST_URGENT);
+    const urgent = [...this.parts.urgent()].filter((key) => !isTaskBookkeeping(key)).slice(0, MOST_URGENT);
     for (const key of urgent) {
       const row = this.rowOf(await this.parts.client.inspect(key));
       if (row.held === 0 && row.restsUntil === undefined && !row.handedOff) continue;

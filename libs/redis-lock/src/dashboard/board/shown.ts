@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Activity, ActivityPoint, Frame, LockRow, ProcessRow, TaskRow } from '../frames.js';
 import { TIMING } from './activity-view.js';
 
@@ -12,7 +13,9 @@ export interface State {
   readonly edition: number;
   readonly summary: Pick<Activity, 'templates' | 'hotKeys'>;
   readonly processes: readonly ProcessRow[];
-  readonly tasks: readonly TaskRow[];
+  /** By key. */
+  readonly tasks: ReadonlyMap<string, TaskRow>;
+  readonly areTasksLoading: boolean;
   readonly problems: readonly string[];
   readonly deaf: boolean;
 }
@@ -28,12 +31,13 @@ export class Shown {
   everything(): Omit<Frame, 'now'> {
     const { state } = this;
     if (!state) return {};
-    const { rows, more, points, summary, processes, tasks, problems, deaf } = state;
+    const { rows, more, points, summary, processes, tasks, areTasksLoading, problems, deaf } = state;
     return {
       ...(rows && { locks: { all: true, changed: [...rows.values()], gone: [], more } }),
       activity: { ...TIMING, all: true, points, ...summary },
       processes,
-      tasks,
+      tasks: [...tasks.values()],
+      taskList: { all: true, gone: [], isLoading: areTasksLoading },
       problems,
       deaf,
     };
@@ -41,9 +45,10 @@ export class Shown {
 
   /** What pages that know the state before have to hear. */
   news(state: State): Omit<Frame, 'now'> {
-    const { rows, more, summary, processes, tasks, problems, deaf, edition } = state;
+    const { rows, more, summary, processes, problems, deaf, edition } = state;
     const hadMore = this.state?.more ?? false;
     const all = this.state?.edition !== edition;
+    const taskNews = this.taskNews(state);
     this.state = state;
     const [changed, gone] = this.changesOf(rows ?? new Map<string, LockRow>());
     const points = state.points.filter(({ at }) => all || at > this.latest);
@@ -53,10 +58,18 @@ export class Shown {
       ...(changed.length + gone.length > 0 || more !== hadMore ? { locks: { all: false, changed, gone, more } } : {}),
       ...(hasActivity && { activity: { ...TIMING, all, points, ...summary } }),
       ...(this.isNew('processes', processes) && { processes }),
-      ...(this.isNew('tasks', tasks) && { tasks }),
+      ...taskNews,
       ...(this.isNew('problems', problems) && { problems }),
       ...(this.isNew('deaf', deaf) && { deaf }),
     };
+  }
+
+  private taskNews({ tasks, areTasksLoading: isLoading }: State): Pick<Frame, 'tasks' | 'taskList'> {
+    const before = this.state?.tasks;
+    const changed = [...tasks.values()].filter((row) => !isDeepStrictEqual(row, before?.get(row.key)));
+    const gone = [...(before?.keys() ?? [])].filter((key) => !tasks.has(key));
+    if (changed.length + gone.length === 0 && isLoading === this.state?.areTasksLoading) return {};
+    return { tasks: changed, taskList: { all: !before, gone, isLoading } };
   }
 
   private changesOf(rows: ReadonlyMap<string, LockRow>): [changed: LockRow[], gone: string[]] {

@@ -23,7 +23,12 @@ export interface LockDashboardOptions {
    */
   actions?: boolean;
   /**
-   * Who takes a lock away, for the logs of its holder. It gets the request of Express or Fastify.
+   * Whether the page may run, pause and resume scheduled tasks. It's independent of `actions`.
+   * @default false
+   */
+  taskActions?: boolean;
+  /**
+   * Who acts, for the logs of a lock's holder and for a task's record. It gets the request of Express or Fastify.
    * @default the host and process that serve the page
    */
   by?: (request: never) => string;
@@ -46,6 +51,7 @@ const KNOWN = [
   'guards',
   'insecure',
   'actions',
+  'taskActions',
   'by',
   'instance',
   'imports',
@@ -54,10 +60,11 @@ const KNOWN = [
 /** @throws LockArgumentError that names the option and what it must be. */
 export function checkDashboardOptions(options: LockDashboardOptions): void {
   refuseUnknown(options, KNOWN, OWNER);
-  const { path, guards, insecure = false, actions = false, by } = options;
+  const { path, guards, insecure = false, actions = false, taskActions = false, by } = options;
   if (typeof path !== 'string') refuse('path', path, 'a string such as "locks"', OWNER);
   if (typeof insecure !== 'boolean') refuse('insecure', insecure, 'true or false', OWNER);
   if (typeof actions !== 'boolean') refuse('actions', actions, 'true or false', OWNER);
+  if (typeof taskActions !== 'boolean') refuse('taskActions', taskActions, 'true or false', OWNER);
   if (by !== undefined && typeof by !== 'function') refuse('by', by, 'a function that returns a name', OWNER);
   if (guards !== undefined && !(Array.isArray(guards) && guards.every(isGuard))) {
     refuse('guards', guards, 'a list of guards', OWNER);

@@ -14,6 +14,7 @@ const CONTROLLER = Symbol('LockDashboardModule: controller');
  * ```ts
  * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard] }) // read-only
  * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard], actions: true }) // can take locks away
+ * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard], taskActions: true }) // can run and pause tasks
  * ```
  */
 @Module({})

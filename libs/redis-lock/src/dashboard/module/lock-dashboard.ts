@@ -30,17 +30,18 @@ export class LockDashboard implements OnModuleInit, OnApplicationBootstrap, Befo
   ) {}
 
   onModuleInit(): void {
-    const { instance, actions = false } = this.options;
+    const { instance, actions = false, taskActions = false } = this.options;
     const client = this.serviceOf(instance);
     const reporter = reporters.get(client) ?? new Reporter(client);
     reporters.set(client, reporter);
-    this.pages = new PageServer({ client, reporter, instance: instance ?? 'default', actions });
+    this.pages = new PageServer({ client, reporter, instance: instance ?? 'default', actions, taskActions });
   }
 
   onApplicationBootstrap(): void {
-    const { instance, actions = false, guards = [], path } = this.options;
+    const { instance, actions = false, taskActions = false, guards = [], path } = this.options;
     if (guards.length > 0) return;
-    const what = actions ? 'see and force-release all locks' : 'see all locks';
+    const locks = actions ? 'see and force-release all locks' : 'see all locks';
+    const what = taskActions ? `${locks}, and run and pause all tasks` : locks;
     this.serviceOf(instance).warnings.warn(
       'DASHBOARD_UNGUARDED',
       `LockDashboardModule: anyone who can reach "/${path}" can ${what}. Set "guards" to restrict access.`,

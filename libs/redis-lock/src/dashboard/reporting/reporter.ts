@@ -1,11 +1,9 @@
 import { hostname } from 'node:os';
 import type { LockClient } from '../../client/lock-client.js';
-import { TASK_PREFIX } from '../../client/tasks/scheduled-task.js';
 import type {
   Acquired,
   AcquireTelemetry,
   ClientTelemetry,
-  ExpectedLock,
   HoldEnd,
   HoldTelemetry,
   ObservedLock,
@@ -20,7 +18,7 @@ import { record } from './distribution.js';
 import { EventLog } from './event-log.js';
 import { HotKeyLog } from './hot-key-log.js';
 import { EVERYBODY, MOST_KEYS, readMessage, type Question, type Report, type Waits } from './messages.js';
-import { TaskLog } from './task-log.js';
+import { TaskReports } from './task-reports.js';
 
 /** How many keys with waiting callers a report has. */
 const MOST_WAITS = 200;
@@ -30,19 +28,13 @@ export class Reporter implements ClientTelemetry {
   private readonly where = { host: hostname(), pid: process.pid };
   private readonly activity = new ActivityLog();
   private readonly events = new EventLog(this.where);
-  private readonly tasks: TaskLog;
+  private readonly tasks = new TaskReports(this.where);
   private readonly hotKeys = new HotKeyLog();
   private readonly subscription: PeerSubscription | undefined;
 
   constructor(private readonly client: LockClient) {
-    this.tasks = new TaskLog(this.where, client.parts.store);
     client.engine.monitor.join(this);
     this.subscription = client.parts.store.peers?.listen([EVERYBODY], { heard: (message) => this.answer(message) });
-  }
-
-  expected({ template, isTask }: ExpectedLock): void {
-    // Without the store, it begins with what happens from now on.
-    if (isTask) this.tasks.knows(template).catch(() => undefined);
   }
 
   acquiring(lock: ObservedLock): AcquireTelemetry {
@@ -54,8 +46,8 @@ export class Reporter implements ClientTelemetry {
   }
 
   taskDue({ template, outcome, code = 'LOCK_BUSY' }: TaskRun): void {
-    if (outcome === 'failed') this.tasks.failed(template);
     if (outcome === 'skipped') this.tasks.skipped(template, code);
+    else this.tasks.ran(template);
   }
 
   taskRecorded(history: TaskHistory): void {
@@ -89,12 +81,10 @@ export class Reporter implements ClientTelemetry {
     record(tally.waits, waitedMs);
     if (path !== 'immediate') this.hotKeys.waited(key, waitedMs);
     this.events.add(key, path === 'handed_over' ? 'handedOver' : 'acquired', waitedMs, fencingToken);
-    const runEnds = template.startsWith(TASK_PREFIX) ? this.tasks.begins(template) : undefined;
-    return new ReportedHold(this, key, template, fencingToken, runEnds);
+    return new ReportedHold(this, key, template, fencingToken);
   }
 
-  ended({ key, template, token, runEnds }: ReportedHold, { outcome, heldMs, loss }: HoldEnd): void {
-    runEnds?.();
+  ended({ key, template, token }: ReportedHold, { outcome, heldMs, loss }: HoldEnd): void {
     const tally = this.activity.tally(template);
     record(tally.holds, heldMs);
     if (loss) tally.lost++;
@@ -155,8 +145,6 @@ class ReportedHold implements HoldTelemetry {
     readonly key: string,
     readonly template: string,
     readonly token: number,
-    /** Ends the run of a scheduled task; undefined if it isn't one. */
-    readonly runEnds: (() => void) | undefined,
   ) {}
 
   ended(how: HoldEnd): void {

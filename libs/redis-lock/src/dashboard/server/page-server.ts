@@ -1,10 +1,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { hostname } from 'node:os';
 import { inspect } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
 import { processName } from '../../engine/common/process-name.js';
 import { isLockError } from '../../shared/lock.errors.js';
 import { Board } from '../board/board.js';
-import type { Refusal, ReleaseAnswer } from '../actions.js';
+import type { Refusal, ReleaseAnswer, ReleaseRequest, TaskRequest, TaskResponse } from '../actions.js';
 import type { Frame, Setup } from '../frames.js';
 import type { Reporter } from '../reporting/reporter.js';
 import { PAGE_FILES, VERSION } from './page-files.js';
@@ -18,6 +19,8 @@ export interface PageServerOptions {
   readonly instance: string;
   /** Whether the page may release locks. */
   readonly actions: boolean;
+  /** Whether it may run, pause and resume tasks. */
+  readonly taskActions: boolean;
 }
 
 /** A request that has arrived. */
@@ -26,7 +29,7 @@ export interface Exchange {
   readonly response: ServerResponse;
   /** Its body, if somebody has parsed it already. */
   readonly body?: unknown;
-  /** Who releases a lock, for the logs of its holder. */
+  /** Who acts, for the logs of a lock's holder and for a task's record. */
   readonly by?: string | undefined;
 }
 
@@ -67,9 +70,17 @@ export class PageServer {
   private isClosing = false;
 
   constructor(private readonly options: PageServerOptions) {
-    const { client, reporter, instance, actions } = options;
+    const { client, reporter, instance, actions, taskActions } = options;
     this.board = new Board(client, reporter);
-    this.setup = { instance, prefix: client.parts.settings.prefix, version: VERSION, actions };
+    const { prefix } = client.parts.settings;
+    this.setup = {
+      instance,
+      prefix,
+      version: VERSION,
+      actions,
+      taskActions,
+      keepsTaskRecords: client.keepsTaskRecords,
+    };
   }
 
   /** Answers a request, whatever it is. Never rejects. */
@@ -77,7 +88,7 @@ export class PageServer {
     const { request, response } = exchange;
     try {
       if (this.isClosing) throw new RefusedRequest(503, 'The application is shutting down.');
-      if (request.method === 'POST') return send(response, 200, JSON.stringify(await this.release(exchange)), 'json');
+      if (request.method === 'POST') return send(response, 200, JSON.stringify(await this.act(exchange)), 'json');
       const query = new URLSearchParams(/\?(.*)$/s.exec(request.url ?? '')?.[1]);
       if (query.has('stream')) return this.stream(response, query.get('lock') ?? undefined);
       const name = query.get('file') ?? 'html';
@@ -108,13 +119,44 @@ export class PageServer {
     return { status: 500, message: 'The request failed. See the server log.' };
   }
 
-  private async release({ request, body, by }: Exchange): Promise<ReleaseAnswer> {
+  private async act({ request, body, by }: Exchange): Promise<ReleaseAnswer | TaskResponse> {
+    const { actions, taskActions } = this.options;
     refuseOtherSites(request);
-    if (!this.options.actions) throw new RefusedRequest(403, 'This page is read-only.');
-    const { key, member } = await readAction(request, body);
+    if (!actions && !taskActions) throw new RefusedRequest(403, 'This page is read-only.');
+    const asked = await readAction(request, body);
     const who = by ?? `the lock dashboard on ${processName()}`;
-    const { released, removed } = await this.options.client.forceRelease(key, { by: who, ...(member && { member }) });
+    if (asked.action === 'release') {
+      if (!actions) throw new RefusedRequest(403, 'This page may not release locks.');
+      return this.release(asked, who);
+    }
+    if (!taskActions) throw new RefusedRequest(403, 'This page may not run, pause or resume tasks.');
+    const response = await this.control(asked, who);
+    await this.board.taskChanged(asked.task);
+    return response;
+  }
+
+  private async release({ key, member }: ReleaseRequest, by: string): Promise<ReleaseAnswer> {
+    const { released, removed } = await this.options.client.forceRelease(key, { by, ...(member && { member }) });
     return { released: released.map(({ member: holder, told }) => ({ member: holder, told })), removed };
+  }
+
+  private async control(asked: TaskRequest, by: string): Promise<TaskResponse> {
+    const { client } = this.options;
+    if (asked.action === 'run') {
+      const { task, tick } = asked;
+      // A run can outlast any proxy's patience. Its outcome reaches the page through the record.
+      const run = await client.startTask(task, { by, tick });
+      if (typeof run === 'string') return {};
+      const { host, pid, ended } = run;
+      // Another node logs the error itself.
+      if (host === hostname() && pid === process.pid) {
+        ended.catch((error: unknown) => client.warnings.warn('TASK_FAILED', `Task "${task}" failed: ${inspect(error)}`));
+      }
+      return { started: { host, pid } };
+    }
+    if (asked.action === 'resume') await client.resumeTask(asked.task, { by });
+    else await client.pauseTask(asked.task, { by, until: asked.until });
+    return {};
   }
 
   private stream(response: ServerResponse, key: string | undefined): void {

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { ReleaseRequest } from '../actions.js';
+import type { ReleaseRequest, TaskRequest } from '../actions.js';
 
 /** An answer other than 200, with what to tell the page. */
 export class RefusedRequest extends Error {
@@ -38,16 +38,32 @@ export function refuseOtherSites({ headers }: IncomingMessage): void {
  * @param parsed the body, if somebody has read it before.
  * @throws RefusedRequest
  */
-export async function readAction(request: IncomingMessage, parsed: unknown): Promise<ReleaseRequest> {
+export async function readAction(request: IncomingMessage, parsed: unknown): Promise<ReleaseRequest | TaskRequest> {
   if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {
     throw new RefusedRequest(415, 'The body must be JSON.');
   }
-  const body = (parsed ?? (await readJson(request))) as Partial<Record<keyof ReleaseRequest, unknown>> | null;
-  const { action, key, member } = body ?? {};
-  if (action !== 'release' || typeof key !== 'string' || (member !== undefined && typeof member !== 'string')) {
-    throw new RefusedRequest(400, 'The body must have "action": "release", "key" and optionally "member".');
+  const body = (parsed ?? (await readJson(request)) ?? {}) as Readonly<Record<string, unknown>>;
+  const { action, key, member, task, tick, until } = body;
+  switch (action) {
+    case 'release':
+      if (typeof key === 'string' && isOptionalText(member)) return { action, key, ...(member && { member }) };
+      throw new RefusedRequest(400, 'The body must have "key" and optionally "member", as strings.');
+    case 'run':
+      if (typeof task === 'string' && (tick === undefined || typeof tick === 'number')) return { action, task, tick };
+      throw new RefusedRequest(400, 'The body must have "task" as a string, and optionally "tick" as a number.');
+    case 'pause':
+      if (typeof task === 'string' && isOptionalText(until)) return { action, task, until };
+      throw new RefusedRequest(400, 'The body must have "task" and optionally "until", as strings.');
+    case 'resume':
+      if (typeof task === 'string') return { action, task };
+      throw new RefusedRequest(400, 'The body must have "task" as a string.');
+    default:
+      throw new RefusedRequest(400, 'The body must have "action": "release", "run", "pause" or "resume".');
   }
-  return { action, key, ...(member !== undefined && { member }) };
+}
+
+function isOptionalText(value: unknown): value is string | undefined {
+  return value === undefined || typeof value === 'string';
 }
 
 async function readJson(request: IncomingMessage): Promise<unknown> {

@@ -1,0 +1,87 @@
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { keyed } from 'lit-html/directives/keyed.js';
+import { text } from '../texts/index.js';
+import { foreign } from './parts.js';
+
+/** What an action is done to. */
+type Kind = 'lock' | 'task';
+
+/** An action that waits for the user's confirmation. */
+export interface Question {
+  readonly kind: Kind;
+  /** The key of the lock, or the name of the task. */
+  readonly name: string;
+  readonly title: string;
+  /** What stands above the consequences. */
+  readonly details?: (now: number) => TemplateResult;
+  readonly consequences: readonly string[];
+  /** The label of the button that confirms. */
+  readonly confirm: string;
+  /** Does it, and returns what to tell the user. If it throws, the dialog stays open and shows why. */
+  readonly act: () => Promise<string>;
+}
+
+let question: Question | undefined;
+let busy = false;
+let problem: string | undefined;
+let outcome: (Pick<Question, 'kind' | 'name'> & { readonly words: string }) | undefined;
+
+const dialog = () => document.querySelector('dialog');
+
+/** Shows what would happen before anything does. */
+export function ask(about: Question, redraw: () => void): void {
+  question = about;
+  problem = undefined;
+  outcome = undefined;
+  redraw();
+  dialog()?.showModal();
+}
+
+/** What has come of the last action, if it was done to this lock or task. */
+export function outcomeFor(kind: Kind, name: string): string | undefined {
+  return outcome?.kind === kind && outcome.name === name ? outcome.words : undefined;
+}
+
+/** The dialog, which is part of every view, so that no change of the data closes it. */
+export function dialogView(now: number, redraw: () => void): TemplateResult {
+  // Keyed, so that a choice in one question doesn't carry over to the next.
+  const shown = question ? keyed(question, content(question, now, redraw)) : nothing;
+  return html`<dialog aria-labelledby="question">${shown}</dialog>`;
+}
+
+function content(asked: Question, now: number, redraw: () => void): TemplateResult {
+  return html`
+    <h2 id="question">${asked.title}</h2>
+    <p class="key">${foreign(asked.name)}</p>
+    ${asked.details?.(now)}
+    <ul>
+      ${asked.consequences.map((consequence) => html`<li>${consequence}</li>`)}
+    </ul>
+    <p class="problem" role="alert">${problem}</p>
+    <div class="buttons">
+      <button type="button" autofocus @click=${() => dialog()?.close()}>${text.dialog.cancel}</button>
+      <button type="button" class="danger" ?disabled=${busy} @click=${() => void confirm(asked, redraw)}>
+        ${busy ? text.dialog.busy : asked.confirm}
+      </button>
+    </div>
+  `;
+}
+
+async function confirm(asked: Question, redraw: () => void): Promise<void> {
+  if (busy) return;
+  busy = true;
+  problem = undefined;
+  redraw();
+  try {
+    outcome = { kind: asked.kind, name: asked.name, words: await asked.act() };
+    if (question === asked) dialog()?.close();
+  } catch (error) {
+    const words = text.dialog.failed(error instanceof Error ? error.message : String(error));
+    // The user may have closed the dialog in the meantime.
+    if (question === asked && dialog()?.open) problem = words;
+    else outcome = { kind: asked.kind, name: asked.name, words };
+  } finally {
+    busy = false;
+    redraw();
+  }
+}

@@ -1,0 +1,22 @@
+import { html, type TemplateResult } from 'lit-html';
+import { live } from 'lit-html/directives/live.js';
+import { text } from '../texts/index.js';
+import type { Ui } from './ui.js';
+
+/** The filter of a list, and how many of all rows it lets through. */
+export function filterBox(ui: Ui, label: string, found: number, all: number): TemplateResult {
+  return html`<div class="tools">
+    <input
+      type="search"
+      id="filter"
+      spellcheck="false"
+      autocomplete="off"
+      aria-keyshortcuts="/"
+      aria-label=${label}
+      placeholder=${label}
+      .value=${live(ui.route.filter)}
+      @input=${({ target }: Event) => ui.filterBy((target as HTMLInputElement).value)}
+    />
+    <span class="muted">${text.showing(found, all)}</span>
+  </div>`;
+}

@@ -1,0 +1,67 @@
+import { html, type TemplateResult } from 'lit-html';
+import type { TaskRow } from '../../src/dashboard/frames.js';
+import { currentFailure, isBehind, ticksToRepeat } from '../../src/dashboard/task-state.js';
+import { controlTask } from '../data/actions.js';
+import { nameOf } from '../data/tasks.js';
+import { roughly, time } from '../texts/format.js';
+import { text } from '../texts/index.js';
+import type { Question } from './dialog.js';
+import { processName } from './parts.js';
+
+const PAUSE_HOURS = [1, 4, 8, 12, 24, 72, 168];
+
+/** Offers the ticks that failed or were missed. If one of them is why the task is flagged, it's preselected. */
+export function runQuestion(row: TaskRow): Question {
+  const { title, consequences, confirm, ...words } = text.run;
+  const task = nameOf(row);
+  const ticks = ticksToRepeat(row);
+  const flagged = currentFailure(row)?.tick ?? (isBehind(row) ? row.missed?.tick : undefined);
+  let tick = ticks.find((each) => each === flagged);
+  const options = new Map([[undefined, words.noTick], ...ticks.map((each) => [each, time(each)] as const)]);
+  const act = async (): Promise<string> => {
+    const { started } = await controlTask({ action: 'run', task, tick });
+    if (!started) throw new Error(words.busy);
+    return words.started(processName(started));
+  };
+  const details = () => choice(words.tick, options, tick, (chosen) => (tick = chosen));
+  return { kind: 'task', name: task, title, consequences, confirm, act, ...(ticks.length > 0 && { details }) };
+}
+
+export function pauseQuestion(row: TaskRow): Question {
+  const { title, consequences, confirm, ...words } = text.pause;
+  const task = nameOf(row);
+  let until: string | undefined;
+  const lengths = PAUSE_HOURS.map((hours) => [`${hours}h`, roughly(hours * 3_600_000)] as const);
+  const options = new Map<string | undefined, string>([[undefined, words.untilResumed], ...lengths]);
+  const act = async (): Promise<string> => {
+    await controlTask({ action: 'pause', task, until });
+    return words.done;
+  };
+  const details = () => choice(words.length, options, until, (chosen) => (until = chosen));
+  return { kind: 'task', name: task, title, details, consequences, confirm, act };
+}
+
+export function resumeQuestion(row: TaskRow): Question {
+  const { title, consequences, confirm, done } = text.resume;
+  const task = nameOf(row);
+  const act = async (): Promise<string> => {
+    await controlTask({ action: 'resume', task });
+    return done;
+  };
+  return { kind: 'task', name: task, title, consequences, confirm, act };
+}
+
+function choice<Value>(
+  label: string,
+  options: ReadonlyMap<Value | undefined, string>,
+  chosen: Value | undefined,
+  onChoose: (value: Value | undefined) => void,
+): TemplateResult {
+  const onChange = ({ target }: Event) => onChoose([...options.keys()][(target as HTMLSelectElement).selectedIndex]);
+  return html`<p class="choice">
+    <label for="choice">${label}</label>
+    <select id="choice" @change=${onChange}>
+      ${[...options].map(([value, name]) => html`<option ?selected=${value === chosen}>${name}</option>`)}
+    </select>
+  </p>`;
+}

@@ -1,0 +1,139 @@
+import { html, nothing, type TemplateResult } from 'lit-html';
+import { guard } from 'lit-html/directives/guard.js';
+import type { TaskRow, TaskRun } from '../../src/dashboard/frames.js';
+import { hasFailed, isBehind } from '../../src/dashboard/task-state.js';
+import { printable } from '../../src/shared/printable.js';
+import { hrefOfLock } from '../data/route.js';
+import { isFailing, nameOf } from '../data/tasks.js';
+import { age, time } from '../texts/format.js';
+import { text } from '../texts/index.js';
+import { ask, outcomeFor } from './dialog.js';
+import { foreign, processName } from './parts.js';
+import { pauseQuestion, resumeQuestion, runQuestion } from './task-dialogs.js';
+import type { Ui } from './ui.js';
+
+type Pause = NonNullable<TaskRow['pause']>;
+type Content = TemplateResult | typeof nothing;
+
+const QUESTIONS = { run: runQuestion, pause: pauseQuestion, resume: resumeQuestion };
+
+/** A task among the others. */
+export function taskRow(row: TaskRow, ui: Ui): TemplateResult {
+  const { now } = ui;
+  const [last] = row.runs;
+  return html`<tr role="row" class=${isFailing(row) ? 'trouble' : row.pause ? 'paused' : ''}>
+    <th scope="row" role="rowheader">
+      <a class="key" href=${hrefOfLock(row.key)}>${foreign(nameOf(row))}</a>
+      ${row.schedule ? note(foreign(row.schedule)) : nothing}
+      ${ui.known.setup?.taskActions ? buttons(row, ui) : nothing}
+    </th>
+    ${cell(text.nextTick, next(row, now))} ${cell(text.lastRun, last ? runOf(last, now) : nothing)}
+    ${cell(text.lastSuccess, success(row, now))} ${cell(text.skippedBy, skips(row))} ${cell(text.earlier, earlier(row))}
+  </tr>`;
+}
+
+/** On a narrow screen, cells are lines with their own labels, and empty ones are left out. */
+function cell(label: string, content: Content): TemplateResult {
+  return html`<td role="cell" class=${content === nothing ? 'empty' : ''}>
+    <span class="label" aria-hidden="true">${label}</span>
+    <div>${content === nothing ? '–' : content}</div>
+  </td>`;
+}
+
+const note = (content: unknown): TemplateResult => html`<span class="second">${content}</span>`;
+
+function buttons(row: TaskRow, { known, redraw }: Ui): TemplateResult {
+  const name = nameOf(row);
+  const button = (action: keyof typeof QUESTIONS) =>
+    html`<button
+      type="button"
+      aria-label=${text[action].buttonFor(printable(name))}
+      @click=${() => ask(QUESTIONS[action](row), redraw)}
+    >
+      ${text[action].button}
+    </button>`;
+  return html`<div class="action">
+      ${button('run')} ${known.setup?.keepsTaskRecords ? button(row.pause ? 'resume' : 'pause') : nothing}
+    </div>
+    <p class="outcome" role="status">${outcomeFor('task', name)}</p>`;
+}
+
+function next({ pause, resumed, retry, nextTick, isOverdue }: TaskRow, now: number): Content {
+  if (pause) return html`<strong>${pausedText(pause)}</strong>${note(pausedBy(pause))}`;
+  if (nextTick === undefined && !retry && !resumed) return nothing;
+  return html`${nextTick === undefined ? nothing : tickOf(nextTick, isOverdue, now)}
+  ${retry && note(text.retryAt(retry.attempt, time(retry.at)))}
+  ${resumed && note(text.resumedBy(printable(resumed.by), time(resumed.at)))}`;
+}
+
+function tickOf(tick: number, isOverdue: boolean | undefined, now: number): TemplateResult {
+  if (isOverdue) return html`⚠ ${text.wasDue(time(tick))}${note(text.notTaken)}`;
+  return html`${time(tick)}${tick > now ? note(text.inTime(age(tick - now))) : nothing}`;
+}
+
+function runOf(run: TaskRun, now: number): TemplateResult {
+  const { at, by, tick } = run;
+  // A run that begins with its tick needs no second time.
+  const isLate = tick !== undefined && (by !== undefined || at - tick >= 1_000);
+  const facts = [
+    processName(run),
+    by !== undefined && printable(text.startedBy(by)),
+    isLate && text.forTick(time(tick)),
+  ];
+  return html`${time(at)} · ${resultText(run, now)} ${errorOf(run)} ${note(facts.filter(Boolean).join(' · '))}`;
+}
+
+function success(row: TaskRow, now: number): Content {
+  const { lastSuccess, missed } = row;
+  if (!lastSuccess && !missed) return nothing;
+  return html`${lastSuccess ? html`${time(lastSuccess)}${note(text.ago(age(now - lastSuccess)))}` : nothing}
+  ${missed && (isBehind(row) ? html`<p>${missedText(missed)}</p>` : note(missedText(missed)))}`;
+}
+
+function skips({ skipped }: TaskRow): Content {
+  if (skipped.length === 0) return nothing;
+  return html`${[...Map.groupBy(skipped, ({ code }) => code)].map(
+    ([code, nodes]) =>
+      html`<bdi>${nodes.map(processName).join(', ')}</bdi>${note(code === 'LOCK_BUSY' ? text.elsewhere : code)}`,
+  )}`;
+}
+
+function earlier(row: TaskRow): Content {
+  const { runs: all, lastFailure } = row;
+  const runs = all.slice(1);
+  if (runs.length === 0) return nothing;
+  const older = lastFailure && all.every(({ at }) => at > lastFailure.at) ? lastFailure : undefined;
+  const list = () =>
+    html`<ul class="runs">
+      ${runs.map((run) => html`<li>${runOf(run, run.at)}</li>`)}
+      ${older && html`<li><strong>${text.lastFailure}</strong> ${runOf(older, older.at)}</li>`}
+    </ul>`;
+  return html`<details>
+    <summary>${text.earlierRuns(runs.length, runs.filter(hasFailed).length)}</summary>
+    ${guard([row, text], list)}
+  </details>`;
+}
+
+/** How a run has ended, or for how long it has been going on. */
+export function resultText(run: TaskRun, now: number): string {
+  const { attempt = 1, exhausted } = run;
+  return [outcome(run, now), attempt > 1 && text.attempt(attempt), exhausted && text.exhausted]
+    .filter(Boolean)
+    .join(' · ');
+}
+
+function outcome({ at, ms, failed, abandoned }: TaskRun, now: number): string {
+  if (abandoned) return `⚠ ${text.abandoned}`;
+  if (failed) return `⚠ ${text.failed(ms ?? 0)}`;
+  return ms === undefined ? text.running(age(now - at)) : text.ran(ms);
+}
+
+export const errorOf = ({ error }: TaskRun): Content =>
+  typeof error === 'string' ? html`<span class="error">${foreign(error)}</span>` : nothing;
+
+export const missedText = ({ count, tick }: NonNullable<TaskRow['missed']>): string =>
+  `⚠ ${text.missed(count, time(tick))}`;
+
+export const pausedText = ({ until }: Pause): string => text.paused(until === undefined ? undefined : time(until));
+
+export const pausedBy = ({ by, since }: Pause): string => text.pausedBy(printable(by), time(since));

@@ -1,0 +1,196 @@
+import type { Command } from 'commander';
+import type { LockClient } from '../../client/lock-client.js';
+import { resolveBy, resolvePauseOptions, resolveRunOptions } from '../../client/tasks/control-options.js';
+import type { TaskStatus } from '../../client/tasks/task-status.js';
+import { isLockError } from '../../shared/lock.errors.js';
+import type { Flag } from '../connection/flags.js';
+import { withClient } from '../connection/session.js';
+import { describeFailure, EXIT, UsageError, type ExitCode } from '../failures.js';
+import { underPrefix } from '../locks/prefix-text.js';
+import { clockText } from '../output/clock-text.js';
+import { confirm, requireTerminal } from '../output/confirm.js';
+import { durationText } from '../output/duration-text.js';
+import { printable } from '../output/printable.js';
+import { wrap } from '../output/wrap.js';
+import { nodeText, pauseText, summaryText, tickText } from '../tasks/task-text.js';
+import { addCommand, type Call } from './command.js';
+
+interface ActionFlags {
+  readonly yes?: boolean;
+  readonly by?: string;
+}
+
+const ACTION_FLAGS: readonly Flag[] = [
+  ['-y, --yes', "don't ask"],
+  ['--by <name>', "who is doing it, for the task's record (default: this host and process)"],
+];
+
+const RUN =
+  "One live node runs the task, even while it's paused, but never beside another run. Whatever an earlier run has " +
+  'already done may be done again.';
+
+const PAUSE =
+  'The pause applies to all nodes, and outlasts restarts. A run that has begun finishes. Ticks during the pause are ' +
+  'neither caught up nor reported as missed.';
+
+const EARLIER_RELEASES =
+  "Nodes of earlier releases of nestjs-redis-lock don't know of pauses, and go on running the task.";
+
+const RESUME = "The task runs again from its next tick. Ticks during the pause aren't caught up.";
+
+/** `tasks run` has a live node run a task, and waits for the outcome. */
+export function addRun(tasks: Command): void {
+  addCommand<ActionFlags & { tick?: string }>(
+    tasks,
+    {
+      usage: 'run <name>',
+      summary: 'run a task on one live node, and wait for it',
+      description: `Asks for confirmation, starts a run and waits for its end. ${RUN} Ctrl-C doesn't stop the run.`,
+      flags: [['--tick <time>', 'the past tick that the run is for, such as 2026-12-24T02:00Z'], ...ACTION_FLAGS],
+      examples: ['tasks run send-invoices', 'tasks run send-invoices --tick 2026-12-24T02:00Z --yes --by ann'],
+      exits: ['The run succeeded', "It failed, the task was busy, or you didn't confirm"],
+    },
+    async (call) => {
+      const {
+        args: [name = ''],
+        flags,
+        output,
+      } = call;
+      const options = checked(() => resolveRunOptions({ tick: flags.tick, by: flags.by }, name));
+      const question = `Run ${printable(name)}${options.tick ? ` for the tick ${tickText(options.tick)}` : ''}?`;
+      return confirmed(call, RUN, question, async (client) => {
+        const run = await client.startTask(name, options);
+        if (typeof run === 'string') {
+          const busy = `Nothing was started: ${printable(name)} is running, or in its cooldown.`;
+          output.write({ ran: false, reason: run }, () => busy);
+          return EXIT.finding;
+        }
+        const began = performance.now();
+        process.stderr.write(`Started on ${nodeText(run)}. Ctrl-C stops waiting, but not the run.\n`);
+        const error = await run.ended.then(() => undefined, failureOf);
+        const ms = Math.round(performance.now() - began);
+        output.write({ ran: true, host: run.host, pid: run.pid, ms, failed: error !== undefined, error }, () =>
+          error === undefined
+            ? `Done in ${durationText(ms)}.`
+            : `Failed after ${durationText(ms)}: ${printable(error)}`,
+        );
+        return error === undefined ? EXIT.ok : EXIT.finding;
+      });
+    },
+  );
+}
+
+/** A run's error arrives from its node as a plain one. A lock error means that the outcome is unknown, and is rethrown. */
+function failureOf(error: unknown): string {
+  if (!isLockError(error)) return String(error);
+  throw new UsageError(
+    'Lost contact with the node, so the outcome of the run is unknown',
+    'See: nestjs-redis-lock tasks',
+  );
+}
+
+/** `tasks pause` stops a task's ticks on all nodes. */
+export function addPause(tasks: Command): void {
+  addCommand<ActionFlags & { until?: string }>(
+    tasks,
+    {
+      usage: 'pause <name>',
+      summary: 'pause a task on all nodes',
+      description: `Asks for confirmation, and pauses a task. ${PAUSE} ${EARLIER_RELEASES}`,
+      flags: [
+        ['--until <time>', 'a duration such as 8h, or a time such as 2026-12-27T06:00Z (default: until resumed)'],
+        ...ACTION_FLAGS,
+      ],
+      examples: ['tasks pause send-invoices --until 8h', 'tasks pause send-invoices --yes --by "ops: incident 12"'],
+      exits: ['The task is paused', "You didn't confirm"],
+    },
+    async (call) => {
+      const {
+        args: [name = ''],
+        flags,
+        output,
+      } = call;
+      const options = checked(() => resolvePauseOptions({ until: flags.until, by: flags.by }, name));
+      const question = `Pause ${printable(name)} until ${options.until ? clockText(options.until) : 'it is resumed'}?`;
+      return confirmed(call, `${PAUSE}\n${EARLIER_RELEASES}`, question, async (client) => {
+        const task = await client.pauseTask(name, options);
+        const state = task.pause ? `is ${pauseText(task.pause)}` : 'was paused, and the pause has already ended';
+        output.write(task, () => `${printable(name)} ${state}.`);
+        if (flags.yes) process.stderr.write(`${EARLIER_RELEASES}\n`);
+        return EXIT.ok;
+      });
+    },
+  );
+}
+
+/** `tasks resume` ends a pause. */
+export function addResume(tasks: Command): void {
+  addCommand<ActionFlags>(
+    tasks,
+    {
+      usage: 'resume <name>',
+      summary: 'resume a paused task',
+      description: `Asks for confirmation, and ends a pause. ${RESUME}`,
+      flags: ACTION_FLAGS,
+      examples: ['tasks resume send-invoices', 'tasks resume send-invoices --yes --by ann'],
+      exits: ["The task was resumed, or wasn't paused", "You didn't confirm"],
+    },
+    async (call) => {
+      const {
+        args: [name = ''],
+        flags,
+        output,
+      } = call;
+      const by = checked(() => resolveBy({ by: flags.by }, [], 'resumeTask', name));
+      return confirmed(call, RESUME, `Resume ${printable(name)}?`, async (client, before) => {
+        const task = await client.resumeTask(name, { by });
+        const { nextTick = 0 } = task;
+        const next = nextTick > Date.now() ? ` Its next tick is at ${clockText(nextTick)}.` : '';
+        output.write(task, () => `${printable(name)} ${before.pause ? 'was resumed' : "wasn't paused"}.${next}`);
+        return EXIT.ok;
+      });
+    },
+  );
+}
+
+/** Shows the task and what would happen to it, and acts if the user agrees or has passed `--yes`. */
+async function confirmed(
+  { args: [name = ''], flags: { yes }, target, output }: Call<ActionFlags>,
+  consequences: string,
+  question: string,
+  act: (client: LockClient, task: TaskStatus) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  if (!yes) requireTerminal();
+  return withClient(target, async (client) => {
+    const [task] = await client.describeTasks([name]);
+    if (!task) {
+      const message = `There is no task "${name}" ${underPrefix(target.prefix)}`;
+      throw new UsageError(message, 'See all tasks with: nestjs-redis-lock tasks');
+    }
+    if (!yes) {
+      const lines = consequences.split('\n').flatMap((each) => wrap(each, output.width ?? 80));
+      process.stderr.write(`${summaryText(task, output)}\n\n${lines.join('\n')}\n\n`);
+      if (!(await confirm(question))) {
+        output.write(null, () => 'Nothing was changed.');
+        return EXIT.finding;
+      }
+    }
+    return act(client, task);
+  });
+}
+
+/**
+ * Checks flags as the client checks its options, so that a mistake shows before the question.
+ * @throws UsageError that names the flag.
+ */
+function checked<Options>(resolve: () => Options): Options {
+  try {
+    return resolve();
+  } catch (error) {
+    throw new UsageError(
+      describeFailure(error)
+        .replace(/^option "(\w+)"/, '--$1')
+        .replace('a Date, ', ''),
+    );
+  }
+}

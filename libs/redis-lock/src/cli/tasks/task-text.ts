@@ -1,0 +1,123 @@
+import type { TaskStatus } from '../../client/tasks/task-status.js';
+import { currentFailure, hasFailed, isBehind, isOver } from '../../dashboard/task-state.js';
+import type { RecordedRun } from '../../shared/telemetry.js';
+import { placeOf } from '../locks/lock-columns.js';
+import { clockText } from '../output/clock-text.js';
+import { durationText } from '../output/duration-text.js';
+import type { Output } from '../output/output.js';
+import { printable } from '../output/printable.js';
+import { tableText, type Column } from '../output/table.js';
+
+/** How many runs the list of tasks sums up. */
+const RECENT = 5;
+
+const TASKS: readonly Column<TaskStatus>[] = [
+  { head: 'TASK', text: ({ name }) => printable(name) },
+  { head: 'SCHEDULE', text: ({ schedule }) => printable(schedule ?? '-'), shrinks: true },
+  { head: 'NEXT TICK', text: (task) => (task.pause ? 'paused' : nextText(task)) },
+  { head: 'LAST RUN', text: ({ runs: [last] }) => (last ? `${outcomeOf(last)} ${clockText(last.at)}` : '-') },
+  { head: 'LAST SUCCESS', text: ({ lastSuccess }) => (lastSuccess ? clockText(lastSuccess) : '-'), goes: 1 },
+  { head: 'RECENT', text: ({ runs }) => recentText(runs.slice(0, RECENT)), goes: 2 },
+];
+
+const RUNS: readonly Column<RecordedRun>[] = [
+  { head: 'STARTED', text: ({ at }) => clockText(at) },
+  { head: 'RESULT', text: resultText },
+  { head: 'TOOK', text: ({ ms }) => (ms === undefined ? '-' : durationText(ms)), align: 'right' },
+  { head: 'NODE', text: nodeText, goes: 1 },
+  { head: 'TICK', text: ({ tick }) => (tick === undefined ? '-' : tickText(tick)) },
+  { head: 'BY', text: ({ by }) => printable(by ?? '-'), shrinks: true },
+];
+
+/** Lists tasks, and below them whatever needs attention. */
+export function tasksText(tasks: readonly TaskStatus[], { colors, width }: Output): string {
+  const notes = tasks.flatMap((task) => notesOf(task).map((note) => `${colors.bold(printable(task.name))}: ${note}`));
+  return [tableText(tasks, TASKS, colors, width), ...(notes.length > 0 ? [notes.join('\n')] : [])].join('\n\n');
+}
+
+/** Describes a task with its runs. An error has a line of its own, so that no terminal is too narrow for it. */
+export function taskText(task: TaskStatus, output: Output): string {
+  const summary = summaryText(task, output);
+  if (task.runs.length === 0) return summary;
+  const [head, ...rows] = tableText(task.runs, RUNS, output.colors, output.width).split('\n');
+  const lines = task.runs.map(({ error }, index) => rows[index] + (error ? `\n  ${printable(error)}` : ''));
+  return `${summary}\n\n${[head, ...lines].join('\n')}`;
+}
+
+/** Describes the state of a task. */
+export function summaryText(task: TaskStatus, { colors }: Output): string {
+  const { name, schedule, pause, resumed, retry, missed, lastSuccess, lastFailure } = task;
+  const facts = {
+    Schedule: printable(schedule ?? 'unknown'),
+    'Next tick': pause ? pauseText(pause) : nextText(task),
+    Resumed: resumed && !pause && `${clockText(resumed.at)} by ${printable(resumed.by)}`,
+    'Last success': lastSuccess ? clockText(lastSuccess) : 'none',
+    'Last failure': lastFailure && failureText(lastFailure),
+    Retry: retry && retryText(retry),
+    Missed: missed && missedText(missed),
+  };
+  const lines = Object.entries(facts).flatMap(([label, fact]) => (fact ? colors.dim(label.padEnd(14)) + fact : []));
+  return [colors.bold(printable(name)), ...lines].join('\n');
+}
+
+/** Says until when a task is paused, and who paused it. */
+export function pauseText({ since, until, by }: NonNullable<TaskStatus['pause']>): string {
+  const end = until === undefined ? 'it is resumed' : clockText(until);
+  return `paused until ${end} (by ${printable(by)} at ${clockText(since)})`;
+}
+
+/** Names the process of a run. */
+export function nodeText({ host, pid }: Pick<RecordedRun, 'host' | 'pid'>): string {
+  return placeOf({ host, pid, member: '' });
+}
+
+function notesOf(task: TaskStatus): string[] {
+  const { pause, retry, missed } = task;
+  const failure = currentFailure(task);
+  return [
+    failure && `${outcomeOf(failure)} at ${failureText(failure)}`,
+    retry && retryText(retry),
+    missed && isBehind(task) && `missed ${missedText(missed)}`,
+    pause && pauseText(pause),
+  ].filter((note) => typeof note === 'string');
+}
+
+function nextText({ nextTick }: TaskStatus): string {
+  if (nextTick === undefined) return '-';
+  return nextTick < Date.now() ? `was due ${clockText(nextTick)}` : clockText(nextTick);
+}
+
+function outcomeOf(run: RecordedRun): string {
+  if (run.abandoned) return 'abandoned';
+  if (run.failed) return 'failed';
+  return isOver(run) ? 'ok' : 'running';
+}
+
+function resultText(run: RecordedRun): string {
+  const { attempt = 1, exhausted } = run;
+  return outcomeOf(run) + (attempt > 1 ? `, attempt ${attempt}` : '') + (exhausted ? ' (the last)' : '');
+}
+
+function recentText(runs: readonly RecordedRun[]): string {
+  const ended = runs.filter(isOver);
+  return ended.length === 0 ? '-' : `${ended.filter((run) => !hasFailed(run)).length}/${ended.length} ok`;
+}
+
+function failureText(run: RecordedRun): string {
+  const why = run.error ?? (run.abandoned ? 'its node died or lost the lock' : undefined);
+  const tick = run.tick === undefined ? '' : ` (tick ${tickText(run.tick)})`;
+  return `${clockText(run.at)} on ${nodeText(run)}${tick}${why === undefined ? '' : `: ${printable(why)}`}`;
+}
+
+function retryText({ tick, attempt, at }: NonNullable<TaskStatus['retry']>): string {
+  return `attempt ${attempt} for the tick ${tickText(tick)} is due at ${clockText(at)}`;
+}
+
+function missedText({ tick, count }: NonNullable<TaskStatus['missed']>): string {
+  return count === 1 ? `the tick ${tickText(tick)}` : `${count}${count < 100 ? '' : '+'} ticks up to ${tickText(tick)}`;
+}
+
+/** As `--tick` takes it. */
+export function tickText(tick: number): string {
+  return new Date(tick).toISOString().replace('.000Z', 'Z');
+}

@@ -1,0 +1,53 @@
+import { describe, expect, test } from '@jest/globals';
+import type { TaskRow, TaskRun, TaskSkip } from '../frames.js';
+import type { Report } from '../reporting/messages.js';
+import { tasksOf } from './task-rows.js';
+
+const KEY = 'scheduler:report';
+
+const row = (parts: Partial<TaskRow>): TaskRow => ({ key: KEY, runs: [], skipped: [], ...parts });
+const run = (host: string, at: number, parts: Partial<TaskRun> = {}): TaskRun => ({
+  at,
+  tick: at,
+  ms: 1,
+  failed: false,
+  host,
+  pid: 1,
+  ...parts,
+});
+const skip = (host: string, at: number, code = 'LOCK_BUSY'): TaskSkip => ({ host, pid: 1, at, code });
+
+function shown(stored: TaskRow | undefined, ...reported: TaskRow[]): TaskRow | undefined {
+  const reports = reported.map((each) => ({ tasks: [each] }) as unknown as Report);
+  return tasksOf(new Map(stored && [[KEY, stored]]), reports).get(KEY);
+}
+
+describe('The row of a task', () => {
+  test('has the record, and newer runs from the reports', () => {
+    const stored = row({ schedule: '0 2 * * *', runs: [run('a', 10)], lastSuccess: 11 });
+    const reported = row({ runs: [run('b', 20), run('a', 10)], lastSuccess: 21 });
+    expect(shown(stored, reported)).toEqual({ ...reported, schedule: '0 2 * * *' });
+  });
+
+  test('takes the end of a run from whoever knows it', () => {
+    const running = { at: 10, failed: false, host: 'a', pid: 1 };
+    const abandoned = { ...running, abandoned: true };
+    expect(shown(row({ runs: [abandoned] }), row({ runs: [running] }))?.runs).toEqual([abandoned]);
+    expect(shown(row({ runs: [running] }), row({ runs: [run('a', 10)] }))?.runs).toEqual([run('a', 10)]);
+  });
+
+  test.each<[string, TaskRun[], TaskSkip[], string[]]>([
+    ['an earlier tick', [run('a', 20), run('b', 10)], [skip('a', 10), skip('b', 20)], ['b']],
+    ['a tick during its own run', [run('a', 20)], [skip('a', 30), skip('b', 30)], ['b']],
+    ['an attempt at that tick', [run('a', 25, { tick: 20 }), run('b', 20)], [skip('b', 25), skip('c', 20)], ['c']],
+    ['a tick before a run by hand', [run('b', 30, { by: 'ann' }), run('a', 20)], [skip('a', 10), skip('b', 20)], ['b']],
+  ])("doesn't list the node that ran the last tick for skipping %s", (_, runs, skips, hosts) => {
+    const reported = skips.map((each) => row({ skipped: [each] }));
+    expect(shown(row({ runs }), ...reported)?.skipped.map(({ host }) => host)).toEqual(hosts);
+  });
+
+  test('lists that node if it could not reach Redis for a later tick', () => {
+    const skipped = [skip('a', 30, 'LOCK_UNAVAILABLE')];
+    expect(shown(undefined, row({ runs: [run('a', 20)], skipped }))?.skipped).toEqual(skipped);
+  });
+});

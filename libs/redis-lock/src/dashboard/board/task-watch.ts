@@ -1,0 +1,135 @@
+import type { LockClient } from '../../client/lock-client.js';
+import { TASK_PREFIX, taskKey } from '../../client/tasks/task-keys.js';
+import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import type { TaskRow } from '../frames.js';
+import { isOver } from '../task-state.js';
+import { taskRowOf } from './task-rows.js';
+
+/** How many tasks are read again in one round, and the time between two rounds of one server, in ms. */
+const ROUND = { tasks: 20, everyMs: 2_000 };
+
+/** How many tasks are read at once when they are new. A page shows each batch as it arrives. */
+const FIRST_READ = 200;
+
+/** The shortest time between two searches for tasks, in ms. */
+const SCAN_EVERY_MS = 30_000;
+
+/** A search scans the whole database, so it's followed by a rest that is this many times as long as it took. */
+const SCAN_REST = 100;
+
+/** How long what was read outlasts the last page, in ms. A page reconnects whenever it opens or leaves a lock. */
+const KEPT_MS = 10_000;
+
+export interface TaskWatchDeps {
+  readonly client: Pick<LockClient, 'keepsTaskRecords' | 'taskNames' | 'describeTasks'>;
+  /** The keys of the tasks that processes report, which may be newer than the last search. */
+  readonly reported: () => Iterable<string>;
+  /** How many servers share the load. */
+  readonly servers: () => number;
+}
+
+/** Reads the records of all tasks, and then a few at a time, so that the load doesn't grow with their number. */
+export class TaskWatch {
+  /** By key. */
+  readonly rows = new Map<string, TaskRow>();
+  /** What went wrong the last time. */
+  error: string | undefined;
+  /** When each task was last read, by key and on the wall clock. The one that has waited longest is first. */
+  private readonly readAt = new Map<string, number>();
+  private hasRead = false;
+  private isReading = false;
+  private scanAt = -Infinity;
+  private roundAt = -Infinity;
+  private refreshedAt = -Infinity;
+
+  constructor(private readonly deps: TaskWatchDeps) {}
+
+  /** Whether there may be tasks that haven't been read yet. */
+  get isLoading(): boolean {
+    return this.deps.client.keepsTaskRecords && !this.hasRead;
+  }
+
+  /** Reads what is due, if anything. Call it often while a page is open. Never rejects. */
+  async refresh(): Promise<void> {
+    const idleMs = time.now() - this.refreshedAt;
+    this.refreshedAt = time.now();
+    if (this.isReading || !this.deps.client.keepsTaskRecords) return;
+    if (idleMs > KEPT_MS) this.forget();
+    if (time.now() < this.roundAt) return;
+    this.isReading = true;
+    try {
+      await this.round();
+      this.error = undefined;
+    } catch (error) {
+      this.error = error instanceof LockUnavailableError ? error.what : String(error);
+    } finally {
+      this.roundAt = time.now() + ROUND.everyMs * this.deps.servers();
+      this.isReading = false;
+    }
+  }
+
+  /** Reads a task at once, because somebody has just changed it. If that fails, its turn comes later. */
+  async changed(name: string): Promise<void> {
+    if (this.deps.client.keepsTaskRecords) await this.read([taskKey(name)]).catch(() => undefined);
+  }
+
+  private forget(): void {
+    this.rows.clear();
+    this.readAt.clear();
+    this.hasRead = false;
+    this.scanAt = this.roundAt = -Infinity;
+  }
+
+  private async round(): Promise<void> {
+    await this.read(this.due());
+    if (time.now() >= this.scanAt) await this.scan();
+    await this.readNew([...this.deps.reported()]);
+  }
+
+  private async scan(): Promise<void> {
+    const began = time.now();
+    const names = await this.deps.client.taskNames().catch((error: unknown) => {
+      // A custom store may be unable to list its records. The reports still name the tasks of running processes.
+      if (error instanceof LockArgumentError) return [];
+      throw error;
+    });
+    const restMs = Math.max(SCAN_EVERY_MS, SCAN_REST * (time.now() - began)) * this.deps.servers();
+    await this.readNew(names.map(taskKey));
+    this.scanAt = time.now() + restMs;
+    this.hasRead = true;
+  }
+
+  /** Up to half of a round goes to tasks that must have changed. The rest take turns, since any may have been paused. */
+  private due(): string[] {
+    const stale = [...this.readAt].filter(([key, at]) => isStale(this.rows.get(key), at)).map(([key]) => key);
+    return [...new Set([...stale.slice(0, ROUND.tasks / 2), ...this.readAt.keys()])].slice(0, ROUND.tasks);
+  }
+
+  private async readNew(keys: readonly string[]): Promise<void> {
+    const unread = [...new Set(keys)].filter((key) => !this.readAt.has(key));
+    for (let from = 0; from < unread.length; from += FIRST_READ) await this.read(unread.slice(from, from + FIRST_READ));
+  }
+
+  private async read(keys: readonly string[]): Promise<void> {
+    if (keys.length === 0) return;
+    const at = time.wallNow();
+    const found = await this.deps.client.describeTasks(keys.map((key) => key.slice(TASK_PREFIX.length)));
+    for (const key of keys) {
+      this.rows.delete(key);
+      this.readAt.delete(key);
+      this.readAt.set(key, at);
+    }
+    for (const row of found.map(taskRowOf)) this.rows.set(row.key, row);
+  }
+}
+
+/** Whether a task was running when it was read, or something was to happen to it by now. */
+function isStale(row: TaskRow | undefined, readAt: number): boolean {
+  if (!row) return false;
+  const { runs, nextTick, retry, pause, isOverdue } = row;
+  const now = time.wallNow();
+  const isTickDue = !pause && !isOverdue && nextTick !== undefined && nextTick <= now;
+  const hasPassed = (at: number | undefined): boolean => at !== undefined && at > readAt && at <= now;
+  return isTickDue || !runs.every(isOver) || hasPassed(retry?.at) || hasPassed(pause?.until);
+}

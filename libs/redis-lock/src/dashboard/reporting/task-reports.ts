@@ -1,0 +1,50 @@
+import type { TaskHistory } from '../../shared/telemetry.js';
+import type { TaskRow, TaskSkip } from '../frames.js';
+
+/** How many tasks a report has. Their names may come from the data of an application. */
+const TASKS = 200;
+
+/** How many runs of each. */
+const RUNS = 5;
+
+interface Entry extends TaskRow {
+  readonly pausedUntil?: number | undefined;
+}
+
+/**
+ * The tasks that this process has dealt with last: their records as it saw them, and its own skips. Dashboards of earlier
+ * releases, and those on a store without records, know nothing else about tasks.
+ */
+export class TaskReports {
+  /** The task that changed last is at the end. */
+  private readonly byKey = new Map<string, Entry>();
+
+  constructor(private readonly where: Pick<TaskSkip, 'host' | 'pid'>) {}
+
+  recorded({ template, runs, lastSuccess, missed, pausedUntil }: TaskHistory): void {
+    this.change(template, { runs: runs.slice(0, RUNS), lastSuccess, missed, pausedUntil });
+  }
+
+  /** A paused tick isn't listed: no other process has run it. */
+  skipped(key: string, code: string): void {
+    const isPaused = (this.byKey.get(key)?.pausedUntil ?? 0) > Date.now();
+    this.change(key, { skipped: isPaused ? [] : [{ at: Date.now(), code, ...this.where }] });
+  }
+
+  /** This process has run the task, so its last skip is out of date. */
+  ran(key: string): void {
+    this.change(key, { skipped: [] });
+  }
+
+  rows(): TaskRow[] {
+    return [...this.byKey.values()].map(({ pausedUntil: _, ...row }) => row);
+  }
+
+  private change(key: string, change: Partial<Entry>): void {
+    const row = { key, runs: [], skipped: [], ...this.byKey.get(key), ...change };
+    this.byKey.delete(key);
+    this.byKey.set(key, row);
+    const [oldest] = this.byKey.keys();
+    if (this.byKey.size > TASKS && oldest !== undefined) this.byKey.delete(oldest);
+  }
+}

@@ -1,0 +1,178 @@
+import { hostname } from 'node:os';
+import { describe, expect, test } from '@jest/globals';
+import type { TaskStatus } from 'nestjs-redis-lock';
+import { PageStream } from '../dashboard/support/page-stream.js';
+import { dailyTask } from '../support/daily-task.js';
+import { LockFixture } from '../support/lock-fixture.js';
+import { rejection } from '../support/outcomes.js';
+import { waitFor } from '../support/wait-for.js';
+import { cli, cliJson } from './support/cli.js';
+import { Running } from './support/running.js';
+import { describeWithTerminal, Terminal } from './support/terminal.js';
+
+const HERE = `${hostname()}:${process.pid}`;
+
+describe('The tasks command', () => {
+  const fixture = LockFixture.use();
+
+  const redis = (): string[] => ['--url', fixture.server.url, '--prefix', fixture.prefix];
+  const tasks = async (...args: string[]) => cli(['tasks', ...args, ...redis()]);
+
+  /** A live node with a task that has run once. */
+  async function node() {
+    const locks = fixture.client();
+    const task = dailyTask(fixture, locks, 'report');
+    await locks.runTask('report');
+    task.ticks.length = 0;
+    const status = async (): Promise<TaskStatus | undefined> => (await locks.listTasks())[0];
+    const isListening = async (): Promise<boolean> => (await fixture.redis.pubsub('CHANNELS', '*task*')).length > 0;
+    await waitFor(isListening, { what: 'the node takes requests' });
+    return { locks, task, status };
+  }
+
+  test('says what ran, what failed and why, and what is paused, with no node up', async () => {
+    const { locks, task } = await node();
+    task.work = () => Promise.reject(new TypeError('no \u001b[31mrows\nsecond line'));
+    await rejection(locks.runTask('report', { tick: task.lastTick, by: 'ann' }));
+    dailyTask(fixture, locks, 'cleanup');
+    await locks.runTask('cleanup');
+    await locks.pauseTask('cleanup', { by: 'bob\u001b[2J' });
+    const expected = await locks.listTasks();
+    await locks.close();
+    const tick = new Date(task.lastTick).toISOString().replace('.000', '');
+
+    const { code, stdout } = await tasks();
+    const [head, cleanup, report, , ...notes] = stdout
+      .trimEnd()
+      .split('\n')
+      .map((line) => line.split(/ {2,}/));
+    const time = expect.stringMatching(/\d\d:\d\d:\d\d$/);
+    expect(head).toEqual(['TASK', 'SCHEDULE', 'NEXT TICK', 'LAST RUN', 'LAST SUCCESS', 'RECENT']);
+    expect(cleanup).toEqual(['cleanup', task.schedule, 'paused', expect.stringMatching(/^ok /), time, '1/1 ok']);
+    expect(report).toEqual(['report', task.schedule, time, expect.stringMatching(/^failed /), time, '1/2 ok']);
+    expect(notes.flat()).toEqual([
+      expect.stringContaining('cleanup: paused until it is resumed (by bob\\x1b[2J at '),
+      expect.stringContaining(` on ${HERE} (tick ${tick}): TypeError: no \\x1b[31mrows`),
+    ]);
+    expect(code).toBe(0);
+
+    expect((await tasks('report')).stdout).toMatch(
+      new RegExp(`failed .* ${tick} +ann\\n {2}TypeError: no .*rows\\n.* ok `),
+    );
+    expect((await cliJson(['tasks', ...redis()])).json).toEqual({ tasks: expected });
+    expect((await cliJson(['tasks', 'report', ...redis()])).json).toEqual(expected[1]);
+  });
+
+  test('exits with 1 and names the prefix if it finds nothing', async () => {
+    const where = `under the prefix "${fixture.prefix}".\n`;
+    expect(await tasks()).toEqual({ code: 1, stdout: `There are no tasks ${where}`, stderr: '' });
+    expect(await tasks('report')).toEqual({ code: 1, stdout: `There is no task "report" ${where}`, stderr: '' });
+  });
+
+  test('run says where the run began, and waits for it', async () => {
+    const { task, status } = await node();
+    const finish = Promise.withResolvers<void>();
+    task.work = async () => finish.promise;
+    const tick = new Date(task.lastTick).toISOString();
+    const program = Running.start(['tasks', 'run', 'report', '--tick', tick, '--yes', '--by', 'ann', ...redis()]);
+    fixture.closeLater(() => program.kill());
+    await waitFor(() => program.stderr.includes(`Started on ${HERE}.`), { what: 'it says where', timeoutMs: 30_000 });
+    expect(await tasks('run', 'report', '--yes')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/^Nothing was started/),
+    });
+    expect(program.stdout).toBe('');
+    finish.resolve();
+    expect(await program.exit()).toBe(0);
+    expect(program.stdout).toMatch(/^Done in /);
+    expect(task.ticks).toEqual([task.lastTick]);
+    expect((await status())?.runs[0]).toMatchObject({ by: 'ann', failed: false });
+  });
+
+  test('run exits with 1 and has the error if the run fails', async () => {
+    const { task } = await node();
+    task.work = () => Promise.reject(new RangeError('too many rows'));
+    const { code, json } = await cliJson(['tasks', ...redis(), 'run', 'report', '-y', '--tick', String(task.lastTick)]);
+    expect(json).toMatchObject({ ran: true, pid: process.pid, failed: true, error: 'RangeError: too many rows' });
+    expect([code, task.ticks]).toEqual([1, [task.lastTick]]);
+  });
+
+  test('run says so if no node is up', async () => {
+    await (await node()).locks.close();
+    const { code, stdout, stderr } = await tasks('run', 'report', '--yes');
+    expect(stderr).toMatch(/^error: no node that has the task "report" is up/);
+    expect([code, stdout]).toEqual([2, '']);
+  });
+
+  test('pause and resume say who did it, and that earlier releases go on', async () => {
+    const { status } = await node();
+    const paused = await tasks('pause', 'report', '--until', '8h', '--yes', '--by', 'ann');
+    expect(paused).toEqual({
+      code: 0,
+      stdout: expect.stringMatching(/^report is paused until .*\d \(by ann at /),
+      stderr: expect.stringMatching(/earlier releases .* go on running the task/),
+    });
+    const { since = 0, until = 0 } = (await status())?.pause ?? {};
+    expect(Math.round((until - since) / 60_000)).toBe(480);
+    expect((await tasks('resume', 'report', '--yes', '--by', 'bob')).stdout).toMatch(/^report was resumed\. Its next/);
+    expect(await tasks('resume', 'report', '--yes')).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/wasn't paused/),
+    });
+    expect(await status()).toMatchObject({ pause: undefined, resumed: { by: 'bob' } });
+  });
+
+  test.each([
+    [['pause', 'report'], /without a terminal\nPass --yes/],
+    [['pause', 'reprot', '--yes'], /There is no task "reprot"/],
+    [['run', 'reprot', '--yes'], /reprot/],
+    [['pause', 'report', '--yes', '--until', 'tonight'], /--until.*tonight/],
+    [['pause', 'report', '--yes', '--until', '2020-01-01T00:00Z'], /--until.*future/],
+    [['run', 'report', '--yes', '--tick', '2020-01-01T00:07Z'], /tick/],
+    [['run', 'report', '--yes', '--tick', '02:00'], /--tick.*02:00/],
+    [['resume', 'report', '--until', '8h'], /unknown option '--until'[^]*tasks resume --help/],
+  ])('%j exits with 2 and changes nothing', async (args, says) => {
+    const { task, status } = await node();
+    const before = await status();
+    expect(await tasks(...args)).toEqual({ code: 2, stdout: '', stderr: expect.stringMatching(says) });
+    expect([await status(), task.ticks]).toEqual([before, []]);
+  });
+
+  test.each(['run', 'pause', 'resume'])('%s has help with examples and exit codes', async (name) => {
+    const { code, stdout } = await cli(['tasks', name, '--help']);
+    expect(stdout).toContain(`\nExamples:\n  $ nestjs-redis-lock tasks ${name}`);
+    expect([code, stdout.match(/Exit codes:/g)]).toEqual([0, ['Exit codes:']]);
+  });
+
+  test('the standalone dashboard shows tasks, and has a node run one with --task-actions', async () => {
+    const { task } = await node();
+    const program = Running.start(['dashboard', '--port', '0', '--json', '--task-actions', ...redis()]);
+    fixture.closeLater(() => program.kill());
+    const { url } = JSON.parse(await program.line()) as { url: string };
+    const page = await PageStream.open(`${url}/?stream`);
+    fixture.closeLater(() => page.close());
+    expect(await page.until('it is there', (frame) => frame.tasks?.[0])).toMatchObject({ nextTick: task.nextTick });
+    const headers = { 'content-type': 'application/json', 'sec-fetch-site': 'same-origin' };
+    const body = JSON.stringify({ action: 'run', task: 'report' });
+    const response = await fetch(url, { method: 'POST', headers, body });
+    expect(await response.json()).toEqual({ started: { host: hostname(), pid: process.pid } });
+    const { runs } = await page.until('it has run', (frame) => frame.tasks?.find((row) => row.runs.length === 2));
+    expect(runs[0]?.by).toMatch(/^the lock dashboard on /);
+    expect(await program.end()).toBe(0);
+  });
+
+  describeWithTerminal('in a terminal', () => {
+    test.each([
+      ['y', 0, true],
+      ['n', 1, false],
+    ])('shows the task and asks before it pauses: %s', async (answer, code, isPaused) => {
+      const { task, status } = await node();
+      const terminal = Terminal.run(['tasks', 'pause', 'report', ...redis()]);
+      fixture.closeLater(() => terminal.kill());
+      await terminal.shows(/earlier releases[^]*Pause report until it is resumed\? \[y\/N\]/);
+      expect(terminal.shown).toContain(task.schedule);
+      terminal.type(`${answer}\n`);
+      expect([await terminal.exit(), (await status())?.pause !== undefined]).toEqual([code, isPaused]);
+    });
+  });
+});

@@ -1,0 +1,101 @@
+import { expect, test } from '@jest/globals';
+import { NestFixture } from '../nest/support/nest-fixture.js';
+import { dailyTask } from '../support/daily-task.js';
+import { rejection } from '../support/outcomes.js';
+import { describeWithRedis } from '../support/redis.js';
+import { describeWithBrowser } from './support/browser.js';
+import { dashboard } from './support/dashboard-app.js';
+import { openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
+
+const PHONE = { width: 390, height: 780 };
+
+describeWithRedis('Whoever is on call', () => {
+  const fixture = NestFixture.use();
+
+  describeWithBrowser('in a browser', (browser) => {
+    /** An app with a task whose last tick has failed, and one that is fine. */
+    async function start(taskActions = true) {
+      const { url, locks } = await fixture.server({
+        imports: [dashboard({ actions: true, taskActions, by: () => 'ann' })],
+      });
+      const [broken, fine] = [dailyTask(fixture, locks, 'invoices'), dailyTask(fixture, locks, 'cleanup')];
+      broken.work = () => Promise.reject(new TypeError('<img src=x> is not a row'));
+      await rejection(locks.runTask('invoices', { tick: broken.lastTick }));
+      broken.work = () => undefined;
+      await locks.runTask('cleanup');
+      return { url: `${url}/locks`, locks, broken, fine };
+    }
+
+    test.each([
+      ['desktop', { width: 1280, height: 800 }],
+      ['phone', PHONE],
+    ])('sees a failure on the front page, and repeats its tick, on a %s', async (_, viewport) => {
+      const { url, broken } = await start();
+      const page = await openLocks(browser, url, { viewport });
+      const alert = page.getByRole('list', { name: 'Tasks that need attention' }).getByRole('listitem');
+      expect(await textOf(alert)).toMatch(/^invoices ⚠ Failed after .* TypeError: <img src=x> is not a row$/);
+      expect(await page.title()).toBe('(1) Locks');
+      await alert.getByRole('link').click();
+      const row = rowOf(page, 'invoices');
+      expect(await textOf(row.filter({ hasText: broken.schedule }))).toMatch(/in 1[12]h.*TypeError: <img src=x>/);
+      expect(await rowOf(page, 'cleanup').count()).toBe(0);
+      expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(viewport.width);
+
+      await row.getByRole('button', { name: 'Run invoices' }).click();
+      expect(broken.ticks).toHaveLength(1);
+      await page.getByRole('dialog').getByRole('button', { name: 'Run the task' }).click();
+      expect(await textOf(row.filter({ hasText: 'Done in' }))).toMatch(/The run was started on .* started by ann/);
+      expect(broken.ticks).toEqual([broken.lastTick, broken.lastTick]);
+      await page.getByRole('link', { name: 'Locks', exact: true }).click();
+      await page.locator('.verdict').waitFor();
+      expect(await alert.count()).toBe(0);
+    });
+
+    test('pauses a task for the night, is told of earlier releases, and resumes it', async () => {
+      const { url, locks } = await start();
+      const page = await openLocks(browser, `${url}#/tasks`, { viewport: PHONE });
+      const dialog = page.getByRole('dialog');
+      const pause = async () => (await locks.listTasks()).find(({ name }) => name === 'cleanup')?.pause;
+      await page.getByRole('button', { name: 'Pause cleanup' }).click();
+      expect(await textOf(dialog)).toContain('Nodes of earlier releases of nestjs-redis-lock don’t know of pauses');
+      await dialog.getByRole('button', { name: 'Cancel' }).click();
+      expect(await pause()).toBeUndefined();
+
+      await page.getByRole('button', { name: 'Pause cleanup' }).click();
+      await dialog.getByRole('combobox', { name: 'Duration' }).selectOption('8 hours');
+      await dialog.getByRole('button', { name: 'Pause the task' }).click();
+      expect(await textOf(rowOf(page, 'cleanup').filter({ hasText: 'Paused until' }))).toContain('by ann');
+      const { since = 0, until = 0 } = (await pause()) ?? {};
+      expect(Math.round((until - since) / 60_000)).toBe(480);
+      await page.getByRole('link', { name: 'Locks', exact: true }).click();
+      await page
+        .getByRole('listitem')
+        .filter({ hasText: 'Paused until' })
+        .getByRole('link', { name: 'cleanup' })
+        .click();
+
+      await page.getByRole('button', { name: 'Resume cleanup' }).click();
+      await dialog.getByRole('button', { name: 'Resume the task' }).click();
+      await rowOf(page, 'cleanup').getByText('Resumed by ann').waitFor();
+      expect(await pause()).toBeUndefined();
+    });
+
+    test('is told if the task is busy', async () => {
+      const { url, fine } = await start();
+      await fixture.lockElsewhere('scheduler:cleanup');
+      const page = await openLocks(browser, `${url}#/tasks`);
+      await page.getByRole('button', { name: 'Run cleanup' }).click();
+      await page.getByRole('button', { name: 'Run the task' }).click();
+      expect(await textOf(page.locator('dialog .problem', { hasText: /./ }))).toContain('Nothing was started');
+      expect(fine.ticks).toHaveLength(1);
+    });
+
+    test('has no buttons for tasks where only forced releases are allowed, and sees failures first', async () => {
+      const page = await openLocks(browser, `${(await start(false)).url}#/tasks`);
+      await untilCount(page.getByRole('rowheader'), 2);
+      expect(await page.getByRole('rowheader').getByRole('link').allInnerTexts()).toEqual(['invoices', 'cleanup']);
+      expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
+      expect(await textOf(page.locator('.hint'))).toContain('set “taskActions”');
+    });
+  });
+});

@@ -1,0 +1,186 @@
+import { hostname } from 'node:os';
+import { describe, expect, test } from '@jest/globals';
+import type { LockDashboardOptions } from 'nestjs-redis-lock/dashboard';
+import type { TaskRow } from '../../libs/redis-lock/src/dashboard/frames.js';
+import { startNodes } from '../../scripts/lib/topologies/index.mjs';
+import { NestFixture, PLATFORMS } from '../nest/support/nest-fixture.js';
+import type { TestServer } from '../nest/support/test-server.js';
+import { dailyTask } from '../support/daily-task.js';
+import { rejection } from '../support/outcomes.js';
+import { describeWithRedis, describeWithRedisServer } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
+import { ADMIN, AdminGuard, dashboard } from './support/dashboard-app.js';
+import { PageStream } from './support/page-stream.js';
+
+const HERE = { host: hostname(), pid: process.pid };
+const SAME_ORIGIN = { 'sec-fetch-site': 'same-origin' };
+
+describeWithRedis('Tasks in the dashboard', () => {
+  const fixture = NestFixture.use();
+
+  const node = async (options?: Partial<LockDashboardOptions>): Promise<TestServer> =>
+    fixture.server({ imports: [dashboard(options)] });
+
+  async function look({ url }: TestServer): Promise<PageStream> {
+    const stream = await PageStream.open(`${url}/locks?stream`);
+    fixture.closeLater(() => stream.close());
+    return stream;
+  }
+
+  const untilTask = async (page: PageStream, fits: (row: TaskRow) => unknown): Promise<TaskRow> =>
+    page.until('the task is there', ({ tasks }) => tasks?.find(fits));
+
+  test('come from Redis when no process has them any more', async () => {
+    const gone = fixture.client();
+    const task = dailyTask(fixture, gone, 'report');
+    await gone.runTask('report');
+    task.work = () => Promise.reject(new TypeError('no rows\nsecond line'));
+    await rejection(gone.runTask('report', { tick: task.lastTick, by: 'ann' }));
+    await gone.pauseTask('report', { by: 'bob' });
+    await gone.close();
+    expect(await untilTask(await look(await node()), () => true)).toMatchObject({
+      key: 'scheduler:report',
+      schedule: task.schedule,
+      lastSuccess: expect.any(Number),
+      pause: { by: 'bob' },
+      runs: [{ ...HERE, failed: true, error: 'TypeError: no rows', tick: task.lastTick, by: 'ann' }, { failed: false }],
+    });
+  });
+
+  test('are sent again only when they change', async () => {
+    const server = await node();
+    for (const name of ['idle', 'report']) {
+      dailyTask(fixture, server.locks, name);
+      await server.locks.runTask(name);
+    }
+    const page = await look(server);
+    await page.until('all are read', ({ taskList }) => taskList?.isLoading === false);
+    page.frames.length = 0;
+    await server.locks.pauseTask('report');
+    await untilTask(page, ({ pause }) => pause);
+    expect(page.frames.flatMap(({ tasks = [] }) => tasks.map(({ key }) => key))).toEqual(['scheduler:report']);
+  });
+
+  test('name the process that skipped one, until it has run it', async () => {
+    const server = await node();
+    const tick = server.locks.guard('report', () => undefined, { every: 50 });
+    const elsewhere = await fixture.lockElsewhere('scheduler:report');
+    await tick();
+    const page = await look(server);
+    expect((await untilTask(page, ({ skipped }) => skipped[0])).skipped).toMatchObject([
+      { ...HERE, code: 'LOCK_BUSY' },
+    ]);
+    await elsewhere.release();
+    await tick();
+    expect((await untilTask(page, ({ runs }) => runs[0]?.ms !== undefined)).skipped).toEqual([]);
+  });
+
+  test('name no process for a tick that was paused', async () => {
+    const server = await node();
+    const tick = server.locks.guard('report', () => undefined, { every: 50 });
+    await server.locks.pauseTask('report');
+    await tick();
+    expect(await untilTask(await look(server), ({ pause }) => pause)).toMatchObject({ runs: [], skipped: [] });
+  });
+
+  test('log the error of a run that the page has started, since no caller gets it', async () => {
+    const server = await node({ taskActions: true });
+    dailyTask(fixture, server.locks, 'report').work = () => Promise.reject(new TypeError('no rows'));
+    expect((await server.post('/locks', { action: 'run', task: 'report' }, SAME_ORIGIN)).status).toBe(200);
+    const line = await waitFor(() => fixture.logs.of('warn').find((each) => each.includes('TASK_FAILED')));
+    expect(line).toMatch(/"report" failed: TypeError: no rows\n +at /);
+  });
+
+  test("don't fill the list of locks with the locks of their ticks", async () => {
+    const server = await node();
+    const client = fixture.client();
+    await client.run('scheduler:report:2026-12-25T21:00:00.000Z', () => undefined, { minHold: '1m' });
+    await fixture.lockElsewhere('scheduler:report');
+    const page = await look(server);
+    const { changed } = await page.until('locks are there', ({ locks }) => locks?.changed[0] && locks);
+    expect(changed.map(({ key }) => key)).toEqual(['scheduler:report']);
+  });
+
+  describe.each(PLATFORMS)('on %s', (platform) => {
+    test('are run, paused and resumed in the name of whoever asks', async () => {
+      const by = ({ headers }: { headers: Record<string, string> }): string => headers['x-user'] ?? 'nobody';
+      const server = await fixture.server({ platform, imports: [dashboard({ taskActions: true, by })] });
+      const task = dailyTask(fixture, server.locks, 'report');
+      const finish = Promise.withResolvers<void>();
+      task.work = async () => finish.promise;
+      const post = async (user: string, body: object): Promise<unknown> =>
+        (await server.post('/locks', { task: 'report', ...body }, { ...SAME_ORIGIN, 'x-user': user })).json;
+      const status = async () => (await server.locks.listTasks())[0];
+
+      expect(await post('ann', { action: 'run', tick: task.lastTick })).toEqual({ started: HERE });
+      expect(await post('ann', { action: 'run' })).toEqual({});
+      finish.resolve();
+      await waitFor(async () => (await status())?.lastSuccess, { what: 'the run has ended' });
+      expect(task.ticks).toEqual([task.lastTick]);
+
+      await post('bob', { action: 'pause', until: '8h' });
+      const { since = 0, until = 0, by: who } = (await status())?.pause ?? {};
+      expect([who, Math.round((until - since) / 60_000)]).toEqual(['bob', 480]);
+      await post('cy', { action: 'resume' });
+      expect(await status()).toMatchObject({ pause: undefined, resumed: { by: 'cy' }, runs: [{ by: 'ann' }] });
+    });
+  });
+
+  test.each(['run', 'pause', 'resume'])('%s needs the guard, the page itself and "taskActions"', async (action) => {
+    const server = await fixture.server({
+      imports: [dashboard({ guards: [AdminGuard], taskActions: true }), dashboard({ path: 'releases', actions: true })],
+    });
+    const task = dailyTask(fixture, server.locks, 'report');
+    await server.locks.runTask('report');
+    if (action === 'resume') await server.locks.pauseTask('report');
+    const before = await server.locks.listTasks();
+    const post = async (headers: Record<string, string>, path = '/locks'): Promise<number> =>
+      (await server.post(path, { action, task: 'report' }, headers)).status;
+    expect(await post(SAME_ORIGIN)).toBe(403);
+    expect(await post({ ...ADMIN, 'sec-fetch-site': 'cross-site' })).toBe(403);
+    expect(await post({ ...ADMIN, ...SAME_ORIGIN, 'content-type': 'text/plain' })).toBe(415);
+    expect(await post(SAME_ORIGIN, '/releases')).toBe(403);
+    expect([await server.locks.listTasks(), task.ticks]).toEqual([before, [undefined]]);
+    expect(await post({ ...ADMIN, ...SAME_ORIGIN })).toBe(200);
+  });
+
+  test('"taskActions" allows no forced release', async () => {
+    const server = await node({ taskActions: true });
+    await fixture.lockElsewhere('order:7');
+    const { status } = await server.post('/locks', { action: 'release', key: 'order:7' }, SAME_ORIGIN);
+    expect([status, await fixture.isLocked('order:7')]).toEqual([403, true]);
+  });
+
+  test.each([
+    [{ action: 'run', task: undefined }, /"task"/],
+    [{ action: 'run', tick: 'yesterday' }, /"tick"/],
+    [{ action: 'run', tick: 8e12 }, /tick/],
+    [{ action: 'pause', until: 5 }, /"until"/],
+    [{ action: 'pause', until: 'tonight' }, /until/],
+    [{ action: 'pause', task: 'reprot' }, /reprot/],
+  ])('%j is refused and changes nothing', async (body, says) => {
+    const server = await node({ taskActions: true });
+    dailyTask(fixture, server.locks, 'report');
+    await server.locks.runTask('report');
+    const before = await server.locks.listTasks();
+    const { status, json } = await server.post('/locks', { task: 'report', ...body }, SAME_ORIGIN);
+    expect([status, json]).toEqual([400, { message: expect.stringMatching(says) }]);
+    expect(await server.locks.listTasks()).toEqual(before);
+  });
+
+  describeWithRedisServer('with Redlock', () => {
+    test('come from the processes, and cannot be paused', async () => {
+      const nodes = await startNodes(3);
+      fixture.closeLater(async () => Promise.all(nodes.map(async (each) => each.stop())));
+      const lock = { connection: undefined, nodes: nodes.map(({ url }) => url), nodeTimeout: '5s' } as const;
+      const start = async () => fixture.server({ lock, imports: [dashboard({ taskActions: true })] });
+      const [worker, server] = [await start(), await start()];
+      await worker.locks.guard('report', () => undefined, { every: '1m' })();
+      const page = await look(server);
+      expect((await untilTask(page, ({ runs }) => runs[0]?.ms !== undefined)).runs).toMatchObject([HERE]);
+      expect(page.frames[0]?.setup?.keepsTaskRecords).toBe(false);
+      expect(page.frames.flatMap(({ problems = [] }) => problems).filter((each) => /tasks/.test(each))).toEqual([]);
+      expect((await worker.post('/locks', { action: 'pause', task: 'report' }, SAME_ORIGIN)).status).toBe(400);
+    });
+  });
+});
