@@ -5,7 +5,7 @@ import { PageStream } from '../dashboard/support/page-stream.js';
 import { dailyTask } from '../support/daily-task.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
-import { waitFor } from '../support/wait-for.js';
+import { deferred, waitFor } from '../support/wait-for.js';
 import { cli, cliJson } from './support/cli.js';
 import { Running } from './support/running.js';
 import { describeWithTerminal, Terminal } from './support/terminal.js';
@@ -71,7 +71,7 @@ describe('The tasks command', () => {
 
   test('run says where the run began, and waits for it', async () => {
     const { task, status } = await node();
-    const finish = Promise.withResolvers<void>();
+    const finish = deferred();
     task.work = async () => finish.promise;
     const tick = new Date(task.lastTick).toISOString();
     const program = Running.start(['tasks', 'run', 'report', '--tick', tick, '--yes', '--by', 'ann', ...redis()]);

@@ -8,7 +8,7 @@ import type { TestServer } from '../nest/support/test-server.js';
 import { dailyTask } from '../support/daily-task.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithRedis, describeWithRedisServer } from '../support/redis.js';
-import { waitFor } from '../support/wait-for.js';
+import { deferred, waitFor } from '../support/wait-for.js';
 import { ADMIN, AdminGuard, dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
 
@@ -106,7 +106,7 @@ describeWithRedis('Tasks in the dashboard', () => {
       const by = ({ headers }: { headers: Record<string, string> }): string => headers['x-user'] ?? 'nobody';
       const server = await fixture.server({ platform, imports: [dashboard({ taskActions: true, by })] });
       const task = dailyTask(fixture, server.locks, 'report');
-      const finish = Promise.withResolvers<void>();
+      const finish = deferred();
       task.work = async () => finish.promise;
       const post = async (user: string, body: object): Promise<unknown> =>
         (await server.post('/locks', { task: 'report', ...body }, { ...SAME_ORIGIN, 'x-user': user })).json;

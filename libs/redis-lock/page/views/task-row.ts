@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import type { TaskRow, TaskRun } from '../../src/dashboard/frames.js';
-import { hasFailed, isBehind } from '../../src/dashboard/task-state.js';
+import { currentFailure, hasFailed, isBehind } from '../../src/dashboard/task-state.js';
 import { printable } from '../../src/shared/printable.js';
 import { hrefOfLock } from '../data/route.js';
 import { isFailing, nameOf } from '../data/tasks.js';
@@ -20,14 +20,13 @@ const QUESTIONS = { run: runQuestion, pause: pauseQuestion, resume: resumeQuesti
 /** A task among the others. */
 export function taskRow(row: TaskRow, ui: Ui): TemplateResult {
   const { now } = ui;
-  const [last] = row.runs;
   return html`<tr role="row" class=${isFailing(row) ? 'trouble' : row.pause ? 'paused' : ''}>
     <th scope="row" role="rowheader">
       <a class="key" href=${hrefOfLock(row.key)}>${foreign(nameOf(row))}</a>
       ${row.schedule ? note(foreign(row.schedule)) : nothing}
       ${ui.known.setup?.taskActions ? buttons(row, ui) : nothing}
     </th>
-    ${cell(text.nextTick, next(row, now))} ${cell(text.lastRun, last ? runOf(last, now) : nothing)}
+    ${cell(text.nextTick, next(row, now))} ${cell(text.lastRun, lastRun(row, now))}
     ${cell(text.lastSuccess, success(row, now))} ${cell(text.skippedBy, skips(row))} ${cell(text.earlier, earlier(row))}
   </tr>`;
 }
@@ -69,6 +68,13 @@ function next({ pause, resumed, retry, nextTick, isOverdue }: TaskRow, now: numb
 function tickOf(tick: number, isOverdue: boolean | undefined, now: number): TemplateResult {
   if (isOverdue) return html`⚠ ${text.wasDue(time(tick))}${note(text.notTaken)}`;
   return html`${time(tick)}${tick > now ? note(text.inTime(age(tick - now))) : nothing}`;
+}
+
+/** While a run is going on, the failure before it is still why the task is flagged. */
+function lastRun(row: TaskRow, now: number): Content {
+  const [last] = row.runs;
+  const failure = currentFailure(row);
+  return last ? html`${runOf(last, now)}${failure && failure !== last ? runOf(failure, now) : nothing}` : nothing;
 }
 
 function runOf(run: TaskRun, now: number): TemplateResult {
