@@ -27,6 +27,8 @@ export interface ClientTelemetry {
   expected?(lock: ExpectedLock): void;
   /** A caller asks for a lock. Returns what hears the outcome; undefined if nobody wants to know. */
   acquiring?(lock: ObservedLock): AcquireTelemetry | undefined;
+  /** A call with `coalesce` has joined the run of another call, so its own work doesn't run. */
+  coalesced?(lock: ObservedLock): void;
   /** A lease was renewed, or that failed and is tried again. */
   renewed?(lock: ObservedLock, error: unknown): void;
   /** A scheduled task was due on this node. */

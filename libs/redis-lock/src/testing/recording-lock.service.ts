@@ -3,7 +3,8 @@ import type { IdempotentOptions } from '../client/options/idempotent-options.js'
 import type { LockedWork } from '../client/running/lock-runner.js';
 import type { LockHandle } from '../engine/common/lock-handle.js';
 import { LockKey, type LockKeys } from '../client/key/lock-key.js';
-import type { LockOptions } from '../client/options/lock-options.js';
+import type { LockOptions, RunOptions } from '../client/options/lock-options.js';
+import type { StartedRun } from '../client/running/coalescer.js';
 import type { TryRunResult } from '../client/running/try-run.js';
 import { LockService } from '../nest/service/lock.service.js';
 import type { ScopeHandle } from '../engine/holding/scope-handle.js';
@@ -18,7 +19,7 @@ export interface RecordedCall {
   /** The key without its values: `order:<>:<>`. Several are joined by `, `. */
   readonly template: string;
   /** The options as they were passed, without the client's defaults. */
-  readonly options: LockOptions & IdempotentOptions;
+  readonly options: RunOptions & IdempotentOptions;
 }
 
 /**
@@ -62,11 +63,11 @@ export class RecordingLockService extends LockService {
     this.recorded.length = 0;
   }
 
-  override async run<T>(key: LockKeys, work: LockedWork<T>, options?: LockOptions): Promise<T> {
+  override async run<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<T> {
     return super.run(this.record('run', key, options), work, options);
   }
 
-  override async tryRun<T>(key: LockKeys, work: LockedWork<T>, options?: LockOptions): Promise<TryRunResult<T>> {
+  override async tryRun<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<TryRunResult<T>> {
     return super.tryRun(this.record('tryRun', key, options), work, options);
   }
 
@@ -88,6 +89,17 @@ export class RecordingLockService extends LockService {
   ): Promise<ScopeHandle> {
     this.record('acquire', key, options);
     return super.acquireTask(key, options, rest, retryMs);
+  }
+
+  /** @internal */
+  override async startCoalesced<T>(
+    method: object,
+    key: LockKeys,
+    work: LockedWork<T>,
+    options: RunOptions,
+    optional: boolean,
+  ): Promise<StartedRun<T>> {
+    return super.startCoalesced(method, this.record('acquire', key, options), work, options, optional);
   }
 
   override async tryAcquire(key: LockKeys, options?: LockOptions): Promise<LockHandle | null> {

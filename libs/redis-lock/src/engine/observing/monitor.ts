@@ -96,6 +96,11 @@ export class Monitor {
     this.waited(asked, template, counts, waitedMs, code);
   }
 
+  /** A call has joined the run of another call. */
+  coalesced(key: KeyName, settings: LockSettings): void {
+    this.tell((everybody) => everybody.coalesced?.(observed(key, settings)));
+  }
+
   lost(key: KeyName): void {
     this.counts.of(labelOf(key)).lost++;
   }
@@ -154,7 +159,7 @@ export class Monitor {
     this.counts.waitedFor(key.text, waitedMs);
     const { slowWaits } = this.parts;
     // Candidates of an election, for example, wait for as long as it takes.
-    if (settings.internal || !slowWaits.isSlow(waitedMs)) return;
+    if (settings.internal || settings.expectsToWait || !slowWaits.isSlow(waitedMs)) return;
     slowWaits.log({ key: key.text, template, waitedMs, outcome, holder: waitsFor?.holder });
   }
 
