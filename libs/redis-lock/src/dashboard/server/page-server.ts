@@ -150,7 +150,9 @@ export class PageServer {
       const { host, pid, ended } = run;
       // Another node logs the error itself.
       if (host === hostname() && pid === process.pid) {
-        ended.catch((error: unknown) => client.warnings.warn('TASK_FAILED', `Task "${task}" failed: ${inspect(error)}`));
+        ended.catch((error: unknown) =>
+          client.warnings.warn('TASK_FAILED', `Task "${task}" failed: ${inspect(error)}`),
+        );
       }
       return { started: { host, pid } };
     }
