@@ -59,7 +59,7 @@ export default {
     {
       name: 'the-page-needs-nothing-of-node',
       severity: error,
-      from: { path: `${src}dashboard/(frames|actions)` },
+      from: { path: `${src}dashboard/(frames|actions|task-state)\\.ts` },
       to: { path: '.' },
     },
     {

@@ -27,7 +27,7 @@ const LONG = [
   'store/redis/services',
   'scripts/topologies',
   // Chromium, Prometheus, Valkey, Lua, PostgreSQL
-  'dashboard/(connection|for-everybody|lock|locks|places|views|support)',
+  'dashboard/(connection|for-everybody|lock|locks|on-call|places|views|support)',
   'flash-sale/page',
   'otel/(prometheus|queries)',
   'store/contract/(valkey|versions)',
