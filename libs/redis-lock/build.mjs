@@ -7,6 +7,7 @@ import { createRequire } from 'node:module';
 import { dirname, join, posix } from 'node:path';
 import { build } from 'rolldown';
 import ts from 'typescript';
+import { writeEntryFiles } from './entry-files.mjs';
 import { writeScripts } from './lua.mjs';
 import { buildPage } from './page/build.mjs';
 
@@ -27,9 +28,10 @@ const ENTRIES = Object.entries(manifest.exports)
  * @param {Record<string, string>} input the source of each entry, by its name in `dir`
  * @param {typeof FORMATS[number]} format
  * @param {string} [dir]
+ * @returns {Promise<Map<string, string[]>>} the names that each entry exports
  */
 async function bundle(input, format, dir = join(OUT, format)) {
-  await build({
+  const { output } = await build({
     input,
     platform: 'node',
     tsconfig: 'tsconfig.json',
@@ -37,6 +39,7 @@ async function bundle(input, format, dir = join(OUT, format)) {
     external: (id) => PACKAGES.some((name) => id === name || id.startsWith(`${name}/`)),
     output: { dir, format, sourcemap: true, keepNames: true, strict: true, esModule: true, comments: { jsdoc: false } },
   });
+  return new Map(output.flatMap((file) => (file.type === 'chunk' && file.isEntry ? [[file.name, file.exports]] : [])));
 }
 
 /** Copies the declarations that the entries need. They're the same for both formats. */
@@ -60,11 +63,11 @@ const [status] = await once(
 );
 if (status !== 0) process.exit(1);
 
-for (const format of FORMATS) {
-  await bundle(Object.fromEntries(ENTRIES.map((entry) => [entry, `./src/${entry}.ts`])), format);
-  // The thread and the command line share no memory with the entries, and would split their chunks further.
-  await bundle({ 'lock-watchdog': './src/thread/lock-watchdog.ts' }, format);
-}
+const sources = Object.fromEntries(ENTRIES.map((entry) => [entry, `./src/${entry}.ts`]));
+await bundle(sources, 'cjs');
+writeEntryFiles(OUT, await bundle(sources, 'esm'));
+// The thread and the command line share no memory with the entries, and would split their chunks further.
+for (const format of FORMATS) await bundle({ 'lock-watchdog': './src/thread/lock-watchdog.ts' }, format);
 await bundle({ index: './src/cli/index.ts' }, 'esm', join(OUT, 'esm/cli'));
 // npm does that where it installs the package, but not in this repository.
 chmodSync(join(OUT, 'esm/cli/index.js'), 0o755);

@@ -94,6 +94,40 @@ describe('The package, as it is built', () => {
       expect(await evaluate(['--no-warnings', '--input-type=module'], source)).toEqual(oneOfEach);
     });
 
+    // Loading ES modules makes Node scan their CommonJS peers, which is slow.
+    test('require alone loads no ES module of the package', async () => {
+      const source = `
+        const { LockService } = require('nestjs-redis-lock');
+        console.log(JSON.stringify([
+          LockService === require('./dist/cjs/index.js').LockService,
+          Object.keys(require.cache).filter((path) => path.startsWith(process.cwd() + '/dist/esm')),
+        ]));`;
+      expect(await evaluate(['--no-warnings', '--input-type=commonjs'], source)).toEqual([true, []]);
+    });
+
+    test.each([
+      ['require', 'core', 'cjs'],
+      ['require', 'testing', 'cjs'],
+      ['import', 'core', 'esm'],
+      ['import', 'dashboard', 'esm'],
+    ])('after %s of /%s, each entry gives the %s build, however it is loaded', async (how, first, format) => {
+      const entries = Object.keys(manifest.exports).filter((path) => typeof manifest.exports[path] !== 'string');
+      const source = `(async () => {
+        await ${how}('nestjs-redis-lock/${first}');
+        const wrong = [];
+        for (const entry of ${JSON.stringify(entries)}) {
+          const name = 'nestjs-redis-lock' + entry.slice(1);
+          const loaded = [await import(name), require(name)];
+          const built = require('./dist/${format}/' + entry + '/index.js');
+          const names = Object.keys(built).filter((each) => each !== '__esModule');
+          if (names.length === 0) wrong.push(name);
+          wrong.push(...names.filter((each) => loaded.some((module) => module[each] !== built[each])));
+        }
+        console.log(JSON.stringify(wrong));
+      })()`;
+      expect(await evaluate(['--no-warnings', '--input-type=commonjs'], source)).toEqual([]);
+    });
+
     test('the CommonJS files work for those who do not know module-sync', async () => {
       const source = `
         const main = require('./dist/cjs/index.js');
