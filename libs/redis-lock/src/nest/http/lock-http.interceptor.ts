@@ -1,16 +1,18 @@
 import {
   HttpException,
-  Inject,
-  Injectable,
-  Optional,
   type CallHandler,
   type ExecutionContext,
+  type InjectionToken,
   type NestInterceptor,
+  type Provider,
 } from '@nestjs/common';
-import { HttpAdapterHost } from '@nestjs/core';
-import { catchError, map, throwError, type Observable } from 'rxjs';
+import { APP_INTERCEPTOR, ExternalContextCreator, HttpAdapterHost } from '@nestjs/core';
+import type { Observable } from 'rxjs';
+import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import { isLockError, LockTimeoutError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
+import type { Notices } from '../../shared/warnings.js';
 import { answerTo, completeAnswer, HTTP_ANSWERS, type HttpAnswer, type HttpAnswers } from './http-answers.js';
+import { InlineInterceptor, runInterceptorsInline, type Call } from './inline-interceptor.js';
 import { IntrinsicException } from '../../compat/nest-10.js';
 
 /** The HTTP response to a LockError, which is its `cause`. It never reveals the key. */
@@ -36,47 +38,82 @@ export class LockGraphqlException extends IntrinsicException {
   }
 }
 
+/** The global interceptor of the lock service with this token. */
+export function lockHttpProvider(service: InjectionToken): Provider {
+  return {
+    provide: APP_INTERCEPTOR,
+    inject: [service, HttpAdapterHost, ExternalContextCreator, { token: HTTP_ANSWERS, optional: true }],
+    useFactory: async (
+      locks: { readonly warnings?: Notices } | undefined,
+      adapterHost: HttpAdapterHost,
+      contextCreator: ExternalContextCreator,
+      answers: HttpAnswers | false = {},
+    ) => {
+      await runInterceptorsInline(contextCreator);
+      return new LockHttpInterceptor(answers, adapterHost, locks?.warnings);
+    },
+  };
+}
+
 /**
  * Turns lock errors into HTTP and GraphQL responses. It's an interceptor rather than a filter, because a catch-all
  * filter of the application would run before any filter of a module. Errors that would be a 500 pass unchanged, and are
  * logged like any unexpected error.
  */
-@Injectable()
-export class LockHttpInterceptor implements NestInterceptor {
-  constructor(
-    @Optional() @Inject(HTTP_ANSWERS) private readonly answers: HttpAnswers | false = {},
-    private readonly adapterHost: HttpAdapterHost,
-  ) {}
+class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
+  private hasWarned = false;
 
+  constructor(
+    private readonly answers: HttpAnswers | false,
+    private readonly adapterHost: HttpAdapterHost,
+    /** Missing if a test has replaced the service with a mock. */
+    private readonly warnings: Notices | undefined,
+  ) {
+    super();
+  }
+
+  /** Nest only calls this if the interceptor can't run inline. The responses are the same. */
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    const type = context.getType<string>();
-    if (!this.answers || (type !== 'http' && type !== 'graphql')) return next.handle();
-    return next.handle().pipe(
-      map((value: unknown) => (isAsyncGenerator(value) ? this.streamOf(value, context) : value)),
-      catchError((error: unknown) => throwError(() => this.answer(error, context))),
-    );
+    if (!this.hasWarned && typeof this.warnings?.warn === 'function') {
+      this.hasWarned = true;
+      warnOfChangedDependency(this.warnings, {
+        dependency: '@nestjs/core',
+        member: 'InterceptorsConsumer.intercept',
+        consequence: 'turning lock errors into responses slows down every route',
+      });
+    }
+    return this.interceptInline(context, next);
+  }
+
+  override appliesTo(type: string | undefined): boolean {
+    return this.answers !== false && (type === 'http' || type === 'graphql');
+  }
+
+  override mapValue(value: unknown, call: Call): unknown {
+    return isAsyncGenerator(value) ? this.streamOf(value, call) : value;
+  }
+
+  override mapError(error: unknown, { type, args }: Call): unknown {
+    const answer = isLockError(error) && this.answers ? answerTo(error, this.answers) : undefined;
+    if (!answer) return error;
+    if (type === 'graphql') return new LockGraphqlException(error as LockError, answer);
+    if (error instanceof LockTimeoutError) {
+      const [, response] = args;
+      const seconds = Math.max(1, Math.ceil(error.waitedMs / 1000));
+      this.adapterHost.httpAdapter.setHeader(response, 'Retry-After', String(seconds));
+    }
+    return new LockHttpException(error as LockError, answer);
   }
 
   /**
    * A locked generator only acquires its lock when Nest reads the first piece, after all interceptors have returned.
    */
-  private async *streamOf(pieces: AsyncGenerator, context: ExecutionContext): AsyncGenerator {
+  private async *streamOf(pieces: AsyncGenerator, call: Call): AsyncGenerator {
     try {
       yield* pieces;
     } catch (error) {
-      throw this.answer(error, context);
+      throw this.mapError(error, call);
     }
-  }
-
-  private answer(error: unknown, context: ExecutionContext): unknown {
-    const answer = isLockError(error) && this.answers ? answerTo(error, this.answers) : undefined;
-    if (!answer) return error;
-    if (context.getType<string>() === 'graphql') return new LockGraphqlException(error as LockError, answer);
-    if (error instanceof LockTimeoutError) {
-      const seconds = Math.max(1, Math.ceil(error.waitedMs / 1000));
-      this.adapterHost.httpAdapter.setHeader(context.switchToHttp().getResponse(), 'Retry-After', String(seconds));
-    }
-    return new LockHttpException(error as LockError, answer);
   }
 }
 

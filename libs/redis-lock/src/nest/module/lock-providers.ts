@@ -1,6 +1,6 @@
 import type { DynamicModule, Provider } from '@nestjs/common';
-import { APP_INTERCEPTOR, ModulesContainer } from '@nestjs/core';
-import { LockHttpInterceptor } from '../http/lock-http.interceptor.js';
+import { ModulesContainer } from '@nestjs/core';
+import { lockHttpProvider } from '../http/lock-http.interceptor.js';
 import { HTTP_ANSWERS, resolveHttp } from '../http/http-answers.js';
 import { decoratedLocks } from './lock-report.js';
 import { checkInstanceName, getLockServiceToken } from '../service/lock-service-token.js';
@@ -38,7 +38,7 @@ export function withLockProviders(
         return new LockStartup(modules, instances, locks, name);
       },
     },
-    { provide: APP_INTERCEPTOR, useClass: LockHttpInterceptor },
+    lockHttpProvider(token),
   ];
   const exported: NonNullable<DynamicModule['exports']> = [token];
   if (name === undefined) {

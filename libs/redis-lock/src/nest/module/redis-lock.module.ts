@@ -34,7 +34,7 @@ export class RedisLockModule extends ConfigurableModuleClass {
     refuseNoObject(options, 'RedisLockModule.forRoot');
     const module = super.forRoot(options);
     if (options.http !== false) return module;
-    // Even a global interceptor that does nothing slows down every route.
+    // Without the interceptor, the way that Nest calls handlers isn't patched either.
     const providers = module.providers?.filter((each) => !('provide' in each) || each.provide !== APP_INTERCEPTOR);
     return { ...module, providers };
   }

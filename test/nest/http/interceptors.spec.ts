@@ -1,0 +1,133 @@
+import { describe, expect, jest, test } from '@jest/globals';
+import {
+  Controller,
+  Get,
+  Query,
+  Sse,
+  UseGuards,
+  type INestApplication,
+  type NestInterceptor,
+  type Provider,
+} from '@nestjs/common';
+import { APP_INTERCEPTOR, ApplicationConfig, type ExternalContextCreator } from '@nestjs/core';
+import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
+import { LockBusyError, RedisLockModule } from 'nestjs-redis-lock';
+import { concat, map, of, tap, timer, type Observable } from 'rxjs';
+import { runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
+import { describeWithRedis } from '../../support/redis.js';
+import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
+
+// oxlint-disable-next-line typescript/unbound-method
+const { intercept: unpatched } = InterceptorsConsumer.prototype;
+
+function refuse(): never {
+  throw new LockBusyError('secret', 'it is held', undefined);
+}
+
+@Controller()
+class Routes {
+  @Get('plain')
+  plain(): string {
+    return 'plain';
+  }
+
+  @Get('throws')
+  throws(): void {
+    refuse();
+  }
+
+  @Get('rejects')
+  async rejects(): Promise<void> {
+    refuse();
+  }
+
+  @Get('observable')
+  async observable(): Promise<Observable<never>> {
+    return timer(0).pipe(map(refuse));
+  }
+
+  @Get('pipe')
+  pipe(@Query('id', { transform: refuse }) _: string): void {}
+
+  @Get('guard')
+  @UseGuards({ canActivate: refuse })
+  guard(): void {}
+
+  @Sse('events')
+  events(): Observable<{ data: string }> {
+    return concat(of({ data: 'first' }), timer(0).pipe(map(refuse)));
+  }
+}
+
+describeWithRedis("The module's interceptor", () => {
+  const fixture = NestFixture.use();
+  const changes = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('DEPENDENCY_CHANGED'));
+
+  describe.each(PLATFORMS)('on %s', (platform) => {
+    test.each([
+      [[], []],
+      [['outer'], ['outer LockHttpException']],
+      [['inner'], ['inner LockBusyError']],
+      [
+        ['outer', 'inner'],
+        ['inner LockBusyError', 'outer LockHttpException'],
+      ],
+    ])('keeps its place among the interceptors %j', async (places, expected) => {
+      const seen: string[] = [];
+      const watcher = (place: string): NestInterceptor => ({
+        intercept: (_, next) =>
+          next.handle().pipe(tap({ error: (error: Error) => seen.push(`${place} ${error.constructor.name}`) })),
+      });
+      const providers: Provider[] = places.includes('outer')
+        ? [{ provide: APP_INTERCEPTOR, useValue: watcher('outer') }]
+        : [];
+      const configure = (app: INestApplication): void => {
+        if (places.includes('inner')) app.useGlobalInterceptors(watcher('inner'));
+      };
+      const imports = [RedisLockModule.forRoot({ name: 'second', store: 'memory' })];
+      const server = await fixture.server({ platform, controllers: [Routes], imports, providers, configure });
+      for (const path of ['/throws', '/rejects', '/observable', '/pipe']) {
+        expect([path, (await server.get(path)).status, seen.splice(0)]).toEqual([path, 429, expected]);
+      }
+      expect([(await server.get('/guard')).status, seen]).toEqual([500, []]);
+      expect((await server.get('/events')).text).toMatch(/data: first[^]*data: System busy, please try later/);
+      expect(changes()).toEqual([]);
+    });
+
+    test('builds no chain for a route that has no other interceptor', async () => {
+      const server = await fixture.server({ platform, controllers: [Routes] });
+      const chains = jest.spyOn(InterceptorsConsumer.prototype, 'createContext');
+      fixture.closeLater(() => chains.mockRestore());
+      expect((await server.get('/plain')).text).toBe('plain');
+      expect((await server.get('/rejects')).status).toBe(429);
+      expect(chains).not.toHaveBeenCalled();
+    });
+  });
+
+  test('gives the same responses, and warns once, if Nest calls it like any other', async () => {
+    const server = await fixture.server({ controllers: [Routes] });
+    const consumer: { intercept: unknown } = InterceptorsConsumer.prototype;
+    const { intercept } = consumer;
+    fixture.closeLater(() => (consumer.intercept = intercept));
+    consumer.intercept = unpatched;
+    expect(server.app.get(ApplicationConfig).getGlobalInterceptors()).toHaveLength(1);
+    expect((await server.get('/plain')).text).toBe('plain');
+    expect((await server.get('/rejects')).status).toBe(429);
+    expect(changes()).toEqual([expect.stringContaining('InterceptorsConsumer.intercept')]);
+  });
+});
+
+test.each<[string, unknown]>([
+  ['is gone', undefined],
+  ['returns no promise', () => 'result'],
+  [
+    'takes its arguments in another order',
+    async function (this: InterceptorsConsumer, ...[list, args, instance, ...rest]: Parameters<typeof unpatched>) {
+      return unpatched.call(this, list, [instance], args, ...rest);
+    },
+  ],
+])("Nest's method isn't patched if it %s", async (_, intercept) => {
+  const prototype = Object.assign(Object.create(InterceptorsConsumer.prototype) as object, { intercept });
+  await runInterceptorsInline({ interceptorsConsumer: Object.create(prototype) } as unknown as ExternalContextCreator);
+  expect(prototype.intercept).toBe(intercept);
+});
