@@ -1,6 +1,5 @@
 import { types } from 'node:util';
-import type { ModulesContainer } from '@nestjs/core';
-import type { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
+import { DiscoveryService, type ModulesContainer } from '@nestjs/core';
 import { watchDataSource } from '../../client/transactions/data-source.js';
 import type { DataSourceLike } from '../../client/transactions/typeorm-shapes.js';
 
@@ -18,12 +17,17 @@ export function watchDataSources(modules: ModulesContainer): void {
  */
 export function watchDataSourcesEarly(modules: ModulesContainer): void {
   for (const wrapper of providersOf(modules)) {
-    void wrapper.settlementSignal?.asPromise().then(() => watchIn(wrapper.instance));
+    void wrapper.settlementSignal?.asPromise?.().then(() => watchIn(wrapper.instance));
   }
 }
 
-function providersOf(modules: ModulesContainer): InstanceWrapper[] {
-  return [...modules.values()].flatMap(({ providers }) => [...providers.values()]);
+/** Whether this version of Nest has what {@link watchDataSourcesEarly} needs. */
+export function canWatchEarly(modules: ModulesContainer): boolean {
+  return providersOf(modules).some(({ settlementSignal }) => typeof settlementSignal?.asPromise === 'function');
+}
+
+function providersOf(modules: ModulesContainer): ReturnType<DiscoveryService['getProviders']> {
+  return new DiscoveryService(modules).getProviders();
 }
 
 /** A provider may be the data source, or a manager, repository or service that refers to it. */

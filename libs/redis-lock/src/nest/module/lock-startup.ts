@@ -5,6 +5,7 @@ import { ScheduledTasks } from '../schedule/scheduled-tasks.js';
 import type { LockService } from '../service/lock.service.js';
 import type { LockInstances } from './lock-instances.js';
 import { LockReport } from './lock-report.js';
+import { checkNestInternals } from './nest-internals.js';
 
 /** Checks and starts what the decorators of one instance declare. If that fails, so does the application's startup. */
 export class LockStartup implements OnApplicationBootstrap {
@@ -26,6 +27,7 @@ export class LockStartup implements OnApplicationBootstrap {
     instances.startLast(() => tasks.checkPeriods());
     await instances.start(() => {
       instances.warnOfDuplicate(locks);
+      checkNestInternals(modules, locks);
       new LockReport(modules, name, locks).start();
       tasks.start();
       new Leaders(modules, locks, name).start();
