@@ -1,28 +1,63 @@
 #!/usr/bin/env node
-// What it costs to load the library: medians of fresh processes. `--project <folder>` uses the packages installed there.
+// What it costs to load the library: medians of fresh processes. `--project <folder>` uses the packages installed there,
+// and `--nest 11,10` installs those versions in temporary projects. `--json`: one object as the last line.
 /* oxlint-disable no-console */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../scripts/lib/run.mjs';
+import { npm, root } from '../scripts/lib/run.mjs';
 import { median } from './lib/numbers.mjs';
 
 const { values } = parseArgs({
-  options: { project: { type: 'string', default: root }, rounds: { type: 'string', default: '15' } },
+  options: {
+    project: { type: 'string', default: root },
+    nest: { type: 'string' },
+    rounds: { type: 'string', default: '15' },
+    json: { type: 'boolean', default: false },
+  },
 });
 const input = readFileSync(new URL('load/probe.cjs', import.meta.url));
 const COLUMNS = ['Node, Nest, ioredis: CPU ms', 'library: CPU ms', 'ratio', 'heap MB', 'resident MB'];
+const WAYS = ['import', 'require'];
 
-/** @param {string} how @returns {Record<string, number>} */
-function measure(how) {
+/** @param {string} how @param {string} project @returns {Record<string, number>} */
+function measure(how, project) {
   const args = ['--expose-gc', '--input-type=commonjs', '-', how, 'nestjs-redis-lock'];
   const rounds = Array.from({ length: Number(values.rounds) }, () =>
-    JSON.parse(execFileSync(process.execPath, args, { cwd: values.project, input, encoding: 'utf8' })),
+    JSON.parse(execFileSync(process.execPath, args, { cwd: project, input, encoding: 'utf8' })),
   );
   return Object.fromEntries(
     COLUMNS.map((name, i) => [name, Number(median(rounds.map((round) => round[i])).toFixed(2))]),
   );
 }
 
-console.table({ require: measure('require'), import: measure('import') });
-console.log('Targets: a ratio of at most 0.15, and at most 8 MB.');
+/** Installs a version of Nest and this build. @param {string} nest @param {string} project */
+async function install(nest, project) {
+  const { dependencies, devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const packages = [
+    ...['common', 'core'].map((name) => `@nestjs/${name}@${nest}`),
+    ...['ioredis', 'reflect-metadata', 'rxjs'].map((name) => `${name}@${devDependencies[name]}`),
+    ...Object.entries(dependencies).map((dependency) => dependency.join('@')),
+  ];
+  await npm(['install', '--prefix', project, '--ignore-scripts', '--no-audit', '--no-fund', ...packages], 2);
+  for (const path of ['package.json', 'dist'])
+    cpSync(join(root, path), join(project, 'node_modules/nestjs-redis-lock', path), { recursive: true });
+}
+
+/** @type {Record<string, Record<string, number>>} */
+const rows = {};
+if (values.nest === undefined) for (const how of WAYS) rows[how] = measure(how, values.project);
+for (const nest of values.nest?.split(',') ?? []) {
+  const project = mkdtempSync(join(tmpdir(), 'redis-lock-load-'));
+  try {
+    await install(nest, project);
+    for (const how of WAYS) rows[`Nest ${nest}, ${how}`] = measure(how, project);
+  } finally {
+    rmSync(project, { recursive: true });
+  }
+}
+console.table(rows);
+console.log('Targets: a ratio of at most 0.2, and at most 8 MB.');
+if (values.json) console.log(JSON.stringify(rows));

@@ -1,5 +1,5 @@
 // What watching a data source adds to the CPU time of queries that no lock is involved in: `node bench/transactions.mjs`,
-// after `npm run build`. It starts a private MariaDB.
+// after `npm run build`. It starts a private MariaDB. `--json`: one object as the last line.
 import 'reflect-metadata';
 import { NestFactory } from '@nestjs/core';
 import { holdLocksUntilCommit, LockService, RedisLockModule } from 'nestjs-redis-lock';
@@ -57,6 +57,8 @@ try {
   // As in any application that locks, Node tracks async contexts from here on.
   await app.get(LockService).run('warm-up', () => undefined);
   const all = Object.entries(sources);
+  /** @type {Record<string, Record<string, number>>} */
+  const report = {};
   for (const [title, work] of Object.entries(WORKS)) {
     /** @type {Record<string, number>[]} */
     const rounds = [];
@@ -69,14 +71,14 @@ try {
       }
       if (round >= 0) rounds.push(times);
     }
-    const ratios = all
-      .slice(1)
-      .map(
-        ([name]) => `${name} ${median(rounds.map((times) => Number(times[name]) / Number(times.plain))).toFixed(3)}`,
-      );
+    const ratioOf = (/** @type {string} */ name) =>
+      median(rounds.map((times) => Number(times[name]) / Number(times.plain)));
+    report[title] = Object.fromEntries(all.slice(1).map(([name]) => [name, ratioOf(name)]));
+    const ratios = Object.entries(report[title]).map(([name, ratio]) => `${name} ${ratio.toFixed(3)}`);
     const plainUs = median(rounds.map(({ plain }) => Number(plain))).toFixed(0);
     process.stdout.write(`${title}: ${plainUs} µs; relative to that: ${ratios.join(', ')}\n`);
   }
+  if (process.argv.includes('--json')) process.stdout.write(`${JSON.stringify(report)}\n`);
 } finally {
   await app.close();
   await Promise.all(Object.values(sources).map(async (source) => source.destroy()));

@@ -83,7 +83,7 @@ describe('the comparison in README.md', () => {
   const { head, rows } = table(section('README.md', 'How it compares'));
 
   it('has the figures of the benchmark', () => {
-    const compared = rows.filter(([label = '']) => /^Locks\/s|, ms/.test(label));
+    const compared = rows.filter(([label = '']) => /^(Locks|Requests)\/s|, ms/.test(label));
     const shown = compared.map((cells) =>
       Object.keys(measured).map((library) => cells[head.indexOf(library)]?.replaceAll('**', '')),
     );
@@ -178,7 +178,7 @@ describeWithRedisServer('the user that docs/deployment.md creates in Redis', () 
 
 /** A cell of a table in docs/benchmark.md. */
 function benchmarkFigure(label: string | undefined, competitor: string): string | undefined {
-  return ['Free keys', 'One contended key']
+  return ['A Nest route', 'Free keys', 'One contended key']
     .map((title) => table(section('docs/benchmark.md', title)))
     .map(({ head, rows }) => rows.find(([first]) => first === label)?.[head.indexOf(competitor)])
     .find(Boolean);

@@ -55,6 +55,3 @@ export const ownFair = {
 
 /** @type {import('./index.mjs').Competitor} the build that `--baseline` names */
 export const baseline = { ...own, name: 'baseline' };
-
-/** @type {import('./index.mjs').Competitor} the module without its global interceptor */
-export const ownWithoutHttp = { name: 'nestjs-redis-lock, http: false', group: 'route', open: own.open };

@@ -103,10 +103,12 @@ export function figuresOf(results) {
     figure("the same with background release: time to the result ≤ 0.6 × the best peer's", [
       atMost(read.bestPeer('distant').rate / inBackground, 0.6, '×'),
     ]),
-    figure('a Nest route: ≥ 1 × redis-semaphore', [atLeast(against('route').faster, 1, '×')]),
-    figure('the same with `http: false`', [
-      atLeast(read.ratio('route', rate, named('nestjs-redis-lock, http'), named('redis-semaphore')), 1, '×'),
-    ]),
+    ...Object.entries({ route: 0.95, 'route-fastify': 0.95, 'plain-route': 1.03, 'plain-route-fastify': 1.03 }).map(
+      ([work, limit]) =>
+        figure(`${work}: server CPU ≤ ${limit} × that of the app on redis-semaphore`, [
+          atMost(read.ratio(work, 'ownCpuUsPerOp', isOwn, named('redis-semaphore')), limit, '×'),
+        ]),
+    ),
     ...['cold-burst', ...contended, 'processes'].map((work) =>
       figure(`${work}: ≥ 0.95 × the baseline`, [atLeast(read.ratio(work, rate, isOwn, named('baseline')), 0.95, '×')]),
     ),

@@ -1,5 +1,6 @@
 const OWN = 'nestjs-redis-lock';
 const RATE = 'opsPerSecond';
+const CPU = 'ownCpuUsPerOp';
 
 /**
  * The rows of figures in the manual and the README, which are found by their labels. `instead` names the competitors that
@@ -21,8 +22,12 @@ export const PAGE_ROWS = [
     'msPerOp',
     { [OWN]: `${OWN}, background release` },
   ],
-  ['Requests/s: a Nest route, 64 connections', '每秒请求：Nest 路由，64 个连接', 'route', RATE],
-  ['The same with `http: false`', '同上，使用 `http: false`', 'route', RATE, { [OWN]: `${OWN}, http: false` }],
+  ['Requests/s: a locked route on Express', '每秒请求：Express 上加锁的路由', 'route', RATE],
+  ['Requests/s: a locked route on Fastify', '每秒请求：Fastify 上加锁的路由', 'route-fastify', RATE],
+  ['CPU per request, µs: locked, on Express', '每个请求的 CPU，µs：加锁，Express', 'route', CPU],
+  ['CPU per request, µs: locked, on Fastify', '每个请求的 CPU，µs：加锁，Fastify', 'route-fastify', CPU],
+  ['CPU per request, µs: no lock, on Express', '每个请求的 CPU，µs：不加锁，Express', 'plain-route', CPU],
+  ['CPU per request, µs: no lock, on Fastify', '每个请求的 CPU，µs：不加锁，Fastify', 'plain-route-fastify', CPU],
   [
     'Locks/s: one caller, Redlock on 5 nodes',
     '每秒加锁：单个调用者，5 节点 Redlock',

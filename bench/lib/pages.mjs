@@ -4,7 +4,9 @@ import { format, resolveConfig } from 'prettier';
 import { root } from './options.mjs';
 import { PAGE_ROWS } from './page-rows.mjs';
 
-const PAGES = ['docs/benchmark.md', 'docs/zh/benchmark.md', 'README.md', 'README.zh.md'];
+const MANUAL = ['docs/benchmark.md', 'docs/zh/benchmark.md'];
+const PAGES = [...MANUAL, 'README.md', 'README.zh.md'];
+const TABLE = /^\|.*(?:\n\|.*)+/gm;
 
 /** @type {Record<string, string>} */
 const STAND_INS = { redlock: '@sesamecare-oss/redlock' };
@@ -15,11 +17,50 @@ const STAND_INS = { redlock: '@sesamecare-oss/redlock' };
  * @param {Pick<import('./report.mjs').Run, 'results' | 'machine'>} run
  */
 export async function writePages({ results, machine }) {
-  for (const page of PAGES) {
-    const filepath = join(root, page);
-    const text = readFileSync(filepath, 'utf8')
+  await rewrite(PAGES, (text) =>
+    text
       .replace(/^> Node \d.*, Redis .*$/m, `> Node ${machine.node}, Redis ${machine['redis-server']}, ${machine.cpu}`)
-      .replace(/^\|.*(?:\n\|.*)+/gm, (table) => filled(table, results));
+      .replace(TABLE, (table) => filled(table, results)),
+  );
+}
+
+/**
+ * Replaces the figures in the table that follows a command in the manual.
+ *
+ * @param {string} command
+ * @param {string[][]} rows the figures of each row, in the order in which it shows them
+ * @param {number} [labels] how many columns come before the figures
+ */
+export async function writeTable(command, rows, labels = 1) {
+  const fill = (/** @type {string} */ line, /** @type {number} */ row) => {
+    const cells = cellsIn(line);
+    const figures = [...(rows[row] ?? [])];
+    const values = cells
+      .slice(labels)
+      .map((cell) => cell.replace(/\d+(?:[,.]\d+)*/g, () => figures.shift() ?? 'NaN'))
+      .join(' | ');
+    if (figures.length > 0 || values.includes('NaN')) throw new Error(`The figures of "${command}" don't fit ${line}`);
+    return `| ${cells.slice(0, labels).join(' | ')} | ${values} |`;
+  };
+  await rewrite(MANUAL, (text) => {
+    const from = text.indexOf(`\n${command}\n`);
+    const table = from === -1 ? undefined : text.slice(from).match(TABLE)?.[0];
+    if (!table) throw new Error(`The manual has no table after "${command}"`);
+    const [head, rule, ...body] = table.split('\n');
+    return text.replace(table, [head, rule, ...body.map(fill)].join('\n'));
+  });
+}
+
+/** As the pages show a figure. @param {number} value */
+export function rounded(value) {
+  return value.toLocaleString('en', { maximumSignificantDigits: 2 });
+}
+
+/** @param {string[]} pages @param {(text: string) => string} change */
+async function rewrite(pages, change) {
+  for (const page of pages) {
+    const filepath = join(root, page);
+    const text = change(readFileSync(filepath, 'utf8'));
     writeFileSync(filepath, await format(text, { ...(await resolveConfig(filepath)), filepath }));
   }
 }
@@ -35,7 +76,7 @@ function filled(table, results) {
     const cells = columns.map((column) => {
       const name = instead ? instead[column] : (STAND_INS[column] ?? column);
       const value = results.get(work).find(({ competitor }) => competitor === name)?.figures[figure];
-      return value?.toLocaleString('en', { maximumSignificantDigits: 2 }) ?? '–';
+      return value === undefined ? '–' : rounded(value);
     });
     return `| ${label} | ${cells.join(' | ')} |`;
   };

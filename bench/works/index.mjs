@@ -43,7 +43,7 @@ import { processes, readWrite, semaphore } from './processes.mjs';
 import { sustained1000, sustained200 } from './sustained.mjs';
 import { wake } from './wake.mjs';
 import { distant } from './distant.mjs';
-import { route } from './route.mjs';
+import { routeWorks } from './route.mjs';
 
 /** The shortest default among the peers. */
 export const defaultRetryMs = 10;
@@ -54,7 +54,7 @@ export const works = [
   ownKeys8,
   ownKeys,
   distant,
-  route,
+  ...routeWorks,
   coldBurst,
   burst200,
   burst1000,
