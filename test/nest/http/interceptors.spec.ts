@@ -47,7 +47,9 @@ class Routes {
   }
 
   @Get('pipe')
-  pipe(@Query('id', { transform: refuse }) _: string): void {}
+  pipe(@Query('id', { transform: refuse }) id: string): string {
+    return id;
+  }
 
   @Get('guard')
   @UseGuards({ canActivate: refuse })

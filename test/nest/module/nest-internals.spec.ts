@@ -40,7 +40,7 @@ describeWithRedis('The check of undocumented members of Nest', () => {
     const app = await fixture.module({});
     const [modules, locks] = [app.get(ModulesContainer), locksOf(app)];
     remove(modules);
-    checkNestInternals(modules, locks);
+    checkNestInternals(modules, locks as unknown as Parameters<typeof checkNestInternals>[1]);
     expect(changes()).toEqual([expect.stringContaining(member)]);
   });
 });
