@@ -31,7 +31,8 @@ export function stopChildren() {
 export function startChild(job) {
   if (over) throw new Error('The benchmark is being stopped');
   const child = fork(script, [JSON.stringify(job)], {
-    execArgv: ['--expose-gc'],
+    // V8 shrinks the heap of a process that idles while the others warm up, and that process then stays slower.
+    execArgv: ['--expose-gc', '--no-memory-reducer'],
     serialization: 'advanced', // typed arrays
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
