@@ -59,8 +59,9 @@ export class TaskWorld extends World {
     const results = () => ticks.results(EPOCH_MS + this.plan.ms);
     const silent = () => (violations.length > 0 ? undefined : results().find(({ result }) => result === 'silent'));
     heal(this);
-    // A deployment may outlast the plan.
-    while ((silent() || !ticks.record || this.stations.length === 0) && scheduler.now < this.plan.ms + SETTLE_MS)
+    // A deployment or an outage may outlast the plan.
+    const isDown = () => this.stations.length === 0 || this.servers.some(({ isUp }) => !isUp);
+    while ((silent() || !ticks.record || isDown()) && scheduler.now < this.plan.ms + SETTLE_MS)
       await scheduler.run(scheduler.now + LOOK_MS);
     if (!ticks.record) this.violated(new Violation('silent', 'the task never got a record'));
     const left = silent();

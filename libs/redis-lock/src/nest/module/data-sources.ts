@@ -1,28 +1,16 @@
 import { types } from 'node:util';
-import type { ModulesContainer } from '@nestjs/core';
-import type { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
+import { DiscoveryService, type ModulesContainer } from '@nestjs/core';
 import { watchDataSource } from '../../client/transactions/data-source.js';
 import type { DataSourceLike } from '../../client/transactions/typeorm-shapes.js';
-import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import { LockService } from '../service/lock.service.js';
-
-const checked = new WeakSet<ModulesContainer>();
 
 /** Watches the TypeORM data sources that the application's providers have by now. */
 export function watchDataSources(modules: ModulesContainer): void {
   const providers = providersOf(modules);
   const dataSources = providers.flatMap(({ instance }) => watchIn(instance));
   const locks = providers.map(({ instance }): unknown => instance).find(isLockService);
-  if (!locks || dataSources.length === 0) return;
+  if (!locks) return;
   for (const dataSource of dataSources) watchDataSource(dataSource).hookCheck.warnings = locks.warnings;
-  if (checked.has(modules) || providers.some(hasSettlementSignal)) return;
-  checked.add(modules);
-  warnOfChangedDependency(locks.warnings, {
-    dependency: '@nestjs/core',
-    member: 'InstanceWrapper.settlementSignal',
-    consequence:
-      "TypeORM's transactions are watched only after init(), and not in a test that only compiles its module",
-  });
 }
 
 /**
@@ -30,21 +18,22 @@ export function watchDataSources(modules: ModulesContainer): void {
  * undocumented `settlementSignal`, watching begins with `init()`.
  */
 export function watchDataSourcesEarly(modules: ModulesContainer): void {
-  for (const wrapper of providersOf(modules).filter(hasSettlementSignal)) {
-    void wrapper.settlementSignal?.asPromise().then(() => watchIn(wrapper.instance));
+  for (const wrapper of providersOf(modules)) {
+    void wrapper.settlementSignal?.asPromise?.().then(() => watchIn(wrapper.instance));
   }
 }
 
-function hasSettlementSignal({ settlementSignal }: InstanceWrapper): boolean {
-  return typeof settlementSignal?.asPromise === 'function';
+/** Whether this version of Nest has what {@link watchDataSourcesEarly} needs. */
+export function canWatchEarly(modules: ModulesContainer): boolean {
+  return providersOf(modules).some(({ settlementSignal }) => typeof settlementSignal?.asPromise === 'function');
 }
 
 function isLockService(provider: unknown): provider is LockService {
   return isInspectable(provider) && provider instanceof LockService;
 }
 
-function providersOf(modules: ModulesContainer): InstanceWrapper[] {
-  return [...modules.values()].flatMap(({ providers }) => [...providers.values()]);
+function providersOf(modules: ModulesContainer): ReturnType<DiscoveryService['getProviders']> {
+  return new DiscoveryService(modules).getProviders();
 }
 
 /** A provider may be the data source, or a manager, repository or service that refers to it. */
