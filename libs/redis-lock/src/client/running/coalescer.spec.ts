@@ -7,6 +7,7 @@ import {
   LockBusyError,
   LockUnavailableError,
   type LockClient,
+  type LockHandle,
   type RunOptions,
 } from 'nestjs-redis-lock';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
@@ -56,6 +57,17 @@ describe('coalesce', () => {
         await fixture.expectFree();
       },
     );
+
+    test("a run that has released its lock early takes no callers, so it doesn't wait for itself", async () => {
+      const { client } = fixture.client();
+      const retry = async (lock: LockHandle): Promise<string> => {
+        await lock.release();
+        return client.run('order', () => 'second', RUNNING);
+      };
+      const call = outcomeOf(client.run('order', retry, RUNNING));
+      await fixture.pass(10);
+      expect(call.value).toBe('second');
+    });
 
     test('sends one acquire and one release for all callers', async () => {
       const { client, link } = fixture.client();
@@ -120,7 +132,7 @@ describe('coalesce', () => {
     });
 
     test('gets no warning for waiting behind a long run', async () => {
-      const { run } = callsOf(fixture.client({ slowWait: 10 }).client);
+      const { run } = callsOf(fixture.client({ slowWait: '10ms' }).client);
       run('a', NEXT);
       await fixture.pass(10);
       const call = run('b', NEXT);

@@ -14,8 +14,8 @@ export interface CoalescedCall<T> {
   readonly key: LockKey;
   readonly settings: LockSettings;
   readonly mode: CoalesceMode;
-  /** Runs the work of this call under the lock, and releases the lock. */
-  readonly complete: (lock: ScopeHandle) => Promise<T>;
+  /** Runs the work of this call under the lock, calls back when it has ended, and releases the lock. */
+  readonly complete: (lock: ScopeHandle, onWorkEnd: () => void) => Promise<T>;
 }
 
 /** A run that has started. Its outcome is wrapped, so that an error of the work isn't taken for a refusal of the lock. */
@@ -93,7 +93,7 @@ export class Coalescer {
   }
 
   private lead<T>(run: SharedRun, lock: ScopeHandle, { key, complete }: CoalescedCall<T>): StartedRun<T> {
-    const outcome = complete(lock).finally(() => {
+    const outcome = complete(lock, () => (run.hasWorkEnded = true)).finally(() => {
       if (this.runningByKey.get(key.text) === run) this.runningByKey.delete(key.text);
     });
     run.endWith(outcome);

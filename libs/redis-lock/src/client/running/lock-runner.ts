@@ -222,7 +222,8 @@ export class LockRunner {
     const { key, settings } = this.prepare(keys, options, defaults, work, { extra: ['coalesce'] });
     if (!(key instanceof LockKey)) refuseSeveralToCoalesce(key.join(', '));
     const mode = checkCoalesce(options, key.text);
-    const complete = async (lock: LockHandle): Promise<T> => this.complete(lock, work, settings.onLost);
+    const complete = async (lock: LockHandle, onWorkEnd?: () => void): Promise<T> =>
+      this.complete(lock, async () => (async () => work(lock))().finally(onWorkEnd), settings.onLost);
     if (!this.parts.settings.enabled || !mayShare(key, settings)) {
       return { outcome: complete(await this.engine.acquire(key, settings)) };
     }

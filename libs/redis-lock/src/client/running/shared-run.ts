@@ -11,6 +11,8 @@ export class SharedRun {
   readonly callers = new Set<RunCaller>();
   /** The single attempt that is in flight for the callers that don't queue. */
   attempt: Promise<void> | undefined;
+  /** Whether only the release is left. */
+  hasWorkEnded = false;
   /** The result or error of the work. */
   readonly outcome: Promise<unknown>;
   private settle!: (outcome: Promise<unknown>) => void;
@@ -48,7 +50,9 @@ export class SharedRun {
 
   /** Whether a new call may join this run, which has started. */
   admits(caller: RunCaller): boolean {
-    return caller.mode === 'running' && !this.lock?.lost && !this.waitsFor(caller);
+    // Work that has released its lock early has left its scope, so its own calls couldn't be told from others.
+    const isLocked = !this.lock?.lost && (this.lock?.scope.running === true || this.hasWorkEnded);
+    return caller.mode === 'running' && isLocked && !this.waitsFor(caller);
   }
 
   /**
