@@ -32,6 +32,7 @@ describeWithRedis("A placeholder in another library's syntax", () => {
 
   test.each<Row>([
     ['Locked', 'order:{id}', 'order:<id>'],
+    ['Locked', 'order:{1.sku}', 'order:<dto.sku>'],
     ['Idempotent', 'order:#dto.sku', 'order:<dto.sku>'],
     ['LockedHandler', 'order:{shopId}:{id}', 'order:<params.shopId>:<params.id>'],
     ['LockedHandler', 'order:{tenant}:${dto.sku}', 'order:<headers.x-tenant>:<body.sku>'],
@@ -46,9 +47,21 @@ describeWithRedis("A placeholder in another library's syntax", () => {
     expect(fixture.logs.of('warn')[0]).toContain(`[PLACEHOLDER_SYNTAX] @${decorator} on Orders.pay: "${template}"`);
   });
 
+  test('a property of a destructured parameter gets one too', async () => {
+    class Stock {
+      @Locked('stock:{sku}')
+      async take({ sku }: { sku: string }): Promise<string> {
+        return sku;
+      }
+    }
+    await fixture.module({ providers: [Stock] });
+    expect(fixture.logs.of('warn')).toEqual([expect.stringContaining("Write 'stock:<0.sku>'.")]);
+  });
+
   test.each<[Row[0], string]>([
     ['Locked', '{shop}:order:<id>'],
     ['Locked', '{<id>}:order'],
+    ['Locked', '{dto}:<1.sku>'],
     ['LockedHandler', '{user}:<params.id>'],
     ['LockedHandler', '{data}:{id}:<params.id>'],
   ])('the hash tag in @%s(%p) gets none', async (decorator, template) => {

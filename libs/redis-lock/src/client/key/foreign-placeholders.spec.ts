@@ -19,6 +19,11 @@ test.each([
   '$id',
   '@id',
   ':id',
+  '${id.toString()}',
+  '${id ?? 0}',
+  '{{ id | lower }}',
+  '{$id}',
+  '{id:int}',
 ])('order:%s is order:<id>', (written) => {
   expect(inOurSyntax(`order:${written}`, resolve)).toBe('order:<id>');
 });
@@ -34,6 +39,9 @@ test.each([
   ['order:#p0:#root.args[1].sku', 'order:<0>:<1.sku>'],
   ['order:${args[0]}', 'order:<0>'],
   ['order:${renamed}', 'order:<renamed>'],
+  ['order:${dto?.sku}', 'order:<dto.sku>'],
+  ['order:{orderId}', 'order:<orderId>'],
+  ['order:{order.id}:{shop_id}', 'order:<order.id>:<shop_id>'],
   ['{shop}:order:{id}', '{shop}:order:<id>'],
 ])('%s is %s', (written, ours) => {
   expect(inOurSyntax(written, resolve)).toBe(ours);
@@ -42,6 +50,9 @@ test.each([
 test.each([
   '{shop}:order:<id>',
   '{shop}:report',
+  '{paid}:{GRID}:report',
+  '{dto:1}:report',
+  '${<id>}',
   '{<id>}:order',
   '{dto}:<dto.id>',
   '{id}:<id?:int>',

@@ -2,19 +2,23 @@
 export type ResolvePath = (path: readonly string[]) => string | undefined;
 
 const NAME = String.raw`[\p{ID_Continue}]+`;
-const PATH = String.raw`${NAME}(?:\.${NAME}|\[\d+\])*`;
+const PATH = String.raw`${NAME}(?:\??\.${NAME}(?![\p{ID_Continue}(])|\[\d+\])*`;
 /** Between brackets, a name may also have hyphens, as that of a header does. */
-const INNER = String.raw` *#?(${PATH}(?:-${NAME})*) *`;
+const INNER = String.raw` *[#$]?(${PATH}(?:-${NAME})*) *`;
+/** An expression counts as the path that it starts with. */
+const EXPRESSION = `${INNER}[^{}<>]*`;
+/** Nobody gives a hash tag such a name. */
+const ID_IN_BRACES = /^\{(?:(?:.*\P{L})?(?:id|ID|uuid)|.*\p{Ll}(?:Id|ID|Uuid))\}$/u;
 
 /** How other libraries and languages write a value into a string. */
 const SYNTAXES = {
   /** Nobody means these literally. */
-  certain: [String.raw`[$#%]\{${INNER}\}`, String.raw`\{\{${INNER}\}\}`, String.raw`%\(${INNER}\)[sd]`],
+  certain: [String.raw`[$#%]\{${EXPRESSION}\}`, String.raw`\{\{${EXPRESSION}\}\}`, String.raw`%\(${INNER}\)[sd]`],
   /** These take the arguments in order. */
   next: [String.raw`(%[sd](?!\w)|\{\})`],
-  /** These may be a hash tag or plain text, so they count only if they name an argument. */
+  /** These may be a hash tag or plain text, so they count only if they name an argument or an ID. */
   possible: [
-    String.raw`\{${INNER}\}`,
+    String.raw`\{${INNER}\??(?::(?:int|uuid|lower|[sd]))?\}`,
     String.raw`\[(?!\d)${INNER}\]`,
     String.raw`%(?!\d)${INNER}%`,
     String.raw`(?:[#@]|(?<=^|[/:]):)(?!\d)(${PATH})`,
@@ -30,16 +34,19 @@ const ANY = new RegExp(['<<|<[^>]*>', ...Object.values(SYNTAXES).flat()].join('|
 /** Rewrites placeholders in another library's syntax, such as `order:{id}`, in ours. Returns the rest as it is. */
 export function inOurSyntax(template: string, resolve: ResolvePath): string {
   const matches = [...template.matchAll(ANY)].map(([text]) => text);
-  const own = matches.filter((text) => /^<[^<]/.test(text)).map((text) => text.slice(1).replace(/[?:>].*/u, ''));
+  const own = matches
+    .filter((text) => /^<[^<]/.test(text))
+    .map((text) => text.slice(1).replace(/[?:>].*/u, ''))
+    .map((path) => resolve(path.split('.')) ?? path);
   let position = 0;
   return template.replace(ANY, (text, ...groups: unknown[]) => {
     const index = groups.findIndex((group) => group !== undefined);
     const kind = KINDS[index];
     if (kind === undefined) return text;
     const path = kind === 'next' ? [String(position++)] : pathOf(String(groups[index]), text);
-    const found = resolve(path);
-    if (kind === 'certain') return `<${found ?? path.join('.')}>`;
+    const found = resolve(path) ?? (kind === 'certain' || ID_IN_BRACES.test(text) ? path.join('.') : undefined);
     if (found === undefined) return text;
+    if (kind === 'certain') return `<${found}>`;
     // In `{order}:<order.id>` and `{1}:order:<id>`, the braces are a hash tag.
     const isUsed = own.some((each) => each === found || each.startsWith(`${found}.`));
     return isUsed || (own.length > 0 && /^\{\d+\}$/.test(text)) ? text : `<${found}>`;
@@ -49,6 +56,7 @@ export function inOurSyntax(template: string, resolve: ResolvePath): string {
 /** `args[0].id`, Spring's `#p0.id` and SQL's `$1.id` all mean `0.id`. */
 function pathOf(written: string, text: string): string[] {
   const path = written
+    .replaceAll('?', '')
     .replaceAll(/\[(\d+)\]/gu, '.$1')
     .replace(/^(?:root\.)?(?:args|arguments)\.(?=\d)/u, '')
     .replace(text.includes('#') ? /^[ap](?=\d+\b)/u : /^/u, '')

@@ -5,6 +5,8 @@ export interface Parameter {
   /** Undefined for a destructured parameter, which has no name of its own. */
   readonly name: string | undefined;
   readonly rest: boolean;
+  /** The properties that it reads, if it's a destructured object. */
+  readonly fields?: readonly string[];
 }
 
 /** Parses the parameters of a function from its source. Returns undefined for native code. */
@@ -44,5 +46,9 @@ function parameterOf(pattern: Pattern): Parameter {
   const rest = pattern.type === 'RestElement';
   const inner =
     pattern.type === 'RestElement' ? pattern.argument : pattern.type === 'AssignmentPattern' ? pattern.left : pattern;
-  return { name: inner.type === 'Identifier' ? inner.name : undefined, rest };
+  if (inner.type !== 'ObjectPattern') return { name: inner.type === 'Identifier' ? inner.name : undefined, rest };
+  const fields = inner.properties.flatMap((each) =>
+    each.type === 'Property' && each.key.type === 'Identifier' ? each.key.name : [],
+  );
+  return { name: undefined, rest, fields };
 }

@@ -50,8 +50,13 @@ export function warnOfForeignPlaceholders(warnings: Warnings, classes: Iterable<
 
 function inArguments({ original }: DecoratedMethod): ResolvePath {
   const parameters = parametersOf(original) ?? [];
-  return (path) =>
-    parameters.some(({ name }, index) => path[0] === name || path[0] === String(index)) ? path.join('.') : undefined;
+  return ([first = '', ...rest]) => {
+    const index = parameters.findIndex(({ name }, at) => first === name || first === String(at));
+    const parameter = parameters[index];
+    if (parameter) return [parameter.rest ? first : (parameter.name ?? first), ...rest].join('.');
+    const destructured = parameters.findIndex(({ fields }) => fields?.includes(first));
+    return destructured < 0 ? undefined : [destructured, first, ...rest].join('.');
+  };
 }
 
 /** Besides the parts of the request, a template may try the handler's parameters, and those of its route. */
