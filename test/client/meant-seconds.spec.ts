@@ -17,7 +17,14 @@ test.each<[string, (locks: LockClient) => Promise<unknown>]>([
   await expect(call(locks)).rejects.toThrow(new RegExp(`${text} means .* If you meant seconds`));
 });
 
-test("so are a client's options", () => {
+test('60 is not, where a few ms are usual', async () => {
+  const warned: unknown[] = [];
+  const logger = { warn: (message: unknown): void => void warned.push(message) };
+  await createLockClient({ store: 'memory', logger, nodeTimeout: 60, backoff: { initial: 60 } }).close();
+  expect(warned).toEqual([]);
+});
+
+test("a client's options are taken for seconds too", () => {
   const options = { store: 'memory', warnings: 'throw', logger: { warn: work }, shutdown: { drain: 10 } } as const;
   expect(() => createLockClient(options)).toThrow("shutdown.drain: 10 means 10 ms. If you meant seconds, write '10s'");
 });

@@ -40,7 +40,8 @@ export function warnOfSeconds(warnings: Warnings, options: object | undefined, o
     if (!given) continue;
     const written = nested ? (given as Record<string, unknown>)[nested] : given;
     const value = typeof written === 'string' ? Number(written) : written;
-    const isSuspect = typeof value === 'number' && value > 0 && (value < plausibleFrom || isRoundInSeconds(value));
+    const isSuspect =
+      typeof value === 'number' && value > 0 && (value < plausibleFrom || isRoundInSeconds(value, plausibleFrom));
     if (!isSuspect) continue;
     warnings.warn(
       'DURATION_TOO_SHORT',
@@ -51,7 +52,7 @@ export function warnOfSeconds(warnings: Warnings, options: object | undefined, o
   }
 }
 
-/** A minute or whole hours, such as 86,400, but no whole number of seconds in ms. */
-function isRoundInSeconds(value: number): boolean {
-  return value === 60 || (value % 3_600 === 0 && value % 1_000 !== 0);
+/** Whole hours, such as 86,400, but no whole number of seconds in ms. Or a minute, unless a few ms are usual. */
+function isRoundInSeconds(value: number, plausibleFrom: number): boolean {
+  return (value === 60 && plausibleFrom >= 50) || (value % 3_600 === 0 && value % 1_000 !== 0);
 }
