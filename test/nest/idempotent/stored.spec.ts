@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
+import { deflateRawSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
 import { StreamableFile, type Type } from '@nestjs/common';
-import { defaultIfEmpty, map, pipe, Subject, takeUntil } from 'rxjs';
+import { concat, concatWith, defaultIfEmpty, defer, map, pipe, Subject, takeUntil } from 'rxjs';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
@@ -26,7 +27,20 @@ const BODIES: [string, Handler][] = [
 ];
 
 const OWN = ['location', 'x-author', 'x-next-page-token'];
-const CREDENTIALS = ['authorization', 'x-auth', 'x-access-token', 'x-session-id', 'x-api-key', 'set-cookie'];
+const CREDENTIALS = [
+  'authorization',
+  'x-auth',
+  'x-access-token',
+  'x-session-id',
+  'x-api-key',
+  'set-cookie',
+  'cookie',
+  'x-access-key',
+  'x-authkey',
+  'x_auth_user',
+  'x-sessid',
+  'x-otp',
+];
 
 describeWithRedis('What @IdempotentHandler stores', () => {
   const fixture = NestFixture.use();
@@ -93,6 +107,54 @@ describeWithRedis('What @IdempotentHandler stores', () => {
       expect((await send()).json).toEqual({ pending: true });
       gate.resolve();
       expect(await send()).toMatchObject({ status: 201, json: { pending: true } });
+    });
+
+    test('so is a fallback that is ready only after the handler has returned', async () => {
+      const [returned, timeout] = [deferred(), new Subject<void>()];
+      const late = async (): Promise<object> => {
+        await returned.promise;
+        // Long enough for a record that doesn't wait for the response.
+        for (let trip = 0; trip < 20; trip++) await stored();
+        return { pending: true };
+      };
+      const fallback = piped(pipe(takeUntil(timeout), concatWith(defer(late))));
+      const slow = (): object => {
+        timeout.next();
+        returned.resolve();
+        return { id: 1 };
+      };
+      const send = await start(oneRoute(slow, [fallback]));
+      expect([(await send()).json, (await send()).json]).toEqual([{ pending: true }, { pending: true }]);
+    });
+
+    test('an interceptor that gives up and tries again gets the result of its first attempt', async () => {
+      const timeout = new Subject<void>();
+      const again = piped((attempt) => concat(attempt.pipe(takeUntil(timeout)), attempt));
+      let runs = 0;
+      const slow = (): object => {
+        timeout.next();
+        return { id: ++runs };
+      };
+      const send = await start(oneRoute(slow, [again]));
+      expect([(await send()).json, (await send()).json]).toEqual([{ id: 1 }, { id: 1 }]);
+    });
+
+    test.each([
+      ['an empty body', 204, 'gzip', Buffer.alloc(0), ''],
+      ['deflate without its wrapper', 201, 'deflate', deflateRawSync('abc'), 'abc'],
+    ])("a response that can't be decompressed is replayed as it was: %s", async (_, status, encoding, bytes, text) => {
+      const send = await start(
+        oneRoute((reply) => {
+          reply.status(status);
+          reply.header('content-encoding', encoding);
+          return new StreamableFile(bytes);
+        }),
+      );
+      expect([await send(), await send()]).toMatchObject([
+        { status, text },
+        { status, text },
+      ]);
+      expect(fixture.logs.of('warn')).toEqual([]);
     });
 
     test.each(BODIES)("the handler's headers are replayed, but not its credentials, with %s", async (_, body) => {

@@ -53,6 +53,7 @@ export class IdempotentExchange {
   private readonly scopes: LockScope[] = [];
   private answered: Promise<unknown> | undefined;
   private value: unknown;
+  private isAbandoned = false;
   /** Logs each of its warnings once, and not for every request. */
   private readonly notices: Notices = {
     warn: (code, message) => this.parts.locks.warnings.warn(code, message, { once: message }),
@@ -91,8 +92,9 @@ export class IdempotentExchange {
     return this.scopes.some(isRolledBack);
   }
 
-  /** Stops waiting for a response to work that was rolled back. Resolves once the lock is free for another attempt. */
+  /** Stops waiting for a response, because another attempt will make it. Resolves once the lock is free. */
   async abandon(): Promise<void> {
+    this.isAbandoned = true;
     this.recorder?.finish('unfinished');
     await Promise.allSettled([this.answered]);
   }
@@ -144,7 +146,8 @@ export class IdempotentExchange {
 
     // The last chance to report a lost lock to the client. This asks the store, and leaves the lease as it is.
     await lock.extend(1).catch(() => undefined);
-    if (lock.lost || outside.closed) this.recorder.finish('unfinished');
+    // An interceptor that has stopped waiting may still be preparing a fallback.
+    if (lock.lost || this.isAbandoned || (outside.closed && raw.headersSent)) this.recorder.finish('unfinished');
     else passOn();
     // A fixed lease must not end before anything is stored.
     const limitMs = ownScope()?.hold.settings.renew === false ? lock.remaining / 2 : undefined;

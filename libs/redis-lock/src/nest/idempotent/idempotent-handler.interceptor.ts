@@ -28,8 +28,8 @@ export function idempotentHandlerInterceptor(
   instance: string | undefined,
 ): Type<NestInterceptor> {
   const inClass = withClassDefaults(options);
-  // An interceptor that retries after the handler has succeeded must not meet the lock of its own request.
-  const results = new WeakMap<object, { readonly exchange: IdempotentExchange; readonly value: unknown }>();
+  // An interceptor that retries must not meet the lock of its own request.
+  const attempts = new WeakMap<object, { readonly exchange: IdempotentExchange; readonly value?: unknown }>();
 
   @Injectable()
   class IdempotentHandlerInterceptor implements NestInterceptor {
@@ -51,11 +51,13 @@ export function idempotentHandlerInterceptor(
       const locks = refuseEmptyMock(this.locks, where);
       const warn = (code: LockWarningCode, message: string): void => locks.warnings.warn(code, `${where}: ${message}`);
       return new Observable((outside) => {
-        const earlier = results.get(request);
-        if (earlier && !earlier.exchange.isRolledBack) return of(earlier.value).subscribe(outside);
+        const earlier = attempts.get(request);
+        if (earlier && 'value' in earlier && !earlier.exchange.isRolledBack)
+          return of(earlier.value).subscribe(outside);
         const exchange = new IdempotentExchange({ locks, name, keys, options: asked, context, next, outside, warn });
+        attempts.set(request, { exchange });
         return from(earlier ? earlier.exchange.abandon().then(async () => exchange.run()) : exchange.run())
-          .pipe(tap((value) => results.set(request, { exchange, value })))
+          .pipe(tap((value) => attempts.set(request, { exchange, value })))
           .subscribe(outside);
       });
     }

@@ -9,7 +9,8 @@ const NOT_STORED: readonly RegExp[] = [
   // Of one attempt.
   /^(?:x-)?(?:(?:amzn?|ms)-)?request-?id$|(?:correlation|trace|span)-?id$|^trace(?:parent|state|response)$|rate-?limit|server-timing|response-time/u,
   // What may log a client in.
-  /set-cookie|authorization|authentication|(?:^|-)(?:auth|sid)(?:-|$)|session|jwt|bearer|secret|password|credential|api-?key/u,
+  /cookie|authorization|authentication|sess(?:ion|id)|jwt|bearer|secret|password|credential/u,
+  /(?:^|[-_])(?:o?auth|sid|otp)(?:[-_]|$)|(?:api|access|auth|private)[-_]?key/u,
   /(?<!(?:page|next|continuation|fencing)-?)token/u,
 ];
 

@@ -119,11 +119,13 @@ function toResult({ status, headers, json }: Snapshot): HandlerResult {
 function decompress(bytes: Buffer, headers: OutgoingHttpHeaders, maxBytes: number): Buffer | undefined {
   const decode = DECODERS.get(headers['content-encoding']);
   if (!decode) return bytes;
-  delete headers['content-encoding'];
   try {
-    return decode(bytes, { maxOutputLength: maxBytes });
-  } catch {
-    return undefined;
+    const decoded = decode(bytes, { maxOutputLength: maxBytes });
+    delete headers['content-encoding'];
+    return decoded;
+  } catch (error) {
+    // What can't be decoded is stored as it was sent, such as the empty body of a 204.
+    return (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE' ? undefined : bytes;
   }
 }
 
