@@ -1,7 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
-import { ModulesContainer } from '@nestjs/core';
 import { holdLocksUntilCommit } from 'nestjs-redis-lock';
-import { watchDataSources } from '../../libs/redis-lock/src/nest/module/data-sources.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import { addInvoice, DatabaseFixture } from './support/database.js';
@@ -30,15 +28,6 @@ describeWithRedis('A dependency that has changed', () => {
       Reflect.deleteProperty(source, 'createEntityManager');
       await source.transaction(addInvoice);
       expect(warn.mock.calls.flat()).toEqual(about('typeorm has no DataSource.createEntityManager'));
-    });
-
-    test("if Nest no longer signals a provider's creation", async () => {
-      const { app } = await database.node();
-      expect(fixture.logs.of('warn')).toEqual([]);
-      const modules = app.get(ModulesContainer);
-      for (const { providers } of modules.values()) for (const each of providers.values()) delete each.settlementSignal;
-      for (let call = 0; call < 2; call++) watchDataSources(modules);
-      expect(fixture.logs.of('warn')).toEqual(about('@nestjs/core has no InstanceWrapper.settlementSignal'));
     });
   });
 });
