@@ -8,7 +8,7 @@ import * as library from './lua-library.mjs';
  * @typedef {(redis: object, KEYS: readonly unknown[], ARGV: readonly unknown[]) => unknown} CompiledScript
  */
 
-const ARITHMETIC = ['+', '-', '*', '/'];
+const ARITHMETIC = ['+', '-', '*', '/', '%'];
 const COMPARISONS = { '==': '===', '~=': '!==', '<': '<', '<=': '<=', '>': '>', '>=': '>=' };
 const MANY = ['unpack', 'pcall'];
 const SINGLE = ['find', 'gsub', 'sub', 'format'];

@@ -39,8 +39,8 @@ export const RULES = {
   freshMembers: {
     rule: 'every acquisition has a fresh member',
     patch: {
-      find: 'const newMember = () => `${this.instance}#${++this.members}`',
-      put: 'const newMember = () => `${this.instance}#1`',
+      find: 'const newMember = () => `${memberPrefix}${++this.members}`',
+      put: 'const newMember = () => `${memberPrefix}1`',
     },
   },
   grantCountsFromHeld: {
@@ -74,8 +74,8 @@ export const RULES = {
   reservedTokens: {
     rule: 'the tokens of hand-overs are reserved with the first one',
     patch: {
-      find: 'text(highest + 1 + reserved)',
-      put: 'text(highest + 1)',
+      find: 'if isRationed then reserved = 0 end',
+      put: 'reserved = 0',
     },
   },
 } satisfies Record<string, Rule>;

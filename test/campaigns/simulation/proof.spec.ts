@@ -19,7 +19,10 @@ const proofs: Proof[] = [
   { ...RULES.staleGrant, seed: 676 },
   RULES.answerBehindGrant,
   RULES.confirmedGrant,
-  RULES.reservedTokens,
+  {
+    rule: 'a lock without reserved tokens is not handed over',
+    patch: { find: 'token % 2 === 1 && member.includes', put: 'false && member.includes' },
+  },
   {
     rule: 'a batch takes only locks that are free',
     patch: { find: "or redis.call('EXISTS', unpack(keys, 2 * first - 1, 2 * last)) > 0", put: '' },

@@ -2,6 +2,7 @@ import { elapsedSince, now } from '../shared/clock.js';
 import { Deadlines } from '../shared/deadlines.js';
 import { isLockError, LockShutdownError, type LockError } from '../shared/lock.errors.js';
 import { GRANT_LEASE_MS, type LockStore } from '../store/lock-store.js';
+import { memberSeparator } from '../store/token-ranges.js';
 import { answersInTime } from './common/in-time.js';
 import { processName } from './common/process-name.js';
 import { EngineHealth } from './engine-health.js';
@@ -71,7 +72,8 @@ export class LockEngine {
       },
       (notice) => this.keeper.takenAway(notice),
     );
-    const newMember = (): string => `${this.instance}#${++this.members}`;
+    const memberPrefix = this.instance + memberSeparator(store);
+    const newMember = (): string => `${memberPrefix}${++this.members}`;
     this.parts = { store, settings, deadlines, inTime, releases, inbox, newMember };
     this.queues = new KeyQueues(this.parts, settings.enabled);
     this.lasting = new LastingProblems(warnings);

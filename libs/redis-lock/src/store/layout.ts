@@ -17,6 +17,9 @@ export const PROTOCOL_VERSION = 1;
 /** `<client>#<n>`: a member, which identifies one acquisition by a client. */
 export const BEFORE_NUMBER = '#';
 
+/** `<client>#0<n>`: a member that hands over only under an even token; see `RationingStore`. */
+export const RATIONED = '0';
+
 /** `<member>/<token>`: a hold, as a field of the lock's hash, or in its sorted set if the lock has shares. */
 export const BEFORE_TOKEN = '/';
 

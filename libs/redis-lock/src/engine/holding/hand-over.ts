@@ -1,10 +1,10 @@
 import {
   GRANT_CONFIRM_MS,
   RESERVED_SHARE_TOKENS,
-  RESERVED_TOKENS,
   type ReplicaDemand,
   type Share,
 } from '../../store/lock-store.js';
+import { reservedAfter } from '../../store/token-ranges.js';
 import type { Hold, Lease } from './hold.js';
 import { leaseOf, type LockSettings } from '../common/settings.js';
 import { time } from '../../shared/time.js';
@@ -24,6 +24,7 @@ export function mayHandOver({ lease, settings: from, minHoldMs, extending }: Hol
     extending === 0 &&
     !lease.serialized &&
     isSameShare(lease.share, to.share) &&
+    lease.handOvers < reservedAfter(lease) &&
     isPassable(lease, from, to) &&
     time.now() - lease.since.monotonic < HAND_OVER_MS
   );
@@ -31,7 +32,7 @@ export function mayHandOver({ lease, settings: from, minHoldMs, extending }: Hol
 
 /** Whether a reader may share the lease of another reader in its process that asked for it before. */
 export function mayShareLease(lease: Lease, from: LockSettings, to: LockSettings): boolean {
-  return from.minHoldMs === 0 && isPassable(lease, from, to);
+  return from.minHoldMs === 0 && lease.handOvers < RESERVED_SHARE_TOKENS && isPassable(lease, from, to);
 }
 
 function isPassable(lease: Lease, from: LockSettings, to: LockSettings): boolean {
@@ -41,7 +42,6 @@ function isPassable(lease: Lease, from: LockSettings, to: LockSettings): boolean
     from.ttlMs === to.ttlMs &&
     isSameDemand(from.replicas, to.replicas) &&
     to.minHoldMs === 0 &&
-    lease.handOvers < (lease.share ? RESERVED_SHARE_TOKENS : RESERVED_TOKENS) &&
     lease.remainingMs > lease.leaseMs / 2 &&
     (lease.leaseMs <= to.ttlMs || !lease.confirmed)
   );

@@ -10,6 +10,7 @@ import type { HoldReport } from '../observing/reports.js';
 import type { LockSettings } from '../common/settings.js';
 import type { StandIn } from './standby.js';
 import { GRANT_CONFIRM_MS, type AcquiredReply, type ReplicaDemand, type Share } from '../../store/lock-store.js';
+import { reservedAfter } from '../../store/token-ranges.js';
 
 // This file is longer than the others: a hold and its lease know each other.
 
@@ -115,10 +116,10 @@ export class Lease {
     return this.passed;
   }
 
-  /** The fencing token of the next holder that gets it in this process. */
+  /** The fencing token of the next holder that gets it in this process. Only readers get it without a reserved number. */
   nextToken(): number {
     this.passed++;
-    return this.token + this.passed;
+    return this.token + Math.min(this.passed, reservedAfter(this));
   }
 
   /** The same lease for one more holder, who renews it separately. */

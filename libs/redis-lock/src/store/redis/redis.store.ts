@@ -24,6 +24,7 @@ import type {
   TraceCommand,
 } from '../lock-store.js';
 import { holdOf } from '../layout.js';
+import type { RationingStore } from '../token-ranges.js';
 import { ADMIN_SCRIPTS, RedisAdmin } from './admin.js';
 import { arrivalOf, markOf, tooLate } from './acquire-arguments.js';
 import { ClusterConnection } from './connection/cluster-connection.js';
@@ -88,7 +89,8 @@ const ANSWER_SCRIPTS = [readResultScript, storeResultScript];
 const TRACE_SCRIPTS = [keepTraceScript, readTraceScript];
 
 /** Locks in one Redis or Cluster. Each lock is a hash, its queue is a sorted set, and each command is one script. */
-export class RedisLockStore implements LockStore, Required<Omit<LockStore, 'unsupported' | 'lacks'>> {
+export class RedisLockStore implements LockStore, RationingStore, Required<Omit<LockStore, 'unsupported' | 'lacks'>> {
+  readonly rationsTokens = true;
   readonly answers: LockAnswers = {
     read: (key) => this.run(readResultScript, key, []),
     keep: (command) => this.run(storeResultScript, command.key, [holdOf(command), command.answer, command.keepMs]),

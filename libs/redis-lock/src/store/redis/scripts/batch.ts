@@ -11,14 +11,18 @@ import { lua } from './script.js';
 
 /**
  * Replaces `count`: the nth number that any lock takes in a batch comes from the batch's nth range, so each lock's
- * numbers still grow. With a range for each acquisition, the counter would outrun the clock above 58,000 locks a second,
- * and tokens would fall if Redis then lost its data.
+ * numbers still grow. That saves a write for each acquisition, and leaves enough numbers for hand-overs at any rate. A
+ * member that counts on reserved numbers skips the ranges that have none.
  */
 const SHARED_RANGES = lua`${COUNT}
-local newRange, ranges, taken = count, {}, {}
-local function count()
+local newRange, ranges, rationed, taken = count, {}, {}, {}
+local function count(_, member)
   local nth = (taken[KEYS[lock]] or 0) + 1
-  if not ranges[nth] then ranges[nth] = newRange(${RESERVED_TOKENS}) end
+  while rationed[nth] and not acceptsRationing(member) do nth = nth + 1 end
+  if not ranges[nth] then
+    local number, isRationed = newRange(${RESERVED_TOKENS}, member)
+    ranges[nth], rationed[nth] = number, isRationed
+  end
   taken[KEYS[lock]] = nth
   return ranges[nth]
 end
@@ -32,7 +36,7 @@ local function acquireFree(first, last, offset)
   for i = first, last do
     KEYS[lock] = keys[2 * i - 1]
     if taken[KEYS[lock]] then return end
-    local token = count()
+    local token = count(${RESERVED_TOKENS}, args[offset + i])
     redis.call('HSET', KEYS[lock], args[offset + i] .. '${BEFORE_TOKEN}' .. token, ends)
     lasts(ARGV[2])
     answers[i] = token

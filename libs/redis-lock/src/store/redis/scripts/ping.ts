@@ -25,7 +25,7 @@ if not number or not (number <= ${HIGHEST_TOKEN}) then error('${FOREIGN} KEYS[fe
 redis.call('DEL', KEYS[ping])
 redis.call('PEXPIRE', KEYS[ping], 1)
 unpack(redis.call('HKEYS', KEYS[ping]))
-redis.call('SET', KEYS[ping], nowText(), 'XX', 'KEEPTTL', 'GET')
+redis.call('SET', KEYS[ping], text(now), 'XX', 'KEEPTTL', 'GET')
 redis.call('HSET', KEYS[ping], '', text(now))
 redis.call('DEL', KEYS[ping])
 return added

@@ -8,5 +8,4 @@ export const CLOCK = lua`
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
 local function text(n) return string.format('%.0f', n) end
-local function nowText() return time[1] .. string.sub('00000' .. time[2], -6) end
 `;

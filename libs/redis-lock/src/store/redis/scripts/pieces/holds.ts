@@ -25,7 +25,7 @@ end
  */
 export const OWN = lua`${CLOCK}${COUNT}${LASTS}
 local function own(member, lease, ...)
-  local token = count(${RESERVED_TOKENS})
+  local token = count(${RESERVED_TOKENS}, member)
   redis.call('HSET', KEYS[lock], member .. '${BEFORE_TOKEN}' .. token, text(math.floor(now / 1000) + lease), ...)
   lasts(lease)
   return token

@@ -40,7 +40,7 @@ export const ENQUEUE = lua`${CLOCK}${COUNT}
 local function enqueue(member, mark, arrival)
   local known = redis.call('ZSCORE', KEYS[queue], member .. mark)
   local moved = not known and redis.call('ZREM', KEYS[queue], mark == '' and member .. '${UNSEEN}' or member) == 1
-  local place = known or (arrival ~= '0' and arrival) or count(0)
+  local place = known or (arrival ~= '0' and arrival) or count(0, member)
   if not known then redis.call('ZADD', KEYS[queue], place, member .. mark) end
   redis.call('PEXPIRE', KEYS[queue], ${QUEUE_MS})
   return text(tonumber(place)), (arrival ~= '0' and not known and not moved) and 1 or 0

@@ -95,7 +95,7 @@ local function store(...)
   redis.call('PEXPIRE', KEYS[members], isQueued and math.max(left, ${QUEUE_MS}) or left)
 end
 local function own(member, permits, lease)
-  local token = count(${RESERVED_SHARE_TOKENS})
+  local token = count(${RESERVED_SHARE_TOKENS}, member)
   add(nameOf(member .. '${BEFORE_TOKEN}' .. token, permits), lease)
   return token
 end
@@ -113,7 +113,7 @@ local function serve(self, lease)
     if permits and member == self then
       token = own(member, permits, lease)
     elseif permits and (mark == '${UNSEEN}' or listeners(inbox) ~= 0) then
-      local number = count(${RESERVED_SHARE_TOKENS})
+      local number = count(${RESERVED_SHARE_TOKENS}, member)
       local name = nameOf(member .. '${BEFORE_TOKEN}' .. number, permits)
       add(name, ${GRANT_CONFIRM_MS}, true)
       local told = redis.pcall('PUBLISH', inbox, number .. '${BEFORE_PERMITS}' .. permits .. ' ' .. member .. ' ' .. KEYS[lock])

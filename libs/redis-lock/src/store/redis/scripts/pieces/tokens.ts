@@ -1,3 +1,4 @@
+import { BEFORE_NUMBER, RATIONED } from '../../../layout.js';
 import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 import { FOREIGN } from './names.js';
@@ -6,20 +7,35 @@ import { FOREIGN } from './names.js';
 export const HIGHEST_TOKEN = 9_007_199_254_740_000;
 
 /**
- * `count(reserved)`: a number above all that were given out, and not below the server's clock in µs, so that it grows
- * even after the counter was lost. It also reserves that many numbers after it. A value that isn't a counter is put
- * back as it was.
+ * Between these leads of the counter over the clock, in µs, reserved numbers are rationed. Load never causes the larger
+ * one: the clock was set back, and hand-overs shouldn't stop until it has caught up.
+ */
+export const RATIONING_LEAD_US = { min: 250, max: 60_000_000 };
+
+/**
+ * `count(reserved, member)`: a number above all that were given out, and not below the server's clock in µs, so that it
+ * grows even after the counter was lost. It also reserves that many numbers after it, unless they are rationed; then it
+ * returns true as well. See `RationingStore`. That takes at most two numbers, and no script is as quick as 2 µs. A value
+ * that isn't a counter is put back as it was.
  */
 export const COUNT = lua`${CLOCK}
-local function count(reserved)
-  local highest = redis.call('SET', KEYS[fence], text(now + reserved), 'KEEPTTL', 'GET')
-  local number = tonumber(highest or 0)
-  if number and number < now then return nowText() end
-  if not number or not (number <= ${HIGHEST_TOKEN}) then
-    redis.call('SET', KEYS[fence], highest, 'KEEPTTL')
+local function acceptsRationing(member) return string.find(member, '${BEFORE_NUMBER}${RATIONED}%d') end
+local function count(reserved, member)
+  local number, isRationed = now + now % 2, false
+  local stored = redis.call('SET', KEYS[fence], text(number + reserved), 'KEEPTTL', 'GET')
+  local highest = tonumber(stored or 0)
+  if highest and highest < number then return text(number) end
+  if not highest or not (highest <= ${HIGHEST_TOKEN}) then
+    redis.call('SET', KEYS[fence], stored, 'KEEPTTL')
     error('${FOREIGN} KEYS[fence]')
   end
-  redis.call('SET', KEYS[fence], text(highest + 1 + reserved), 'KEEPTTL')
-  return text(highest + 1)
+  number = highest + 1
+  if acceptsRationing(member) then
+    isRationed = number > now + ${RATIONING_LEAD_US.min} and number < now + ${RATIONING_LEAD_US.max}
+    if isRationed then reserved = 0 end
+    if (number % 2 == 1) ~= isRationed then number = number + 1 end
+  end
+  redis.call('SET', KEYS[fence], text(number + reserved), 'KEEPTTL')
+  return text(number), isRationed
 end
 `;

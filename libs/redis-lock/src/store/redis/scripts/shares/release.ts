@@ -41,7 +41,7 @@ if expiry then
   remove(name)
   if rest > 0 then
     status = 'kept'
-    local resting = string.gsub(name, '^.*${BEFORE_TOKEN}', '${REST_FIELD}${BEFORE_NUMBER}' .. count(0) .. '${BEFORE_TOKEN}')
+    local resting = string.gsub(name, '^.*${BEFORE_TOKEN}', '${REST_FIELD}${BEFORE_NUMBER}' .. count(0, member) .. '${BEFORE_TOKEN}')
     add(resting, rest)
   end
 elseif token == '' then

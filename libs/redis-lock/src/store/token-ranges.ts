@@ -1,0 +1,28 @@
+import { BEFORE_NUMBER, RATIONED } from './layout.js';
+import { RESERVED_SHARE_TOKENS, RESERVED_TOKENS, type LockStore, type Share } from './lock-store.js';
+
+/**
+ * A store whose keys share one token counter. If it reserved numbers after every token, a high rate of locks would push
+ * that counter ahead of the clock, and tokens would fall if the counter were then lost. So it reserves none while the
+ * counter is ahead, but only for members whose names say that they expect this. Such a token is odd.
+ */
+export interface RationingStore {
+  readonly rationsTokens: true;
+}
+
+/** What stands between a client's name and the number of each of its members. */
+export function memberSeparator(store: LockStore & Partial<RationingStore>): string {
+  return store.rationsTokens ? BEFORE_NUMBER + RATIONED : BEFORE_NUMBER;
+}
+
+interface Issued {
+  readonly member: string;
+  readonly token: number;
+  readonly share?: Share | undefined;
+}
+
+/** How many numbers after a token belong to the member that got it. */
+export function reservedAfter({ member, token, share }: Issued): number {
+  if (token % 2 === 1 && member.includes(BEFORE_NUMBER + RATIONED)) return 0;
+  return share ? RESERVED_SHARE_TOKENS : RESERVED_TOKENS;
+}
