@@ -26,7 +26,6 @@ import type { ContenderParts } from './waiting/contender.js';
 import { Inbox } from './waiting/inbox.js';
 import { KeyQueues } from './waiting/key-queues.js';
 import { LockRequest } from './waiting/request.js';
-import { LoneCallers } from './lone-callers.js';
 import { LastingProblems } from './lasting-problems.js';
 import { time } from '../shared/time.js';
 import { Shutdown } from './shutdown.js';
@@ -46,7 +45,6 @@ export class LockEngine {
   readonly monitor: Monitor;
   private readonly keeper: HoldKeeper;
   private readonly reentry: Reentry;
-  private readonly lone: LoneCallers;
   private readonly requests: Requests;
   readonly shutdown: Shutdown;
   readonly background = new BackgroundReleases();
@@ -64,12 +62,7 @@ export class LockEngine {
     const inbox = new Inbox(
       store,
       this.instance,
-      (grant) => {
-        // Its answer may be on its way still.
-        const lone = this.queues.loneAt(grant.key);
-        if (lone?.attempt.member.name === grant.member && !lone.lease) lone.inQueue.granted(grant.token);
-        else releases.inBackground({ ...grant, minHoldMs: 0, leaseMs: GRANT_LEASE_MS });
-      },
+      (grant) => releases.inBackground({ ...grant, minHoldMs: 0, leaseMs: GRANT_LEASE_MS }),
       (notice) => this.keeper.takenAway(notice),
     );
     const memberPrefix = this.instance + memberSeparator(store);
@@ -83,12 +76,10 @@ export class LockEngine {
     this.keeper = new HoldKeeper({ ...this.parts, events, warnings, monitor: this.monitor, openInbox, standby });
     this.reentry = new Reentry(this.keeper);
     const { queues, keeper, monitor, background } = this;
-    const inside = { waiting: this.parts, queues, keeper, monitor };
     const refused = (asked: Asked, error: LockError, waitedMs: number): unknown => this.refused(asked, error, waitedMs);
     this.poolWaiters = new PoolWaiters(warnings);
-    this.requests = new Requests({ ...inside, refused, poolWaiters: this.poolWaiters });
-    this.lone = new LoneCallers({ ...inside, enqueue: (lone) => this.requests.enqueueLone(lone) });
-    this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests, lone: this.lone });
+    this.requests = new Requests({ queues, keeper, monitor, refused, poolWaiters: this.poolWaiters });
+    this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests });
   }
 
   /** Whether a shutdown has begun. Locks may still be granted. */
@@ -129,8 +120,7 @@ export class LockEngine {
     const isNested = isInsideLockOf(this.keeper);
     const never = this.refusalBeforeQueueing(key, settings, isNested);
     if (never) return Promise.reject(quiet ? never : this.refused({ key, settings }, never, 0));
-    const isAlone = !isNested && !quiet && presumedTransactions().length === 0;
-    const handle = (isAlone && this.lone.acquire(key, settings)) || this.request(key, settings, isNested, quiet);
+    const handle = this.request(key, settings, isNested, quiet);
     this.startStandby(settings);
     return handle;
   }

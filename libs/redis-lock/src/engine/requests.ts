@@ -7,14 +7,11 @@ import type { ScopeHandle } from './holding/scope-handle.js';
 import type { Asked, Monitor } from './observing/monitor.js';
 import type { PoolWaiters } from './pool-waiters.js';
 import { lateIn, refusalOf, whyNotQueue } from './refusals.js';
-import type { Contender, ContenderParts } from './waiting/contender.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { KeyQueues } from './waiting/key-queues.js';
-import type { LoneCaller, LoneSettle } from './waiting/lone-caller.js';
-import { LockRequest } from './waiting/request.js';
+import type { LockRequest } from './waiting/request.js';
 
 interface Parts {
-  readonly waiting: ContenderParts;
   readonly queues: KeyQueues;
   readonly keeper: HoldKeeper;
   readonly monitor: Monitor;
@@ -51,19 +48,23 @@ export class Requests implements Iterable<LockRequest> {
       return Promise.reject(refusal);
     }
     return new Promise((resolve, reject) => {
-      this.settleBy(request, queue, { resolve, reject });
+      const fail = (error: LockError): void => {
+        this.finish(request, error);
+        reject(error);
+      };
+      request.outcome = {
+        granted: (lease, fencingToken, at) => resolve(this.keep(request, queue, lease, fencingToken, at)),
+        refused: (reason) => fail(refusalOf(request, reason)),
+      };
+      request.waiting = {
+        over: (error) => {
+          queue.remove(request);
+          fail(error);
+        },
+        late: (waitedMs) => lateIn(queue, request, waitedMs, this.parts.poolWaiters),
+      };
       queue.add(request);
     });
-  }
-
-  /** Makes a lone caller a request like any other, first in the queue of its key. */
-  enqueueLone({ key, settings, started, report, attempt, settle }: LoneCaller): Contender {
-    const request = new LockRequest(key, settings, this.parts.waiting.deadlines, undefined, false, started);
-    this.add(request);
-    request.report = report;
-    const queue = this.parts.queues.begin(key.text);
-    this.settleBy(request, queue, settle);
-    return queue.addFirst(request, attempt);
   }
 
   /** The caller has its lock, or leaves with an error. */
@@ -84,25 +85,6 @@ export class Requests implements Iterable<LockRequest> {
   /** Waits until nobody waits. Rejected callers may have something to release first. */
   async untilEmpty(): Promise<void> {
     if (this.all.size > 0) await new Promise<void>((resolve) => (this.whenNobodyWaits = resolve));
-  }
-
-  /** Settles a promise once the request has the lock, or is over. */
-  private settleBy(request: LockRequest, queue: KeyQueue, { resolve, reject }: LoneSettle): void {
-    const fail = (error: LockError): void => {
-      this.finish(request, error);
-      reject(error);
-    };
-    request.outcome = {
-      granted: (lease, fencingToken, at) => resolve(this.keep(request, queue, lease, fencingToken, at)),
-      refused: (reason) => fail(refusalOf(request, reason)),
-    };
-    request.waiting = {
-      over: (error) => {
-        queue.remove(request);
-        fail(error);
-      },
-      late: (waitedMs) => lateIn(queue, request, waitedMs, this.parts.poolWaiters),
-    };
   }
 
   private keep(request: LockRequest, queue: KeyQueue, lease: Lease, token: number, at: Moment): ScopeHandle {

@@ -4,14 +4,12 @@ import type { Releases } from './common/releases.js';
 import type { ClientSettings } from './common/settings.js';
 import type { BackgroundReleases } from './holding/background-releases.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
-import type { LoneCallers } from './lone-callers.js';
 import type { Requests } from './requests.js';
 
 interface Parts {
   readonly settings: ClientSettings;
   readonly keeper: HoldKeeper;
   readonly requests: Requests;
-  readonly lone: LoneCallers;
   readonly releases: Releases;
   readonly background: BackgroundReleases;
 }
@@ -45,8 +43,7 @@ export class Shutdown {
    * endless waits and end its loops. So this skips the first two, and leaves half of the time for later.
    */
   async waitForCallers(cutoff: Moment, { early = false } = {}): Promise<void> {
-    const { keeper, requests, lone } = this.parts;
-    lone.allJoin();
+    const { keeper, requests } = this.parts;
     const handles = [...keeper.holds].filter(({ isCall }) => !isCall);
     const endless = [...requests].filter(({ settings }) => settings.waitMs === Infinity);
     const skipped = new Set<object>(early ? [...handles, ...endless] : []);
@@ -64,10 +61,9 @@ export class Shutdown {
 
   /** See LockClient.drain. */
   async drain(): Promise<void> {
-    const { keeper, requests, lone, releases, background } = this.parts;
+    const { keeper, requests, releases, background } = this.parts;
     this.state = 'draining';
     time.clearTimeout(this.sweeper);
-    lone.allJoin();
     requests.reject(({ around }) => around === undefined);
     await this.until(() => keeper.holds.size === 0);
     this.state = 'closed';

@@ -170,9 +170,7 @@ export class HoldKeeper implements HoldOwner {
     const wasHeld = hold.remainingAt(at) > 0;
     const over = (outcome: ReleaseOutcome): ReleaseOutcome => {
       if (!hold.link) return hold.isLost ? 'lost' : outcome;
-      // Somebody may have come since the release was sent.
-      const { successors: behind } = hold;
-      if (behind) behind.released = undefined;
+      if (successors) successors.released = undefined;
       lease.whenEnded?.();
       // Redis didn't answer, so the clock decides.
       if (outcome === 'lost' || (outcome === 'unknown' && !wasHeld)) {
@@ -181,7 +179,7 @@ export class HoldKeeper implements HoldOwner {
       }
       hold.end();
       this.ended(hold);
-      if (outcome === 'kept') behind?.rests();
+      if (outcome === 'kept') successors?.rests();
       this.tellReleased(hold, outcome);
       return outcome;
     };

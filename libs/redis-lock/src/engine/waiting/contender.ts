@@ -84,19 +84,14 @@ export class Contender implements GrantReceiver {
   /** The members that it gave up after a failure. The store may not have heard yet that they have left. */
   private abandoned: string[] | undefined;
 
-  /**
-   * @param queues false for a single attempt.
-   * @param attempt one that is already under way; see {@link LoneCaller}.
-   */
+  /** @param queues false for a single attempt. */
   constructor(
     protected readonly parts: ContenderParts,
     private readonly owner: ContenderOwner,
     private readonly key: string,
     protected readonly queues: boolean,
-    attempt?: Attempt,
   ) {
-    this.attempt = attempt;
-    this.member = this.expected(attempt?.member ?? new Member(parts.newMember()));
+    this.member = this.expected(new Member(parts.newMember()));
   }
 
   /** The store's last answer, unless it couldn't be asked. */
@@ -159,7 +154,7 @@ export class Contender implements GrantReceiver {
   }
 
   /** If the command couldn't even be sent, the store says so by then, and why. */
-  late(attempt: Attempt): void {
+  private late(attempt: Attempt): void {
     const { commandTimeoutMs } = this.parts.settings;
     setTimeoutAfterIo(() => this.overdue(attempt, notAnswered(this.key, commandTimeoutMs)), 1);
   }
@@ -184,7 +179,7 @@ export class Contender implements GrantReceiver {
   }
 
   /** Handles an answer, however late. Undefined means that the release queued nobody. */
-  heard(attempt: Attempt, reply: AcquireReply | undefined): void {
+  private heard(attempt: Attempt, reply: AcquireReply | undefined): void {
     attempt.ended();
     if (this.attempt === attempt) this.attempt = undefined;
     if (this.state !== 'waiting' || attempt.member !== this.member) {
@@ -198,7 +193,7 @@ export class Contender implements GrantReceiver {
   }
 
   /** An attempt has failed. The store may have run it anyway. */
-  unheard(attempt: Attempt, error: unknown): void {
+  private unheard(attempt: Attempt, error: unknown): void {
     if (!(error instanceof LockUnavailableError) || error.mayHaveRun) attempt.member.uncertain = true;
     attempt.ended();
     this.overdue(attempt, error);
@@ -265,7 +260,7 @@ export class Contender implements GrantReceiver {
   }
 
   /** Called just before an attempt is sent. Returns false if it's no longer wanted. */
-  markSentIfWanted(attempt: Attempt): boolean {
+  private markSentIfWanted(attempt: Attempt): boolean {
     if (this.state !== 'waiting' || attempt.member !== this.member) return false;
     attempt.markSent(this.parts.inbox.generation);
     return true;

@@ -12,7 +12,7 @@ import { isReader } from '../common/shares.js';
 import { admitReaders, type Admission } from './admission.js';
 import { Contender, type ContenderOwner, type ContenderParts } from './contender.js';
 import { needsOwnContender, onlyFor, OwnContender, standsFor } from './own-contender.js';
-import { demandOf, NO_DEMAND, type Attempt, type Demand } from './member.js';
+import { demandOf, NO_DEMAND, type Demand } from './member.js';
 import { PollTimer, type PollTimerOwner } from './poll-timer.js';
 import type { LockRequest } from './request.js';
 
@@ -96,21 +96,6 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
       if (this.requests.size > this.contenders.size) request.hasToWait(exclusive?.member, exclusive?.token);
     }
     this.pollTimer?.added(request);
-  }
-
-  /** Queues the first request, whose contender has asked already. */
-  addFirst(request: LockRequest, attempt: Attempt): Contender {
-    request.place = this.requests.add(request);
-    const contender = new Contender(this.parts, this, this.key, true, attempt);
-    contender.place = this.contenders.add(contender);
-    return contender;
-  }
-
-  /** The key is held by somebody who was alone here until now. */
-  isHeldBy(hold: Hold): void {
-    this.admission.acquired(hold.lease, false, true);
-    this.released = hold.successors?.released;
-    hold.successors = this;
   }
 
   /** A caller gives up. */

@@ -4,12 +4,11 @@ import type { Share } from '../../store/lock-store.js';
 import { Exclusive, Shared } from './admission.js';
 import type { ContenderParts } from './contender.js';
 import { KeyQueue } from './key-queue.js';
-import { LoneCaller } from './lone-caller.js';
 import type { LockRequest } from './request.js';
 
 /** The queues of a client by key, for as long as somebody uses them. */
 export class KeyQueues {
-  private readonly exclusive = new LeanMap<KeyQueue | LoneCaller>();
+  private readonly exclusive = new LeanMap<KeyQueue>();
   /** Callers that want different numbers of permits of one lock have separate queues. */
   private readonly shared = new LeanMap<Map<number, KeyQueue>>();
 
@@ -18,34 +17,6 @@ export class KeyQueues {
     private readonly parts: ContenderParts,
     private readonly meet: boolean,
   ) {}
-
-  /** Whether somebody of this process holds or wants a plain lock. */
-  isUsed(key: string): boolean {
-    return this.exclusive.get(key) !== undefined;
-  }
-
-  /** Lets a caller in that is alone at its key, and needs no queue. */
-  letIn(lone: LoneCaller): void {
-    this.exclusive.set(lone.key.text, lone);
-  }
-
-  /** The lone caller at a key. */
-  loneAt(key: string): LoneCaller | undefined {
-    const known = this.exclusive.get(key);
-    return known instanceof LoneCaller ? known : undefined;
-  }
-
-  /** Makes the queue of a key at which somebody was alone until now. */
-  begin(key: string): KeyQueue {
-    const queue = new KeyQueue(key, this.parts, new LinkedList(), new Exclusive(), this.forget);
-    if (this.meet) this.exclusive.set(key, queue);
-    return queue;
-  }
-
-  readonly forget = (left: KeyQueue | LoneCaller): void => {
-    const key = left instanceof LoneCaller ? left.key.text : left.key;
-    if (this.exclusive.get(key) === left) this.exclusive.delete(key);
-  };
 
   of(key: string, share: Share | undefined): KeyQueue {
     return share ? this.ofPermits(key, share) : this.ofWhole(key);
@@ -58,17 +29,15 @@ export class KeyQueues {
 
   private ofWhole(key: string): KeyQueue {
     const known = this.exclusive.get(key);
-    if (known instanceof KeyQueue) return known;
-    const hold = known?.lease?.hold;
-    if (known && !hold) {
-      // It hasn't got its answer yet.
-      void known.inQueue;
-      return this.ofWhole(key);
-    }
-    const queue = this.begin(key);
-    if (hold) queue.isHeldBy(hold);
+    if (known) return known;
+    const queue = new KeyQueue(key, this.parts, new LinkedList(), new Exclusive(), this.forget);
+    if (this.meet) this.exclusive.set(key, queue);
     return queue;
   }
+
+  private readonly forget = (queue: KeyQueue): void => {
+    if (this.exclusive.get(queue.key) === queue) this.exclusive.delete(queue.key);
+  };
 
   private ofPermits(key: string, share: Share): KeyQueue {
     const { permits } = share;

@@ -61,7 +61,7 @@ export class LockRequest {
    * command.
    */
   readonly limitMs: number;
-  readonly started: Moment;
+  readonly started = now();
   private readonly deadline: Deadline | undefined;
   private readonly forgetSignal: (() => void) | undefined;
 
@@ -69,7 +69,6 @@ export class LockRequest {
    * @param around returns the locks of this client that the caller is inside of; undefined if there are none. On
    * shutdown, a request inside a lock may still finish.
    * @param quiet emits no event if the request fails, because it's part of something else.
-   * @param asked when the caller asked, if that wasn't just now.
    */
   constructor(
     readonly key: KeyName,
@@ -77,18 +76,14 @@ export class LockRequest {
     deadlines: Deadlines,
     readonly around?: () => readonly Hold[],
     readonly quiet = false,
-    asked?: Moment,
   ) {
-    this.started = asked ?? now();
     const { signal, waitMs } = settings;
     this.limitMs = waitMs || Infinity;
     const abort = (): void => this.stop(new LockAbortedError(key.text, signal?.reason));
     if (signal?.aborted) abort();
     else if (signal) this.forgetSignal = onAbort(signal, abort);
     if (this.limitMs !== Infinity) {
-      // Deadlines of one length end in their order, so one that began earlier has another length.
-      const leftMs = asked ? Math.max(1, this.remainingMs) : this.limitMs;
-      this.deadline = deadlines.in(leftMs, () => this.endInTime(), asked ? undefined : this.started.monotonic);
+      this.deadline = deadlines.in(this.limitMs, () => this.endInTime(), this.started.monotonic);
     }
   }
 
