@@ -148,7 +148,7 @@ export class LockEngine {
     const { key, settings, quiet } = request;
     const transactions = presumedTransactions();
     this.poolWaiters.add(request, transactions);
-    if (settings.reentrant) for (const { waiters } of transactions) waiters.add(request);
+    if (settings.reentrant) for (const { waiters } of transactions) waiters.add(key.text, request);
     try {
       const handle = await acquiring;
       Enlistment.of(handle.scope).enter(settings);
@@ -156,8 +156,8 @@ export class LockEngine {
     } catch (error) {
       if (!request.isRestarted) throw error;
     } finally {
-      this.poolWaiters.delete(request);
-      for (const { waiters } of transactions) waiters.delete(request);
+      this.poolWaiters.delete(request, transactions);
+      for (const { waiters } of transactions) waiters.delete(key.text, request);
     }
     const waitMs = settings.waitMs && Math.max(1, request.remainingMs);
     return this.acquire(key, { firstAsked: request.started, ...settings, waitMs }, quiet);

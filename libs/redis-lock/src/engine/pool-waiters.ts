@@ -1,31 +1,45 @@
 import type { TimeoutCause } from '../shared/holder-text.js';
 import type { Warnings } from '../shared/warnings.js';
+import { Groups } from './common/groups.js';
 import { labelOf, type KeyName } from './common/key-name.js';
-import type { Transaction } from './holding/transaction.js';
+import type { Database, Transaction } from './holding/transaction.js';
 import type { LockRequest } from './waiting/request.js';
 
 const REMEDY = 'Take the lock before the transaction begins: put @Locked above the outermost @Transactional.';
 
 /** The callers that wait inside a database transaction. Each holds a connection, which the lock's holder may need. */
 export class PoolWaiters {
-  private readonly all = new Map<LockRequest, readonly Transaction[]>();
+  private readonly byTransaction = new Groups<Transaction, LockRequest>();
+  private readonly byDatabase = new Groups<Database | undefined, Transaction>();
+  private readonly byKey = new Map<string, Groups<Transaction, LockRequest>>();
 
   constructor(private readonly warnings: Warnings) {}
 
   add(request: LockRequest, transactions: readonly Transaction[]): void {
-    this.all.set(request, transactions);
+    for (const transaction of transactions) {
+      this.byTransaction.add(transaction, request);
+      this.byDatabase.add(transaction.database, transaction);
+    }
+    const onKey = this.byKey.get(request.key.text) ?? new Groups();
+    this.byKey.set(request.key.text, onKey);
+    for (const innermost of transactions.slice(-1)) onKey.add(innermost, request);
   }
 
-  delete(request: LockRequest): void {
-    this.all.delete(request);
+  delete(request: LockRequest, transactions: readonly Transaction[]): void {
+    const onKey = this.byKey.get(request.key.text);
+    for (const transaction of transactions) {
+      this.byTransaction.delete(transaction, request);
+      if (this.byTransaction.of(transaction).size === 0) this.byDatabase.delete(transaction.database, transaction);
+      onKey?.delete(transaction, request);
+    }
+    if (onKey?.size === 0) this.byKey.delete(request.key.text);
   }
 
   /** What they have to do with a timeout on a key. Warns if they hold a whole pool, which a 429 wouldn't show. */
   explain(key: KeyName): TimeoutCause | undefined {
-    const onKey = new Set([...this.all].flatMap(([{ key: its }, all]) => (its.text === key.text ? all.slice(-1) : [])));
-    const waiting = [...new Set([...this.all.values()].flat())];
-    for (const database of new Set(waiting.map((each) => each.database))) {
-      const { length } = waiting.filter((each) => each.database === database);
+    const onKey = this.byKey.get(key.text);
+    for (const database of this.byDatabase.keys()) {
+      const { size: length } = this.byDatabase.of(database);
       // The last connection may be the holder's, which can need a second one.
       if (length < (database?.poolSize ?? Infinity) - 1) continue;
       const text =
@@ -34,7 +48,7 @@ export class PoolWaiters {
       this.warnings.warn('POOL_EXHAUSTED', `Lock "${key.text}": ${text}`, { once: labelOf(key) });
       return { text, isCertain: true };
     }
-    if (onKey.size === 0) return undefined;
+    if (!onKey) return undefined;
     const who = onKey.size === 1 ? '1 waiter is inside a transaction' : `${onKey.size} waiters are inside transactions`;
     return {
       text: `${who}, holding database connections or rows that the holder may need. ${REMEDY}`,

@@ -15,7 +15,8 @@ const AHEAD = 'another caller in this process is acquiring it';
  * The error for a caller that can't queue, because it doesn't want to or because too many already do. Undefined means
  * that it may.
  */
-export function whyNotQueue({ key, settings, holdsIt }: LockRequest, queue: KeyQueue): LockError | undefined {
+export function whyNotQueue(request: LockRequest, queue: KeyQueue): LockError | undefined {
+  const { key, settings } = request;
   const isCrowded = (queue.busy || queue.waiting > 0) && queue.waiting >= settings.maxWaiters;
   if (!isCrowded && !(queue.busy && settings.waitMs === 0)) return undefined;
   const unreachable = queue.unreachableFor();
@@ -23,7 +24,7 @@ export function whyNotQueue({ key, settings, holdsIt }: LockRequest, queue: KeyQ
     return new LockUnavailableError(key.text, 'Redis is not responding', unreachable);
   }
   const holder = queue.holderFor();
-  if (holdsIt) return new LockBusyError(key.text, undefined, holder, HOLDS_IT_ITSELF);
+  if (request.holdsIt) return new LockBusyError(key.text, undefined, holder, HOLDS_IT_ITSELF);
   if (settings.waitMs === 0) return new LockBusyError(key.text, holder ? undefined : AHEAD, holder);
   return tooMany(key, queue.waiting, settings, holder);
 }

@@ -3,8 +3,10 @@ import { time } from '../shared/time.js';
 import type { Releases } from './common/releases.js';
 import type { ClientSettings } from './common/settings.js';
 import type { BackgroundReleases } from './holding/background-releases.js';
+import { Hold } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { Requests } from './requests.js';
+import type { LockRequest } from './waiting/request.js';
 
 interface Parts {
   readonly settings: ClientSettings;
@@ -47,14 +49,14 @@ export class Shutdown {
     const handles = [...keeper.holds].filter(({ isCall }) => !isCall);
     const endless = [...requests].filter(({ settings }) => settings.waitMs === Infinity);
     const skipped = new Set<object>(early ? [...handles, ...endless] : []);
+    const isAwaited = (caller: LockRequest | Hold): boolean =>
+      (caller.settings.firstAsked ?? caller.started).monotonic <= cutoff.monotonic && !skipped.has(caller);
+    let awaited: (LockRequest | Hold)[] = [];
     const isDone = (): boolean => {
-      for (const callers of [requests, keeper.holds]) {
-        for (const each of callers) {
-          if ((each.settings.firstAsked ?? each.started).monotonic <= cutoff.monotonic && !skipped.has(each))
-            return false;
-        }
-      }
-      return true;
+      while (awaited.length > 0 && hasEnded(awaited.at(-1) as LockRequest | Hold)) awaited.pop();
+      // Looking at all callers each time one ends would be quadratic. Those that waited may be holders by now.
+      if (awaited.length === 0) awaited = [...requests, ...keeper.holds].filter(isAwaited);
+      return awaited.length === 0;
     };
     await this.until(isDone, early ? this.budgetMs / 2 : this.budgetMs);
   }
@@ -101,4 +103,8 @@ export class Shutdown {
     });
     this.budgetMs = Math.max(0, budgetMs - elapsedSince(started));
   }
+}
+
+function hasEnded(caller: LockRequest | Hold): boolean {
+  return (caller instanceof Hold ? caller.link : caller.registration)?.value === undefined;
 }

@@ -1,11 +1,17 @@
 import { time } from '../../shared/time.js';
 import type { LockHandle } from '../common/lock-handle.js';
 
+/** The releases of one key that are under way. */
+interface Pending {
+  /** Resolves when all of them have ended. */
+  readonly ended: Promise<unknown>;
+  /** Whether somebody waits for them. */
+  isAwaited: boolean;
+}
+
 /** The releases whose callers have gone on without the reply. */
 export class BackgroundReleases {
-  private readonly byKey = new Map<string, Set<Promise<unknown>>>();
-  /** The releases that somebody waits for. */
-  private readonly awaited = new WeakSet<Set<Promise<unknown>>>();
+  private readonly byKey = new Map<string, Pending>();
 
   /**
    * Releases a lock, and remembers its keys until the store has replied. Resolves at the end of this turn of the event
@@ -14,12 +20,11 @@ export class BackgroundReleases {
   start(lock: LockHandle): Promise<void> {
     const release = lock.release();
     for (const key of lock.keys) {
-      const pending = this.byKey.get(key) ?? new Set();
-      this.byKey.set(key, pending.add(release));
-      void release.then(() => {
-        pending.delete(release);
-        if (pending.size === 0) this.byKey.delete(key);
-      });
+      const earlier = this.byKey.get(key);
+      const ended = earlier ? earlier.ended.then(() => release) : release;
+      const pending = { ended, isAwaited: earlier?.isAwaited ?? false };
+      this.byKey.set(key, pending);
+      void ended.then(() => this.byKey.get(key) === pending && this.byKey.delete(key));
     }
     return new Promise((resolve) => {
       time.setImmediate(resolve);
@@ -34,13 +39,13 @@ export class BackgroundReleases {
    */
   of(key: string, mayQueue = false): Promise<unknown> | undefined {
     const pending = this.byKey.get(key);
-    if (!pending || (mayQueue && !this.awaited.has(pending))) return undefined;
-    this.awaited.add(pending);
-    return Promise.all(pending);
+    if (!pending || (mayQueue && !pending.isAwaited)) return undefined;
+    pending.isAwaited = true;
+    return pending.ended;
   }
 
   /** Waits for those that are under way, which takes `commandTimeout` at most. */
   async finish(): Promise<void> {
-    await Promise.all([...this.byKey.values()].flatMap((pending) => [...pending]));
+    await Promise.all([...this.byKey.values()].map(async ({ ended }) => ended));
   }
 }

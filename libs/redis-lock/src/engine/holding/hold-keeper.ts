@@ -3,6 +3,7 @@ import { elapsedUntil, now, type Moment } from '../../shared/clock.js';
 import { LinkedList } from '../../shared/linked-list.js';
 import type { LockLostError } from '../../shared/lock.errors.js';
 import type { Warnings } from '../../shared/warnings.js';
+import { Groups } from '../common/groups.js';
 import type { LockEventEmitter, LockEvents } from '../common/lock-events.js';
 import type { ReleaseOutcome } from '../common/lock-handle.js';
 import type { EngineParts } from '../common/parts.js';
@@ -38,6 +39,8 @@ export interface HoldKeeperParts extends EngineParts {
 /** Keeps the locks that this process holds, from their grant until they're released or lost. */
 export class HoldKeeper implements HoldOwner {
   readonly holds = new LinkedList<Hold>();
+  /** Exists only after a forced release, since others tend to follow and most clients never see one. */
+  private byMember: Groups<string, Hold> | undefined;
   readonly warnings: Warnings;
   readonly isEnabled: boolean;
   private readonly watchdog: Watchdog;
@@ -66,6 +69,7 @@ export class HoldKeeper implements HoldOwner {
     lease.hold = hold;
     hold.successors = successors;
     hold.link = this.holds.add(hold);
+    this.byMember?.add(lease.member, hold);
     if (wasHandedOver) this.watchdog.handedOver(lease);
     else if (this.isEnabled) this.watchdog.watch(lease, hold);
     this.tell('acquired', hold, { waitedMs });
@@ -119,7 +123,11 @@ export class HoldKeeper implements HoldOwner {
 
   /** Ends what a member holds, because somebody took it away. Returns false if it holds nothing. */
   takenAway({ member, by }: ForcedNotice): boolean {
-    const taken = [...this.holds].filter(({ lease }) => lease.member === member);
+    if (!this.byMember) {
+      this.byMember = new Groups();
+      for (const hold of this.holds) this.byMember.add(hold.lease.member, hold);
+    }
+    const taken = [...this.byMember.of(member)];
     for (const hold of taken) hold.lose('forced', undefined, by);
     return taken.length > 0;
   }
@@ -220,6 +228,8 @@ export class HoldKeeper implements HoldOwner {
   private remove(hold: Hold): void {
     hold.link?.remove();
     hold.link = hold.successors = undefined;
+    if (this.holds.size === 0) this.byMember = undefined;
+    else this.byMember?.delete(hold.lease.member, hold);
   }
 
   private tellReleased(hold: Hold, outcome: 'released' | 'kept' | 'unknown'): void {

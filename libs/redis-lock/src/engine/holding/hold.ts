@@ -8,6 +8,7 @@ import type { ReleaseOutcome } from '../common/lock-handle.js';
 import type { QueuedSuccessor } from '../common/releases.js';
 import type { HoldReport } from '../observing/reports.js';
 import type { LockSettings } from '../common/settings.js';
+import type { HeapEntry } from './min-heap.js';
 import type { StandIn } from './standby.js';
 import { GRANT_CONFIRM_MS, type AcquiredReply, type ReplicaDemand, type Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-ranges.js';
@@ -35,7 +36,8 @@ export interface Successors {
 }
 
 /** What the watchdog knows about a lease. Moments are in ms of the monotonic clock. */
-export interface Watch {
+export interface Watch extends HeapEntry {
+  readonly lease: Lease;
   readonly link: Link<Lease>;
   renewAt: number;
   /** When the renewal that is under way or is being retried was due. */

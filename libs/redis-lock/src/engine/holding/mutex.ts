@@ -1,3 +1,4 @@
+import { LinkedList, type Link } from '../../shared/linked-list.js';
 import type { LockError } from '../../shared/lock.errors.js';
 
 /** A caller that waits for its turn, and may give up. */
@@ -10,13 +11,14 @@ interface Entrant {
 
 interface Turn {
   granted: boolean;
+  link?: Link<Turn>;
   readonly grant: () => void;
 }
 
 /** Lets in one caller at a time, in order of arrival, within this process. */
 export class Mutex {
   private taken = false;
-  private readonly queue = new Set<Turn>();
+  private readonly queue = new LinkedList<Turn>();
 
   /** How many callers are queued, without the one inside. */
   get waiting(): number {
@@ -40,11 +42,11 @@ export class Mutex {
     }
     let turn!: Turn;
     const granted = new Promise<void>((resolve) => (turn = { granted: false, grant: resolve }));
-    this.queue.add(turn);
+    turn.link = this.queue.add(turn);
     try {
       await caller.race(granted, late);
     } catch (error) {
-      this.queue.delete(turn);
+      turn.link.remove();
       if (turn.granted) this.leave();
       throw error;
     }
@@ -52,12 +54,12 @@ export class Mutex {
 
   /** Lets the next one in. */
   leave(): void {
-    const [next] = this.queue;
+    const next = this.queue.first;
     if (!next) {
       this.taken = false;
       return;
     }
-    this.queue.delete(next);
+    next.link?.remove();
     next.granted = true;
     next.grant();
   }

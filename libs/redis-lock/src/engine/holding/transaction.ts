@@ -1,10 +1,10 @@
+import { Groups } from '../common/groups.js';
 import type { Hold } from './hold.js';
 import type { LockScope } from './lock-scope.js';
 import { nextStep } from './steps.js';
 
 /** A caller that waits for a lock inside a transaction. */
 interface Waiter {
-  readonly key: { readonly text: string };
   /** Makes it ask again from the start. */
   restart(): void;
 }
@@ -38,8 +38,8 @@ export class Transaction {
   isStarterKnown = false;
   /** Whether it's known which connection it runs on. */
   hasConnection = false;
-  /** They would wait forever for a lock that this transaction keeps. */
-  readonly waiters = new Set<Waiter>();
+  /** By key. They would wait forever for a lock that this transaction keeps. */
+  readonly waiters = new Groups<string, Waiter>();
   /** The running scopes that were acquired inside it. */
   readonly entered = new Set<LockScope>();
   /** The locks inside it that have ended after reading on another connection, with the SQL of those reads. */
@@ -67,7 +67,7 @@ export class Transaction {
   keep(scope: LockScope): void {
     const { text } = scope.hold.key;
     this.byKey.set(text, [...this.scopesOf(text), scope]);
-    for (const waiter of this.waiters) if (waiter.key.text === text) waiter.restart();
+    for (const waiter of this.waiters.of(text)) waiter.restart();
   }
 
   scopesOf(key: string): readonly LockScope[] {

@@ -5,6 +5,7 @@ import { LINGER_MS } from '../../shared/deadlines.js';
 import type { Hold, Lease, Watch } from './hold.js';
 import type { Standby } from './standby.js';
 import { latenessOf, type Lateness } from './lateness.js';
+import { MinHeap } from './min-heap.js';
 import { LONG_HOLD_MS, leaseOf, type LockSettings } from '../common/settings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { runOutsideContext } from '../../shared/async-context.js';
@@ -31,8 +32,8 @@ const LISTEN_AFTER_MS = 1_000;
  */
 export class Watchdog {
   private readonly leases = new LinkedList<Lease>();
-  /** Those to renew now. */
-  private readonly due: Lease[] = [];
+  /** The same leases, by when they need a look. */
+  private readonly agenda = new MinHeap<Watch>();
   private timer: NodeJS.Timeout | undefined;
   private wakeAt = Infinity;
   /** The `setTimeout` that started the timer. If a test switches to fake timers or back, the old ones don't fire. */
@@ -50,7 +51,10 @@ export class Watchdog {
   watch(lease: Lease, { settings, acquiredAt }: Hold): void {
     const at = acquiredAt.monotonic;
     const watch: Watch = {
+      lease,
       link: this.leases.add(lease),
+      priority: Infinity,
+      position: -1,
       renewAt: lease.confirmed ? renewalOf(settings, at) : confirmationOf(lease, settings, acquiredAt),
       failing: false,
       pending: undefined,
@@ -60,11 +64,12 @@ export class Watchdog {
     lease.watch = watch;
     if (settings.renew !== false) lease.standIn = this.standby?.watch(lease);
     this.tellStandIn(lease, acquiredAt);
-    this.wakeBy(nextOf(lease, watch, acquiredAt));
+    this.plan(watch, acquiredAt);
   }
 
   unwatch(lease: Lease): void {
     lease.watch?.link.remove();
+    if (lease.watch) this.agenda.delete(lease.watch);
     lease.standIn?.end();
     lease.watch = undefined;
   }
@@ -86,7 +91,7 @@ export class Watchdog {
     watch.warnAt = warningOf(settings, at.monotonic);
     watch.giveUpAt = at.monotonic + settings.maxHoldMs;
     this.tellStandIn(lease, at);
-    this.wakeBy(watch.giveUpAt);
+    this.plan(watch, at);
   }
 
   /** The lease was set `at` this moment, so the next renewal is due a third of it later. */
@@ -96,7 +101,7 @@ export class Watchdog {
     watch.dueAt = undefined;
     watch.renewAt = renewalOf(hold.settings, at.monotonic);
     this.tellStandIn(lease, at);
-    this.wakeBy(nextOf(lease, watch, at));
+    this.plan(watch, at);
   }
 
   /** Half of a lease is left when a renewal counts as late. That leaves time for two more. */
@@ -104,6 +109,11 @@ export class Watchdog {
     const { standIn, watch, hold } = lease;
     if (!standIn || !watch || !hold) return;
     standIn.set(lease.remainingAt(at) / 2, renewedLease(lease, hold), watch.giveUpAt - at.monotonic);
+  }
+
+  private plan(watch: Watch, at: Moment): void {
+    this.agenda.set(watch, nextOf(watch, at));
+    this.wakeBy(watch.priority);
   }
 
   private wakeBy(at: number): void {
@@ -130,40 +140,39 @@ export class Watchdog {
     if (this.leases.size > 0) this.tick();
   }
 
+  /** Looks at the leases whose time has come. Those that don't fit in one batch are first at the next tick. */
   private tick(): void {
-    // Those that were left over come first. Whatever else is due by now is found right after them.
-    const next = this.due.length > 0 ? 0 : this.findDue();
-    const batch = this.due.splice(0, MAX_BATCH).filter(({ watch }) => watch);
+    const at = now();
+    const seen: Watch[] = [];
+    const due: Lease[] = [];
+    for (let watch = this.agenda.first; watch && due.length < MAX_BATCH; watch = this.agenda.first) {
+      if (watch.priority > at.monotonic && !isRenewalDue(watch, at)) break;
+      this.agenda.delete(watch);
+      seen.push(watch);
+      if (this.check(watch, at)) due.push(watch.lease);
+    }
+    for (const watch of seen) if (watch.lease.watch === watch) this.agenda.set(watch, nextOf(watch, at));
+    const batch = due.filter(({ watch }) => watch);
     if (batch.length > 0) this.renew(batch);
-    if (next !== Infinity) this.wakeBy(this.due.length > 0 ? 0 : next);
+    const { first } = this.agenda;
+    if (first) this.wakeBy(due.length < MAX_BATCH ? first.priority : 0);
   }
 
-  /** Finds the leases to renew now, and ends those that are over. Returns when to look again. */
-  private findDue(): number {
-    const moment = now();
-    const { monotonic: at } = moment;
-    let next = Infinity;
-    for (const lease of this.leases) {
-      const { hold, watch } = lease;
-      if (!hold || !watch || hold.checkLoss(moment)) continue;
-      if (watch.giveUpAt <= at) {
-        hold.lose('maxHold');
-        continue;
-      }
-      if (watch.warnAt <= at) {
-        watch.warnAt = Infinity;
-        hold.owner.onHeldLong(hold);
-      }
-      // Renewals due soon are sent along, so that many locks wake the process only a few times in between.
-      const { renew } = hold.settings;
-      const soon = watch.pending || !renew ? 0 : pauseOf(hold.settings) / 10;
-      if (watch.renewAt <= at + soon) {
-        this.retryLater(hold, watch, at);
-        this.due.push(lease);
-      }
-      next = Math.min(next, nextOf(lease, watch, moment));
+  /** Ends a hold that is over. Returns whether its lease is to be renewed now. */
+  private check(watch: Watch, at: Moment): boolean {
+    const { hold } = watch.lease;
+    if (!hold || hold.checkLoss(at)) return false;
+    if (watch.giveUpAt <= at.monotonic) {
+      hold.lose('maxHold');
+      return false;
     }
-    return next;
+    if (watch.warnAt <= at.monotonic) {
+      watch.warnAt = Infinity;
+      hold.owner.onHeldLong(hold);
+    }
+    if (!isRenewalDue(watch, at)) return false;
+    this.retryLater(hold, watch, at.monotonic);
+    return true;
   }
 
   private retryLater(hold: Hold, watch: Watch, at: number): void {
@@ -220,6 +229,12 @@ export class Watchdog {
   }
 }
 
+/** Renewals due soon are sent along, so that many locks wake the process only a few times in between. */
+function isRenewalDue({ lease: { hold }, pending, renewAt }: Watch, at: Moment): boolean {
+  const soon = pending || !hold?.settings.renew ? 0 : pauseOf(hold.settings) / 10;
+  return renewAt <= at.monotonic + soon;
+}
+
 function renewalOf(settings: LockSettings, at: number): number {
   return at + pauseOf(settings);
 }
@@ -241,10 +256,10 @@ function renewedLease({ confirmed }: Lease, hold: Hold | undefined): number {
 }
 
 function warningOf({ maxHoldMs }: LockSettings, at: number): number {
-  // To the full second: one look at all leases tells about those of a whole second.
+  // To the full second: the process wakes once for those of a whole second.
   return maxHoldMs === Infinity ? Math.ceil((at + LONG_HOLD_MS) / 1_000) * 1_000 : Infinity;
 }
 
-function nextOf(lease: Lease, { renewAt, warnAt, giveUpAt }: Watch, at: Moment): number {
+function nextOf({ lease, renewAt, warnAt, giveUpAt }: Watch, at: Moment): number {
   return Math.min(at.monotonic + lease.remainingAt(at), renewAt, warnAt, giveUpAt);
 }

@@ -67,6 +67,9 @@ export class Exclusive implements Admission {
 /** How many contenders ask at once while nothing is known about the lock. */
 const ABREAST = 8;
 
+/** The most that ever ask at once. Each reply, and each caller that leaves, costs a look at all of them. */
+const MAX_ABREAST = 256;
+
 /**
  * As many holders as there are permits. Several contenders ask while the store keeps letting them in, and only one when
  * it's full. One is enough for readers: when it's let in, all waiting readers go in with it.
@@ -108,7 +111,7 @@ export class Shared implements Admission {
     this.leases++;
     this.last = lease;
     // It got in at once, so one more may try next time.
-    if (atOnce) this.abreast++;
+    if (atOnce && this.abreast < MAX_ABREAST) this.abreast++;
   }
 
   full(): void {

@@ -45,7 +45,10 @@ export class KeyQueues {
     const known = queues.get(permits);
     if (known) return known;
     const requests = new LinkedList<LockRequest>();
-    const othersWait = (): boolean => [...queues.values()].some((other) => other !== queue && other.waiting > 0);
+    const othersWait = (): boolean => {
+      for (const other of queues.values()) if (other !== queue && other.waiting > 0) return true;
+      return false;
+    };
     const queue: KeyQueue = new KeyQueue(key, this.parts, requests, new Shared(requests, share, othersWait), () => {
       if (queues.get(permits) === queue) queues.delete(permits);
       if (queues.size === 0 && this.shared.get(key) === queues) this.shared.delete(key);

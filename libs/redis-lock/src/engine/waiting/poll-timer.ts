@@ -2,6 +2,7 @@ import { POLL_CAP_MS } from '../../store/lock-store.js';
 import { UNREACHABLE } from '../common/in-time.js';
 import type { LockRequest } from './request.js';
 import { runOutsideContext } from '../../shared/async-context.js';
+import { now, type Moment } from '../../shared/clock.js';
 import { time } from '../../shared/time.js';
 
 /**
@@ -9,6 +10,9 @@ import { time } from '../../shared/time.js';
  * notice if the answer doesn't come.
  */
 const LATEST = 1.5 * UNREACHABLE;
+
+/** No last question is due this soon after a reply, as a part of the command timeout; see `lastQuestionFor`. */
+const EARLIEST = 0.05 * UNREACHABLE;
 
 /** The callers whose questions a timer repeats. */
 export interface PollTimerOwner {
@@ -25,6 +29,7 @@ export interface PollTimerOwner {
  */
 export class PollTimer {
   private timer: NodeJS.Timeout | undefined;
+  private planning: NodeJS.Timeout | undefined;
   private at = Infinity;
   private askedAt = -Infinity;
 
@@ -36,16 +41,23 @@ export class PollTimer {
   /** The store has told them to wait. After `ms`, that answer is out of date. */
   waits(ms: number): void {
     this.askedAt = time.now();
-    if (this.at === Infinity) this.schedule();
+    // Planning looks at every caller. A busy key comes back sooner, and would pay for that at each turn.
+    if (this.at === Infinity) {
+      runOutsideContext(() => {
+        time.clearTimeout(this.planning);
+        this.planning = time.setTimeout(() => this.schedule(), EARLIEST * this.commandTimeoutMs);
+      });
+    }
     this.by(this.askedAt + ms);
   }
 
   /** One more caller is waiting. */
   added(request: LockRequest): void {
-    if (this.at < Infinity) this.by(this.lastQuestionFor(request));
+    if (this.at < Infinity) this.by(this.lastQuestionFor(request, now()));
   }
 
   stop(): void {
+    time.clearTimeout(this.planning);
     time.clearTimeout(this.timer);
     this.at = Infinity;
   }
@@ -61,6 +73,7 @@ export class PollTimer {
 
   /** The next question is scheduled first, whatever becomes of this one and of the caller that asks it. */
   private wake(): void {
+    time.clearTimeout(this.planning);
     this.at = Infinity;
     if (!this.owner.canBeTold) return;
     this.askedAt = time.now();
@@ -70,7 +83,8 @@ export class PollTimer {
 
   private schedule(): void {
     let at = this.askedAt + POLL_CAP_MS;
-    for (const request of this.owner.waitingRequests()) at = Math.min(at, this.lastQuestionFor(request));
+    const moment = now();
+    for (const request of this.owner.waitingRequests()) at = Math.min(at, this.lastQuestionFor(request, moment));
     this.by(at);
   }
 
@@ -79,9 +93,9 @@ export class PollTimer {
    * available. Returns Infinity if the newest question is late enough for that, or if there's too little time to tell.
    * It's as late as possible, so that one question serves all callers with similar deadlines.
    */
-  private lastQuestionFor(request: LockRequest): number {
+  private lastQuestionFor(request: LockRequest, at: Moment): number {
     const beforeMs = Math.min(this.commandTimeoutMs, 0.6 * request.limitMs);
-    const deadline = time.now() + request.remainingMs;
+    const deadline = at.monotonic + request.remainingAt(at);
     const isKnown = this.askedAt >= deadline - 1.05 * beforeMs;
     if (isKnown || beforeMs < 1.05 * UNREACHABLE * this.commandTimeoutMs) return Infinity;
     return deadline - Math.min(beforeMs, LATEST * this.commandTimeoutMs);

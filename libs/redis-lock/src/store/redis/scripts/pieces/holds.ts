@@ -3,7 +3,7 @@ import { BEFORE_TOKEN, HOLDS_FIELD, REST_FIELD, UNTIL_FIELD } from '../../../lay
 import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 import { FOREIGN, SPLIT } from './names.js';
-import { DROP_CLIENT } from './queue.js';
+import { DROP_CLIENTS } from './queue.js';
 import { COUNT } from './tokens.js';
 
 /**
@@ -37,7 +37,7 @@ end
  * hash isn't a lock, the field shows that. A grant that wasn't confirmed in time ends here: its process is dead or
  * stopped, so everything that it has in the queue goes too.
  */
-export const CURRENT = lua`${CLOCK}${SPLIT}${DROP_CLIENT}
+export const CURRENT = lua`${CLOCK}${SPLIT}${DROP_CLIENTS}
 local function current()
   local held, voidAt
   local fields = redis.call('HKEYS', KEYS[lock])
@@ -55,7 +55,9 @@ local function current()
   if not voidAt then return held, left, false end
   if now < voidAt * 1000 then return held, math.min(left, math.ceil(voidAt - now / 1000)), true end
   redis.call('DEL', KEYS[lock])
-  dropClient(split(held) or '')
+  local dead = {}
+  dead[clientOf(split(held) or '')] = true
+  dropClients(dead)
 end
 `;
 

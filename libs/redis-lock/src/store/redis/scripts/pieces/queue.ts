@@ -47,12 +47,12 @@ local function enqueue(member, mark, arrival)
 end
 `;
 
-/** `dropClient(member)`: removes everything that the member's client has in the queue. */
-export const DROP_CLIENT = lua`${CLIENT_OF}
-local function dropClient(member)
-  local dead = clientOf(member) .. '${BEFORE_NUMBER}'
+/** `dropClients(dead)`: removes everything that these clients have in the queue. Their names are the table's keys. */
+export const DROP_CLIENTS = lua`${CLIENT_OF}
+local function dropClients(dead)
   for _, waiting in ipairs(redis.call('ZRANGE', KEYS[queue], 0, -1)) do
-    if string.sub(waiting, 1, #dead) == dead then redis.call('ZREM', KEYS[queue], waiting) end
+    local client = clientOf(waiting)
+    if dead[client] and client ~= waiting then redis.call('ZREM', KEYS[queue], waiting) end
   end
 end
 `;

@@ -4,7 +4,7 @@ import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 import { LISTENERS } from './grants.js';
 import { FOREIGN, HOLD_PATTERN } from './names.js';
-import { DROP_CLIENT, ENQUEUE, QUEUE_MS } from './queue.js';
+import { DROP_CLIENTS, ENQUEUE, QUEUE_MS } from './queue.js';
 import { COUNT } from './tokens.js';
 
 /**
@@ -43,7 +43,7 @@ end
  *
  * For each member, the members hash has its name as a holder, or the permits that it waits for and its limit.
  */
-export const SHARES = lua`${CLOCK}${COUNT}${SHARE_NAMES}${DROP_CLIENT}${ENQUEUE}${LISTENERS}
+export const SHARES = lua`${CLOCK}${COUNT}${SHARE_NAMES}${DROP_CLIENTS}${ENQUEUE}${LISTENERS}
 local nowMs = math.floor(now / 1000)
 local used
 local function remove(name)
@@ -70,10 +70,15 @@ local function settle()
   end
   if redis.call('PTTL', KEYS[lock]) == -1 then error('${FOREIGN} KEYS[lock]') end
   local ended = redis.call('ZRANGE', KEYS[lock], '-inf', nowMs + ${UNCONFIRMED}, 'BYSCORE', 'WITHSCORES')
+  local dead
   for i = 1, #ended, 2 do
     remove(ended[i])
-    if string.find(ended[i + 1], '${UNCONFIRMED}', 1, true) then dropClient(ownerOf(ended[i])) end
+    if string.find(ended[i + 1], '${UNCONFIRMED}', 1, true) then
+      dead = dead or {}
+      dead[clientOf(ownerOf(ended[i]))] = true
+    end
   end
+  if dead then dropClients(dead) end
 end
 local function add(name, lease, unconfirmed)
   redis.call('ZADD', KEYS[lock], text(nowMs + lease) .. (unconfirmed and '${UNCONFIRMED}' or ''), name)

@@ -1,0 +1,58 @@
+/** An entry knows its place, so that it can be moved or removed in logarithmic time. */
+export interface HeapEntry {
+  /** What the heap is ordered by. Only the heap changes it. */
+  priority: number;
+  /** Its index in the heap, or -1 if it isn't in it. */
+  position: number;
+}
+
+/** A binary heap whose first entry has the smallest priority. */
+export class MinHeap<T extends HeapEntry> {
+  private readonly entries: T[] = [];
+
+  get first(): T | undefined {
+    return this.entries[0];
+  }
+
+  /** Adds an entry, or moves it. */
+  set(entry: T, priority: number): void {
+    entry.priority = priority;
+    this.sift(entry, entry.position < 0 ? this.entries.push(entry) - 1 : entry.position);
+  }
+
+  delete(entry: T): void {
+    const { position } = entry;
+    if (position < 0) return;
+    entry.position = -1;
+    const last = this.entries.pop() as T;
+    if (last !== entry) this.sift(last, position);
+  }
+
+  /** Puts an entry where it belongs, starting from a position that is free. */
+  private sift(entry: T, from: number): void {
+    const { entries } = this;
+    let at = from;
+    while (at > 0) {
+      const parent = (at - 1) >> 1;
+      if (this.priorityAt(parent) <= entry.priority) break;
+      this.put(entries[parent] as T, at);
+      at = parent;
+    }
+    for (let child = 2 * at + 1; child < entries.length; child = 2 * at + 1) {
+      if (child + 1 < entries.length && this.priorityAt(child + 1) < this.priorityAt(child)) child++;
+      if (this.priorityAt(child) >= entry.priority) break;
+      this.put(entries[child] as T, at);
+      at = child;
+    }
+    this.put(entry, at);
+  }
+
+  private priorityAt(position: number): number {
+    return (this.entries[position] as T).priority;
+  }
+
+  private put(entry: T, position: number): void {
+    this.entries[position] = entry;
+    entry.position = position;
+  }
+}

@@ -1,0 +1,25 @@
+import type { Socket } from 'node:net';
+import type { Redis } from 'ioredis';
+import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
+import type { Notices } from '../../../shared/warnings.js';
+
+/** What the library uses of a connection's socket. */
+export type RedisSocket = Pick<Socket, 'bytesRead' | 'cork' | 'uncork' | 'destroy'>;
+
+/**
+ * Returns a function that gives the current socket of a connected client. ioredis declares `stream`, but doesn't
+ * document it. Without it, the function warns once and gives undefined.
+ */
+export function socketOf(redis: Redis, warnings: Notices): () => RedisSocket | undefined {
+  let hasWarned = false;
+  return () => {
+    const socket = redis.stream as Partial<RedisSocket> | undefined;
+    if (typeof socket?.cork === 'function') return socket as RedisSocket;
+    if (!hasWarned) {
+      const consequence = 'a connection that has gone silent is not replaced, and commands use more packets';
+      warnOfChangedDependency(warnings, { dependency: 'ioredis', member: 'Redis.stream', consequence });
+    }
+    hasWarned = true;
+    return undefined;
+  };
+}
