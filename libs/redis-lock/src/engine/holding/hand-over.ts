@@ -1,9 +1,4 @@
-import {
-  GRANT_CONFIRM_MS,
-  RESERVED_SHARE_TOKENS,
-  type ReplicaDemand,
-  type Share,
-} from '../../store/lock-store.js';
+import { GRANT_CONFIRM_MS, RESERVED_SHARE_TOKENS, type ReplicaDemand, type Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-ranges.js';
 import type { Hold, Lease } from './hold.js';
 import { leaseOf, type LockSettings } from '../common/settings.js';

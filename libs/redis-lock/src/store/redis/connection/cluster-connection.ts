@@ -12,6 +12,7 @@ import { isHousekeeping, noNode } from '../errors/redis-errors.js';
 import { closeCluster, openCluster, openRedis, type RedisClusterSource } from '../ioredis/redis-options.js';
 import type { Script } from '../scripts/script.js';
 import type { Servers } from './servers.js';
+import { SlotTable } from './slot-table.js';
 import { oneSlotEach, slotOf, tagOf } from './slots.js';
 import { time } from '../../../shared/time.js';
 
@@ -40,6 +41,7 @@ const AT_ONCE = 3;
 export class ClusterConnection implements Servers {
   readonly isOne = false;
   private readonly cluster: Cluster;
+  private readonly slots: SlotTable;
   private readonly nodes = new Map<string, RedisConnection>();
   /** What nodes have said about slots since the table was last read. */
   private readonly moved = new Map<number, string>();
@@ -59,7 +61,7 @@ export class ClusterConnection implements Servers {
       ends: 'The Cluster is back.',
     });
     this.cluster = openCluster(source, commandTimeoutMs, options.login);
-    this.cluster.on('refresh', () => this.learn());
+    this.slots = new SlotTable(this.cluster, warnings, () => this.learn());
     this.cluster.on('error', (error: ClusterError) => this.explain(error));
     this.refreshing = time.setInterval(() => this.refresh(), SLOTS_REFRESH_MS).unref();
   }
@@ -72,7 +74,7 @@ export class ClusterConnection implements Servers {
 
   nodeOf(lock: string): RedisConnection | undefined {
     const slot = this.slotOf(lock);
-    const address = this.moved.get(slot) ?? this.cluster.slots[slot]?.[0];
+    const address = this.moved.get(slot) ?? this.slots.table[slot]?.[0];
     if (address === undefined || this.closed) return undefined;
     return this.connectionTo(address);
   }
@@ -82,7 +84,7 @@ export class ClusterConnection implements Servers {
   }
 
   keepers(prefix: string): readonly Keeper[] {
-    const owned = this.closed ? [] : [...oneSlotEach(this.cluster.slots)];
+    const owned = this.closed ? [] : [...oneSlotEach(this.slots.table)];
     const scratch = (slot: number): string => scratchKey(prefix, tagOf(slot));
     return owned.map(([name, slot]) => ({ name, server: this.connectionTo(name), scratch: scratch(slot) }));
   }
@@ -182,7 +184,7 @@ export class ClusterConnection implements Servers {
     };
     const onBroken = (): void => this.refresh();
     const options = { ...this.options, source: this.optionsOf(address), warnings, isOneOfMany: true, onBroken };
-    const ownSlot = (): number => oneSlotEach(this.cluster.slots).get(address) ?? 0;
+    const ownSlot = (): number => oneSlotEach(this.slots.table).get(address) ?? 0;
     const node = runOutsideContext(() => new RedisConnection({ ...options, ownSlot }));
     this.nodes.set(address, node);
     return node;
@@ -202,16 +204,16 @@ export class ClusterConnection implements Servers {
   }
 
   private refresh(): void {
-    if (!this.closed) runOutsideContext(() => this.cluster.refreshSlotsCache(() => undefined));
+    if (!this.closed) runOutsideContext(() => this.slots.refresh());
   }
 
   /** Connects to every master once the slots were read, and retires other nodes unless they are receiving a slot. */
   private learn(): void {
     if (this.closed) return;
     this.moved.clear();
-    if (this.cluster.slots.length === 0) return this.outage.is(new Error(`no slots are assigned yet; ${CHECK}`));
+    if (this.slots.table.length === 0) return this.outage.is(new Error(`no slots are assigned yet; ${CHECK}`));
     this.outage.over();
-    const masters = new Set(this.cluster.slots.map((addresses) => addresses?.[0]));
+    const masters = new Set(this.slots.table.map((addresses) => addresses?.[0]));
     for (const address of masters) {
       if (address === undefined) continue;
       this.importing.delete(address);
@@ -229,7 +231,7 @@ export class ClusterConnection implements Servers {
     if (this.closed)
       return new LockUnavailableError(name, 'the client was closed', { mayHaveRun: false, retryable: false });
     // The slots are known, but no node has this one.
-    const unserved = this.cluster.slots.length > 0 ? new Error(`no node serves this key's slot; ${CHECK}`) : undefined;
+    const unserved = this.slots.table.length > 0 ? new Error(`no node serves this key's slot; ${CHECK}`) : undefined;
     return noNode(name, this.options.login?.whyNotYet ?? this.outage.reason ?? unserved);
   }
 

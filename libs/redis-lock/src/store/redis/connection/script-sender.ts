@@ -1,4 +1,5 @@
 import { time } from '../../../shared/time.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { notWanted } from '../../store-errors.js';
 import { adaptKeys } from '../capabilities/adapt-script.js';
 import { spansSlots, type Capabilities } from '../capabilities/capabilities.js';
@@ -8,10 +9,14 @@ import type { BatchScript } from '../scripts/define-batch.js';
 import type { Script } from '../scripts/script.js';
 import type { ServerLink } from '../server/server-link.js';
 import { SilenceWatch } from './silence-watch.js';
+import { socketOf, type RedisSocket } from './socket-of.js';
 import { WriteBatch } from './write-batch.js';
 
 /** The most calls in one batch. Redis serves nobody else while it runs, and this process can fill the next meanwhile. */
 export const BATCH_SIZE = 32;
+
+/** A batch isn't split below this size: one more packet would cost more than working side by side saves. */
+const SMALLEST_SPLIT = 4;
 
 /** How a store's calls are batched. */
 export interface Batching {
@@ -42,6 +47,7 @@ export interface ScriptCall extends Command {
 export interface ScriptSenderParts {
   readonly link: ServerLink;
   readonly commandTimeoutMs: number;
+  readonly warnings: Notices;
   readonly batching: Batching | undefined;
   /** Turns a call's error into its outcome. `used`: the capabilities that it was sent with. */
   readonly recover: (call: ScriptCall, error: unknown, used: Capabilities) => Promise<unknown>;
@@ -50,29 +56,40 @@ export interface ScriptSenderParts {
 /**
  * Sends calls of scripts to one server, in order. If the server owes no reply, a call is sent at once. Otherwise it joins
  * a batch, which is sent when it's full, when the last reply arrives, or at the end of this turn of the event loop.
+ *
+ * The calls that follow from a reply go out in two halves. As one batch, Redis and this process would take turns; this
+ * way, each works on one half while the other has the second.
  */
 export class ScriptSender {
   /** How often calls were resent, and so ran after later ones. */
   resent = 0;
   private due: ScriptCall[] = [];
+  /** How many calls were sent and have no reply yet. */
+  private inFlight = 0;
+  /** While the callers of a reply resume: how many calls were under way when it arrived. Otherwise 0. */
+  private resuming = 0;
   private batching: Batching | undefined;
   private readonly writes = new WriteBatch();
+  private readonly socket: () => RedisSocket | undefined;
   private readonly silence: SilenceWatch;
 
   constructor(private readonly parts: ScriptSenderParts) {
     this.batching = parts.batching;
-    this.silence = new SilenceWatch(parts.link.redis, 2 * parts.commandTimeoutMs);
+    this.socket = socketOf(parts.link.redis, parts.warnings);
+    this.silence = new SilenceWatch(parts.link.redis, this.socket, 2 * parts.commandTimeoutMs);
   }
 
   add(call: ScriptCall): void {
-    const mayWait = this.silence.unanswered > 0 && this.batchingNow?.script.scripts.includes(call.script);
-    if (!mayWait) {
+    const isBusy = this.silence.unanswered > 0;
+    if (!(isBusy || this.resuming > 1) || !this.batchingNow?.script.scripts.includes(call.script)) {
       this.flush();
       this.send([call]);
-    } else if (this.due.push(call) === BATCH_SIZE) this.flush();
+    } else if (this.due.push(call) >= this.batchSize) this.flush();
     else if (this.due.length === 1) {
+      // The callers of one reply resume in step, so a microtask is enough to collect their next calls.
+      if (!isBusy) void Promise.resolve().then(this.flush);
       // Requests from different sockets arrive in different callbacks, which only an immediate waits for.
-      if (this.batching?.mayBlock) process.nextTick(this.flush);
+      else if (this.batching?.mayBlock) process.nextTick(this.flush);
       else time.setImmediate(this.flush);
     }
   }
@@ -84,6 +101,11 @@ export class ScriptSender {
     this.due = [];
     this.send(due);
   };
+
+  private get batchSize(): number {
+    const half = Math.max(SMALLEST_SPLIT, Math.ceil(this.resuming / 2));
+    return this.resuming === 0 ? BATCH_SIZE : Math.min(BATCH_SIZE, half);
+  }
 
   private get batchingNow(): Batching | undefined {
     return this.parts.link.adapter.capabilities.batches ? this.batching : undefined;
@@ -103,19 +125,20 @@ export class ScriptSender {
     const words = [inFull ? lua : sha, keys.length, ...adaptKeys(script, keys, capabilities), ...args];
     if (first.asking) redis.asking().catch(() => undefined);
     // A batch is worth a packet of its own: Redis works on it while this process fills the next.
-    if (calls.length === 1) this.writes.writing(redis.stream, this.silence.unanswered > 0);
+    if (calls.length === 1) this.writes.writing(this.socket(), this.silence.unanswered > 0);
     this.silence.asked();
+    this.inFlight += calls.length;
     // Not a Command of ours: the user's client may come from another copy of ioredis, which wouldn't accept it.
     redis.call(inFull ? 'eval' : 'evalsha', ...(words as string[])).then(
       (answer) => {
         adapter.scriptRan();
         if (calls.length === 1) this.settle(first, read, answer, capabilities);
         else this.settleBatch(calls, () => read(answer, args) as unknown[], capabilities);
-        this.answered();
+        this.onReply(calls);
       },
       (error: unknown) => {
         this.refused(calls, error, capabilities, inFull);
-        this.answered();
+        this.onReply(calls);
       },
     );
   }
@@ -126,10 +149,21 @@ export class ScriptSender {
     return false;
   };
 
-  private answered(): void {
+  private onReply({ length }: readonly ScriptCall[]): void {
+    const underWay = this.inFlight + this.due.length;
+    this.inFlight -= length;
+    if (underWay > Math.max(1, this.resuming)) {
+      // From a promise's callback, this runs when all others have.
+      if (this.resuming === 0) process.nextTick(this.onResumed);
+      this.resuming = underWay;
+    }
     this.silence.answered();
     if (this.silence.unanswered === 0) this.flush();
   }
+
+  private readonly onResumed = (): void => {
+    this.resuming = 0;
+  };
 
   private settleBatch(calls: readonly ScriptCall[], read: () => readonly unknown[], used: Capabilities): void {
     try {

@@ -2,6 +2,7 @@ import type { Redis } from 'ioredis';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { setTimeoutAfterIo } from '../../../shared/timeout.js';
 import { time } from '../../../shared/time.js';
+import type { RedisSocket } from './socket-of.js';
 
 /**
  * Ends a connection that owes us answers but stays silent for too long: the other end is gone, and nobody told us. Data
@@ -17,7 +18,8 @@ export class SilenceWatch {
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
-    private readonly redis: Redis,
+    redis: Redis,
+    private readonly socket: () => RedisSocket | undefined,
     private readonly limitMs: number,
   ) {
     redis.on('close', () => this.reset());
@@ -31,7 +33,7 @@ export class SilenceWatch {
   asked(): void {
     if (this.due++ === 0) {
       this.since = time.now();
-      this.read = this.redis.stream.bytesRead;
+      this.read = this.socket()?.bytesRead ?? 0;
     }
     if (!this.timer) this.listen(this.limitMs);
   }
@@ -42,12 +44,13 @@ export class SilenceWatch {
   }
 
   private listen(ms: number): void {
-    const { stream } = this.redis;
+    const stream = this.socket();
+    if (!stream) return;
     this.read = stream.bytesRead;
     runOutsideContext(() => {
       this.timer = setTimeoutAfterIo(() => {
         this.timer = undefined;
-        if (this.due === 0 || this.redis.stream !== stream) return;
+        if (this.due === 0 || this.socket() !== stream) return;
         const left = this.limitMs - (time.now() - this.since);
         if (stream.bytesRead > this.read) this.listen(this.limitMs);
         else if (left > 0) this.listen(left);

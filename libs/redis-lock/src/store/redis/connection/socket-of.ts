@@ -14,7 +14,7 @@ export function socketOf(redis: Redis, warnings: Notices): () => RedisSocket | u
   let hasWarned = false;
   return () => {
     const socket = redis.stream as Partial<RedisSocket> | undefined;
-    if (typeof socket?.cork === 'function') return socket as RedisSocket;
+    if (typeof socket?.cork === 'function' && typeof socket.bytesRead === 'number') return socket as RedisSocket;
     if (!hasWarned) {
       const consequence = 'a connection that has gone silent is not replaced, and commands use more packets';
       warnOfChangedDependency(warnings, { dependency: 'ioredis', member: 'Redis.stream', consequence });

@@ -1,4 +1,4 @@
-import type { Writable } from 'node:stream';
+import type { RedisSocket } from './socket-of.js';
 
 /** How many commands of one turn of the event loop are sent together. */
 const TOGETHER = 16;
@@ -8,11 +8,12 @@ const TOGETHER = 16;
  * costs both sides more than the command does.
  */
 export class WriteBatch {
-  private corked: Writable | undefined;
+  private corked: RedisSocket | undefined;
   private waiting = 0;
 
   /** Call this before writing a command. `isBusy`: the server still has others to answer. */
-  writing(stream: Writable, isBusy: boolean): void {
+  writing(stream: RedisSocket | undefined, isBusy: boolean): void {
+    if (!stream) return;
     if (this.corked === stream) {
       if (++this.waiting < TOGETHER) return;
       this.waiting = 0;

@@ -1,0 +1,96 @@
+import { expect, test } from '@jest/globals';
+import { RESERVED_TOKENS, type AcquireCommand, type LockClient, type LockOptions } from 'nestjs-redis-lock';
+import { READER, WRITER } from '../../../libs/redis-lock/src/engine/common/shares.js';
+import { RATIONING_LEAD_US } from '../../../libs/redis-lock/src/store/redis/scripts/pieces/tokens.js';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { MINUTE, StoreFixture } from './store-fixture.js';
+
+const KINDS: [string, AcquireCommand['share']][] = [
+  ['plain locks', undefined],
+  ['read locks', READER],
+  ['write locks', WRITER],
+  ['permits', { permits: 2, limit: 5 }],
+];
+
+describeWithRedisServer('Tokens while the counter is ahead of the clock', () => {
+  const fixture = StoreFixture.use();
+  const counter = async (): Promise<number> => Number(await fixture.redis.get(fixture.fence));
+
+  /** By default, so far ahead that numbers are rationed until the test ends. The counter is even. */
+  async function putAhead(us = 0.9 * RATIONING_LEAD_US.max): Promise<number> {
+    const ahead = Date.now() * 1_000 + us;
+    await fixture.redis.set(fixture.fence, ahead);
+    return ahead;
+  }
+
+  async function acquire(key: string, member: string, more: Partial<AcquireCommand> = {}): Promise<number> {
+    return (await fixture.store.acquire({ key, member, leaseMs: MINUTE, withinMs: MINUTE, ...more })).token;
+  }
+
+  async function tokensOf(locks: LockClient, count: number, options: LockOptions = {}): Promise<number[]> {
+    return Promise.all(Array.from({ length: count }, async () => locks.run('k', (lock) => lock.fencingToken, options)));
+  }
+
+  test.each(KINDS)('%s take two numbers each, so the clock catches up', async (_, share) => {
+    const ahead = await putAhead();
+    const tokens = [];
+    for (const n of [1, 2, 3]) tokens.push(await acquire(`k${n}`, `m#0${n}`, { share }));
+    expect([...tokens, await counter()].map((each) => each - ahead)).toEqual([1, 3, 5, 5]);
+  });
+
+  test.each(KINDS)('so do grants of %s', async (_, share) => {
+    const whole = share && { permits: share.limit, limit: share.limit };
+    const token = await acquire('k', 'm#01', { share: whole });
+    await acquire('k', 'n#01', { share, queue: { unseen: true } });
+    const ahead = await putAhead();
+    await fixture.store.release({ key: 'k', member: 'm#01', token, share: whole, minHoldMs: 0 });
+    expect([await acquire('k', 'n#01', { share }), await counter()]).toEqual([ahead + 1, ahead + 1]);
+  });
+
+  test('a member of an earlier release gets its reserved numbers, also from a batch that rations', async () => {
+    const { store } = fixture;
+    const token = await acquire('k', 'm#01');
+    await acquire('k', 'old#1', { queue: { unseen: true } });
+    const ahead = await putAhead();
+    const [, rationed] = await Promise.all([
+      store.inspect('other'),
+      acquire('free', 'm#02'),
+      fixture.release(token, { member: 'm#01' }),
+    ]);
+    const granted = await acquire('k', 'old#1');
+    expect([rationed, granted, await counter()]).toEqual([ahead + 1, ahead + 2, ahead + 2 + RESERVED_TOKENS]);
+  });
+
+  test.each([
+    ['a plain lock', {}],
+    ['a write lock', { mode: 'write' }],
+  ] as const)('%s is not handed over without reserved numbers', async (_, options) => {
+    await putAhead();
+    const locks = fixture.client();
+    const tokens = await tokensOf(locks, 5, options);
+    expect(tokens).toEqual([...new Set(tokens)].sort((one, other) => one - other));
+    expect([tokens.map((token) => token % 2), await counter()]).toEqual([[1, 1, 1, 1, 1], tokens.at(-1)]);
+  });
+
+  test('readers still enter together, and the next writer gets a larger token', async () => {
+    const ahead = await putAhead();
+    const locks = fixture.client();
+    expect(await tokensOf(locks, 5, { mode: 'read' })).toEqual(Array(5).fill(ahead + 1));
+    expect(await tokensOf(locks, 1, { mode: 'write' })).toEqual([ahead + 3]);
+  });
+
+  test('after the clock was set far back, numbers are reserved as usual', async () => {
+    const ahead = await putAhead(2 * RATIONING_LEAD_US.max);
+    expect([await acquire('k', 'm#01'), await counter()]).toEqual([ahead + 2, ahead + 2 + RESERVED_TOKENS]);
+  });
+
+  test('one release that lets in a thousand readers leaves the counter at the clock', async () => {
+    const token = await acquire('k', 'm#01', { share: WRITER });
+    const readers = Array.from({ length: 1_000 }, (_, n) => `n#0${n + 1}`);
+    await Promise.all(readers.map(async (member) => acquire('k', member, { share: READER, queue: { unseen: true } })));
+    await fixture.store.release({ key: 'k', member: 'm#01', token, share: WRITER, minHoldMs: 0 });
+    const [seconds, us] = await fixture.redis.time();
+    expect((await fixture.store.holders('k')).permits).toBe(1_000);
+    expect((await counter()) - (Number(seconds) * 1e6 + Number(us))).toBeLessThan(1_000);
+  });
+});
