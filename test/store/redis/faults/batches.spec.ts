@@ -59,17 +59,17 @@ describeWithRedisServer('Batches', () => {
   });
 
   test.each([
-    [4, [4]],
+    [8, [8]],
     [24, [12, 12]],
   ])('the %d calls that follow from one reply go out as %j', async (count, batches) => {
     const { store } = fixture;
     await store.inspect('other');
     const log = await fixture.commandLog();
-    // With fake timers, the acquisitions wait for this reply, so that their own is the only one to arrive.
-    jest.useFakeTimers({ doNotFake: ['nextTick'] });
+    // Without an immediate, the acquisitions wait for this reply, so that their own is the only one to arrive.
+    const immediate = jest.spyOn(globalThis, 'setImmediate').mockReturnValue(undefined as never);
     const first = store.inspect('other');
     const released = keysOf(count).map(async (key) => fixture.release(await fixture.acquire('m#1', { key }), { key }));
-    jest.useRealTimers();
+    immediate.mockRestore();
     await first;
     expect(await Promise.all(released)).toEqual(Array(count).fill('released'));
     expect(await log.batches()).toEqual([count, ...batches]);

@@ -118,7 +118,7 @@ export class Lease {
     return this.passed;
   }
 
-  /** The fencing token of the next holder that gets it in this process. Only readers get it without a reserved number. */
+  /** The fencing token of the next holder in this process. Readers share one if no numbers are reserved. */
   nextToken(): number {
     this.passed++;
     return this.token + Math.min(this.passed, reservedAfter(this));

@@ -2,13 +2,16 @@
 export interface HeapEntry {
   /** What the heap is ordered by. Only the heap changes it. */
   priority: number;
+  /** Orders entries of the same priority. Only the heap changes it. */
+  sequence: number;
   /** Its index in the heap, or -1 if it isn't in it. */
   position: number;
 }
 
-/** A binary heap whose first entry has the smallest priority. */
+/** A binary heap whose first entry has the smallest priority. Among equals, the one that was set first comes first. */
 export class MinHeap<T extends HeapEntry> {
   private readonly entries: T[] = [];
+  private sequence = 0;
 
   get first(): T | undefined {
     return this.entries[0];
@@ -17,6 +20,7 @@ export class MinHeap<T extends HeapEntry> {
   /** Adds an entry, or moves it. */
   set(entry: T, priority: number): void {
     entry.priority = priority;
+    entry.sequence = this.sequence++;
     this.sift(entry, entry.position < 0 ? this.entries.push(entry) - 1 : entry.position);
   }
 
@@ -34,25 +38,25 @@ export class MinHeap<T extends HeapEntry> {
     let at = from;
     while (at > 0) {
       const parent = (at - 1) >> 1;
-      if (this.priorityAt(parent) <= entry.priority) break;
+      if (isBefore(entries[parent] as T, entry)) break;
       this.put(entries[parent] as T, at);
       at = parent;
     }
     for (let child = 2 * at + 1; child < entries.length; child = 2 * at + 1) {
-      if (child + 1 < entries.length && this.priorityAt(child + 1) < this.priorityAt(child)) child++;
-      if (this.priorityAt(child) >= entry.priority) break;
+      if (child + 1 < entries.length && isBefore(entries[child + 1] as T, entries[child] as T)) child++;
+      if (isBefore(entry, entries[child] as T)) break;
       this.put(entries[child] as T, at);
       at = child;
     }
     this.put(entry, at);
   }
 
-  private priorityAt(position: number): number {
-    return (this.entries[position] as T).priority;
-  }
-
   private put(entry: T, position: number): void {
     this.entries[position] = entry;
     entry.position = position;
   }
+}
+
+function isBefore(one: HeapEntry, other: HeapEntry): boolean {
+  return one.priority === other.priority ? one.sequence < other.sequence : one.priority < other.priority;
 }

@@ -54,6 +54,7 @@ export class Watchdog {
       lease,
       link: this.leases.add(lease),
       priority: Infinity,
+      sequence: 0,
       position: -1,
       renewAt: lease.confirmed ? renewalOf(settings, at) : confirmationOf(lease, settings, acquiredAt),
       failing: false,

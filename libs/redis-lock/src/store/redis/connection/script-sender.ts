@@ -16,7 +16,7 @@ import { WriteBatch } from './write-batch.js';
 export const BATCH_SIZE = 32;
 
 /** A batch isn't split below this size: one more packet would cost more than working side by side saves. */
-const SMALLEST_SPLIT = 4;
+const SMALLEST_SPLIT = 8;
 
 /** How a store's calls are batched. */
 export interface Batching {
