@@ -19,6 +19,7 @@ const proofs: Proof[] = [
   { ...RULES.staleGrant, seed: 676 },
   RULES.answerBehindGrant,
   RULES.confirmedGrant,
+  RULES.reservedTokens,
   {
     rule: 'a lock without reserved tokens is not handed over',
     patch: { find: 'token % 2 === 1 && member.includes', put: 'false && member.includes' },

@@ -20,8 +20,8 @@ local function count(_, member)
   local nth = (taken[KEYS[lock]] or 0) + 1
   while rationed[nth] and not acceptsRationing(member) do nth = nth + 1 end
   if not ranges[nth] then
-    local number, isRationed = newRange(${RESERVED_TOKENS}, member)
-    ranges[nth], rationed[nth] = number, isRationed
+    ranges[nth] = newRange(${RESERVED_TOKENS}, member)
+    rationed[nth] = tonumber(ranges[nth]) % 2 == 1 and acceptsRationing(member)
   end
   taken[KEYS[lock]] = nth
   return ranges[nth]

@@ -15,13 +15,13 @@ export const RATIONING_LEAD_US = { min: 250, max: 60_000_000 };
 /**
  * `count(reserved, member)`: a number above all that were given out, and at least the last even µs of the server's
  * clock, so that it grows even after the counter was lost. It also reserves that many numbers after it, unless they are
- * rationed; then it returns true as well. See `RationingStore`. That takes at most two numbers, and no acquisition is as
- * quick as 2 µs. A value that isn't a counter is put back as it was.
+ * rationed; see `RationingStore`. A rationed token takes at most two numbers, and no acquisition is as quick as 2 µs.
+ * A value that isn't a counter is put back as it was.
  */
 export const COUNT = lua`${CLOCK}
 local function acceptsRationing(member) return string.find(member, '${BEFORE_NUMBER}${RATIONED}%d') end
 local function count(reserved, member)
-  local number, isRationed = now - now % 2, false
+  local number = now - now % 2
   local stored = redis.call('SET', KEYS[fence], text(number + reserved), 'KEEPTTL', 'GET')
   local highest = tonumber(stored or 0)
   if highest and highest < number then return text(number) end
@@ -31,11 +31,11 @@ local function count(reserved, member)
   end
   number = highest + 1
   if acceptsRationing(member) then
-    isRationed = number > now + ${RATIONING_LEAD_US.min} and number < now + ${RATIONING_LEAD_US.max}
+    local isRationed = number > now + ${RATIONING_LEAD_US.min} and number < now + ${RATIONING_LEAD_US.max}
     if isRationed then reserved = 0 end
     if (number % 2 == 1) ~= isRationed then number = number + 1 end
   end
   redis.call('SET', KEYS[fence], text(number + reserved), 'KEEPTTL')
-  return text(number), isRationed
+  return text(number)
 end
 `;
