@@ -148,9 +148,13 @@ export const handOver: Scenario = async (stage) => {
   for (let round = 0; round < 5; round++) {
     await stage.enter('first', one.client.acquire(KEY, LONG));
     const waiting = one.client.acquire(KEY, LONG);
+    // Two hand-overs, because the next even token would be above a single one by chance.
+    const last = one.client.acquire(KEY, LONG);
     await stage.leaveAndRelease('first');
     await stage.enter('second', waiting);
     await stage.leaveAndRelease('second');
+    await stage.enter('third', last);
+    await stage.leaveAndRelease('third');
     await stage.enter('other', other.client.acquire(KEY, LONG));
     await stage.leaveAndRelease('other');
   }
