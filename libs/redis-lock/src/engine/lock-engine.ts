@@ -2,6 +2,7 @@ import { elapsedSince, now } from '../shared/clock.js';
 import { Deadlines } from '../shared/deadlines.js';
 import { isLockError, LockShutdownError, type LockError } from '../shared/lock.errors.js';
 import { GRANT_LEASE_MS, type LockStore } from '../store/lock-store.js';
+import { memberSeparator } from '../store/token-ranges.js';
 import { answersInTime } from './common/in-time.js';
 import { processName } from './common/process-name.js';
 import { EngineHealth } from './engine-health.js';
@@ -25,7 +26,6 @@ import type { ContenderParts } from './waiting/contender.js';
 import { Inbox } from './waiting/inbox.js';
 import { KeyQueues } from './waiting/key-queues.js';
 import { LockRequest } from './waiting/request.js';
-import { LoneCallers } from './lone-callers.js';
 import { LastingProblems } from './lasting-problems.js';
 import { time } from '../shared/time.js';
 import { Shutdown } from './shutdown.js';
@@ -45,7 +45,6 @@ export class LockEngine {
   readonly monitor: Monitor;
   private readonly keeper: HoldKeeper;
   private readonly reentry: Reentry;
-  private readonly lone: LoneCallers;
   private readonly requests: Requests;
   readonly shutdown: Shutdown;
   readonly background = new BackgroundReleases();
@@ -63,15 +62,11 @@ export class LockEngine {
     const inbox = new Inbox(
       store,
       this.instance,
-      (grant) => {
-        // Its answer may be on its way still.
-        const lone = this.queues.loneAt(grant.key);
-        if (lone?.attempt.member.name === grant.member && !lone.lease) lone.inQueue.granted(grant.token);
-        else releases.inBackground({ ...grant, minHoldMs: 0, leaseMs: GRANT_LEASE_MS });
-      },
+      (grant) => releases.inBackground({ ...grant, minHoldMs: 0, leaseMs: GRANT_LEASE_MS }),
       (notice) => this.keeper.takenAway(notice),
     );
-    const newMember = (): string => `${this.instance}#${++this.members}`;
+    const memberPrefix = this.instance + memberSeparator(store);
+    const newMember = (): string => `${memberPrefix}${++this.members}`;
     this.parts = { store, settings, deadlines, inTime, releases, inbox, newMember };
     this.queues = new KeyQueues(this.parts, settings.enabled);
     this.lasting = new LastingProblems(warnings);
@@ -81,12 +76,10 @@ export class LockEngine {
     this.keeper = new HoldKeeper({ ...this.parts, events, warnings, monitor: this.monitor, openInbox, standby });
     this.reentry = new Reentry(this.keeper);
     const { queues, keeper, monitor, background } = this;
-    const inside = { waiting: this.parts, queues, keeper, monitor };
     const refused = (asked: Asked, error: LockError, waitedMs: number): unknown => this.refused(asked, error, waitedMs);
     this.poolWaiters = new PoolWaiters(warnings);
-    this.requests = new Requests({ ...inside, refused, poolWaiters: this.poolWaiters });
-    this.lone = new LoneCallers({ ...inside, enqueue: (lone) => this.requests.enqueueLone(lone) });
-    this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests, lone: this.lone });
+    this.requests = new Requests({ queues, keeper, monitor, refused, poolWaiters: this.poolWaiters });
+    this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests });
   }
 
   /** Whether a shutdown has begun. Locks may still be granted. */
@@ -127,8 +120,7 @@ export class LockEngine {
     const isNested = isInsideLockOf(this.keeper);
     const never = this.refusalBeforeQueueing(key, settings, isNested);
     if (never) return Promise.reject(quiet ? never : this.refused({ key, settings }, never, 0));
-    const isAlone = !isNested && !quiet && presumedTransactions().length === 0;
-    const handle = (isAlone && this.lone.acquire(key, settings)) || this.request(key, settings, isNested, quiet);
+    const handle = this.request(key, settings, isNested, quiet);
     this.startStandby(settings);
     return handle;
   }
@@ -156,7 +148,7 @@ export class LockEngine {
     const { key, settings, quiet } = request;
     const transactions = presumedTransactions();
     this.poolWaiters.add(request, transactions);
-    if (settings.reentrant) for (const { waiters } of transactions) waiters.add(request);
+    if (settings.reentrant) for (const { waiters } of transactions) waiters.add(key.text, request);
     try {
       const handle = await acquiring;
       Enlistment.of(handle.scope).enter(settings);
@@ -164,8 +156,8 @@ export class LockEngine {
     } catch (error) {
       if (!request.isRestarted) throw error;
     } finally {
-      this.poolWaiters.delete(request);
-      for (const { waiters } of transactions) waiters.delete(request);
+      this.poolWaiters.delete(request, transactions);
+      for (const { waiters } of transactions) waiters.delete(key.text, request);
     }
     const waitMs = settings.waitMs && Math.max(1, request.remainingMs);
     return this.acquire(key, { firstAsked: request.started, ...settings, waitMs }, quiet);

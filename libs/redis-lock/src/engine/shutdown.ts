@@ -3,15 +3,15 @@ import { time } from '../shared/time.js';
 import type { Releases } from './common/releases.js';
 import type { ClientSettings } from './common/settings.js';
 import type { BackgroundReleases } from './holding/background-releases.js';
+import { Hold } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
-import type { LoneCallers } from './lone-callers.js';
 import type { Requests } from './requests.js';
+import type { LockRequest } from './waiting/request.js';
 
 interface Parts {
   readonly settings: ClientSettings;
   readonly keeper: HoldKeeper;
   readonly requests: Requests;
-  readonly lone: LoneCallers;
   readonly releases: Releases;
   readonly background: BackgroundReleases;
 }
@@ -45,29 +45,27 @@ export class Shutdown {
    * endless waits and end its loops. So this skips the first two, and leaves half of the time for later.
    */
   async waitForCallers(cutoff: Moment, { early = false } = {}): Promise<void> {
-    const { keeper, requests, lone } = this.parts;
-    lone.allJoin();
+    const { keeper, requests } = this.parts;
     const handles = [...keeper.holds].filter(({ isCall }) => !isCall);
     const endless = [...requests].filter(({ settings }) => settings.waitMs === Infinity);
     const skipped = new Set<object>(early ? [...handles, ...endless] : []);
+    const isAwaited = (caller: LockRequest | Hold): boolean =>
+      (caller.settings.firstAsked ?? caller.started).monotonic <= cutoff.monotonic && !skipped.has(caller);
+    let awaited: (LockRequest | Hold)[] = [];
     const isDone = (): boolean => {
-      for (const callers of [requests, keeper.holds]) {
-        for (const each of callers) {
-          if ((each.settings.firstAsked ?? each.started).monotonic <= cutoff.monotonic && !skipped.has(each))
-            return false;
-        }
-      }
-      return true;
+      while (awaited.length > 0 && hasEnded(awaited.at(-1) as LockRequest | Hold)) awaited.pop();
+      // Looking at all callers each time one ends would be quadratic. Those that waited may be holders by now.
+      if (awaited.length === 0) awaited = [...requests, ...keeper.holds].filter(isAwaited);
+      return awaited.length === 0;
     };
     await this.until(isDone, early ? this.budgetMs / 2 : this.budgetMs);
   }
 
   /** See LockClient.drain. */
   async drain(): Promise<void> {
-    const { keeper, requests, lone, releases, background } = this.parts;
+    const { keeper, requests, releases, background } = this.parts;
     this.state = 'draining';
     time.clearTimeout(this.sweeper);
-    lone.allJoin();
     requests.reject(({ around }) => around === undefined);
     await this.until(() => keeper.holds.size === 0);
     this.state = 'closed';
@@ -105,4 +103,8 @@ export class Shutdown {
     });
     this.budgetMs = Math.max(0, budgetMs - elapsedSince(started));
   }
+}
+
+function hasEnded(caller: LockRequest | Hold): boolean {
+  return (caller instanceof Hold ? caller.link : caller.registration)?.value === undefined;
 }

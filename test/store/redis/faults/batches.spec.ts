@@ -58,6 +58,23 @@ describeWithRedisServer('Batches', () => {
     expect(await log.batches()).toEqual([5]);
   });
 
+  test.each([
+    [8, [8]],
+    [24, [12, 12]],
+  ])('the %d calls that follow from one reply go out as %j', async (count, batches) => {
+    const { store } = fixture;
+    await store.inspect('other');
+    const log = await fixture.commandLog();
+    // Without an immediate, the acquisitions wait for this reply, so that their own is the only one to arrive.
+    const immediate = jest.spyOn(globalThis, 'setImmediate').mockReturnValue(undefined as never);
+    const first = store.inspect('other');
+    const released = keysOf(count).map(async (key) => fixture.release(await fixture.acquire('m#1', { key }), { key }));
+    immediate.mockRestore();
+    await first;
+    expect(await Promise.all(released)).toEqual(Array(count).fill('released'));
+    expect(await log.batches()).toEqual([count, ...batches]);
+  });
+
   test('fake timers hold no batch back', async () => {
     const { store } = fixture;
     await store.inspect('other');

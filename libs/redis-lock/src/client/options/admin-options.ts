@@ -6,7 +6,7 @@ import { refuse, refuseUnknown } from '../../shared/refuse.js';
 /** Options for listing locks. */
 export interface ListOptions {
   /**
-   * What the key must look like: `*` stands for any text, `?` for one character.
+   * What the key must look like: `*` stands for any text, `?` for one character. At most 2,048 characters.
    * @default '*'
    */
   match?: string;
@@ -33,11 +33,17 @@ export interface ForceReleaseOptions {
 /** The most locks on a page. */
 const MOST_LISTED = 1_000;
 
+/** Twice the longest key. Matching costs up to the product of both lengths, for each key. */
+const MAX_PATTERN_LENGTH = 2_048;
+
 /** @throws LockArgumentError */
 export function resolveListOptions(options: ListOptions): { match: string; limit: number; cursor: string | undefined } {
   refuseUnknown(options, ['match', 'limit', 'cursor'], 'list');
   const { match = '*', limit = 100, cursor } = options;
   if (typeof match !== 'string' || match === '') refuseListed('match', match, "a pattern such as 'order:*'");
+  if (match.length > MAX_PATTERN_LENGTH) {
+    refuseListed('match', `${match.slice(0, 40)}…`, `at most ${MAX_PATTERN_LENGTH} characters long`);
+  }
   if (!Number.isInteger(limit) || limit < 1 || limit > MOST_LISTED) {
     refuseListed('limit', limit, `a whole number from 1 to ${MOST_LISTED}`);
   }

@@ -8,8 +8,10 @@ import type { ReleaseOutcome } from '../common/lock-handle.js';
 import type { QueuedSuccessor } from '../common/releases.js';
 import type { HoldReport } from '../observing/reports.js';
 import type { LockSettings } from '../common/settings.js';
+import type { HeapEntry } from './min-heap.js';
 import type { StandIn } from './standby.js';
 import { GRANT_CONFIRM_MS, type AcquiredReply, type ReplicaDemand, type Share } from '../../store/lock-store.js';
+import { reservedAfter } from '../../store/token-ranges.js';
 
 // This file is longer than the others: a hold and its lease know each other.
 
@@ -34,7 +36,8 @@ export interface Successors {
 }
 
 /** What the watchdog knows about a lease. Moments are in ms of the monotonic clock. */
-export interface Watch {
+export interface Watch extends HeapEntry {
+  readonly lease: Lease;
   readonly link: Link<Lease>;
   renewAt: number;
   /** When the renewal that is under way or is being retried was due. */
@@ -115,10 +118,10 @@ export class Lease {
     return this.passed;
   }
 
-  /** The fencing token of the next holder that gets it in this process. */
+  /** The fencing token of the next holder in this process. Readers share one if no numbers are reserved. */
   nextToken(): number {
     this.passed++;
-    return this.token + this.passed;
+    return this.token + Math.min(this.passed, reservedAfter(this));
   }
 
   /** The same lease for one more holder, who renews it separately. */

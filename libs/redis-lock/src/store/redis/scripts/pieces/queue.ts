@@ -40,19 +40,19 @@ export const ENQUEUE = lua`${CLOCK}${COUNT}
 local function enqueue(member, mark, arrival)
   local known = redis.call('ZSCORE', KEYS[queue], member .. mark)
   local moved = not known and redis.call('ZREM', KEYS[queue], mark == '' and member .. '${UNSEEN}' or member) == 1
-  local place = known or (arrival ~= '0' and arrival) or count(0)
+  local place = known or (arrival ~= '0' and arrival) or count(0, member)
   if not known then redis.call('ZADD', KEYS[queue], place, member .. mark) end
   redis.call('PEXPIRE', KEYS[queue], ${QUEUE_MS})
   return text(tonumber(place)), (arrival ~= '0' and not known and not moved) and 1 or 0
 end
 `;
 
-/** `dropClient(member)`: removes everything that the member's client has in the queue. */
-export const DROP_CLIENT = lua`${CLIENT_OF}
-local function dropClient(member)
-  local dead = clientOf(member) .. '${BEFORE_NUMBER}'
+/** `dropClients(dead)`: removes everything that these clients have in the queue. Their names are the table's keys. */
+export const DROP_CLIENTS = lua`${CLIENT_OF}
+local function dropClients(dead)
   for _, waiting in ipairs(redis.call('ZRANGE', KEYS[queue], 0, -1)) do
-    if string.sub(waiting, 1, #dead) == dead then redis.call('ZREM', KEYS[queue], waiting) end
+    local client = clientOf(waiting)
+    if dead[client] and client ~= waiting then redis.call('ZREM', KEYS[queue], waiting) end
   end
 end
 `;
