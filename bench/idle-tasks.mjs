@@ -28,7 +28,7 @@ async function measure(name, phase) {
 /** Waits until every task has a record, and the node has had time to see that. */
 async function startUp() {
   for (let round = 0; round < 30; round++) {
-    const { length } = await redis.keys('*:answer');
+    const { length } = await redis.keys('*{scheduler:*:answer');
     await sleep(QUIET_S * 1_000);
     if (length === TASKS) return;
   }

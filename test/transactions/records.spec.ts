@@ -1,7 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { Controller, Injectable, Post, Req, UseInterceptors, type NestInterceptor } from '@nestjs/common';
 import { APP_INTERCEPTOR } from '@nestjs/core';
-import { Cron, ScheduleModule } from '@nestjs/schedule';
+import { Cron, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
+import { CronTime } from 'cron';
 import { CronLocked, currentTask, holdLocks, holdLocksUntilCommit, IdempotentHandler } from 'nestjs-redis-lock';
 import { defer, lastValueFrom, retry } from 'rxjs';
 import { DataSource, type EntityManager } from 'typeorm';
@@ -291,7 +292,7 @@ describeWithRedis('What is recorded as done', () => {
 
         @Injectable()
         class Billing {
-          @Cron(new Date(Date.now() + 2_500))
+          @Cron('0 0 29 2 1', { name: 'billing' })
           @Transactional
           @CronLocked('billing', { attempts: 3, catchUp: '1h' })
           async bill(manager?: EntityManager): Promise<void> {
@@ -300,7 +301,9 @@ describeWithRedis('What is recorded as done', () => {
           }
         }
         const providers = [Billing, { provide: DataSource, useValue: source }];
-        await fixture.module({ imports: [ScheduleModule.forRoot()], providers });
+        const app = await fixture.module({ imports: [ScheduleModule.forRoot()], providers });
+        const job = app.get(SchedulerRegistry).getCronJob('billing');
+        job.setTime(new CronTime(new Date(Date.now() + 1_500)));
         await waitFor(() => ended > rollbacks, { timeoutMs: 40_000 });
         return attempts;
       }

@@ -136,13 +136,10 @@ describeWithRedis('Warnings in a Nest application', () => {
     ['DURATION_TOO_SHORT', ShortLeader],
     ['MIN_HOLD_TOO_LONG', LongInterval],
   ])('%s is logged at startup, or fails it: %p', async (warning, provider) => {
-    await fixture.module({ imports: [ScheduleModule.forRoot()], providers: [provider] });
+    const scheduler = ScheduleModule.forRoot({ cronJobs: false, intervals: false });
+    await fixture.module({ imports: [scheduler], providers: [provider] });
     expect(fixture.logs.of('warn')).toEqual([expect.stringContaining(`[${warning}] `)]);
-    const imports = [
-      ScheduleModule.forRoot(),
-      fixture.lockModule(lock),
-      fixture.lockModule({ name: 'other' } as never),
-    ];
+    const imports = [scheduler, fixture.lockModule(lock), fixture.lockModule({ name: 'other' } as never)];
     expect(await failedStartup({ imports, providers: [provider] })).toMatchObject({ warning });
   });
 
