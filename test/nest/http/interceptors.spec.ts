@@ -12,8 +12,8 @@ import {
 import { APP_INTERCEPTOR, ApplicationConfig, type ExternalContextCreator } from '@nestjs/core';
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
 import { LockBusyError, RedisLockModule } from 'nestjs-redis-lock';
-import { concat, map, of, tap, timer, type Observable } from 'rxjs';
-import { runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
+import { concat, lastValueFrom, map, of, tap, timer, type Observable } from 'rxjs';
+import { InlineInterceptor, runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
@@ -59,6 +59,27 @@ class Routes {
   events(): Observable<{ data: string }> {
     return concat(of({ data: 'first' }), timer(0).pipe(map(refuse)));
   }
+
+  @Sse('event')
+  event(): { data: string } {
+    return { data: 'only' };
+  }
+
+  @Sse('late')
+  async late(): Promise<void> {
+    await lastValueFrom(timer(50));
+    refuse();
+  }
+}
+
+/** The source is a second copy beside the built package. */
+class OfAnotherCopy extends InlineInterceptor implements NestInterceptor {
+  intercept = (): never => {
+    throw new Error('Nest has called it, which would log DEPENDENCY_CHANGED.');
+  };
+  appliesTo = (): boolean => true;
+  mapValue = (value: unknown): string => `${String(value)}, mapped`;
+  mapError = (error: unknown): unknown => error;
 }
 
 describeWithRedis("The module's interceptor", () => {
@@ -96,6 +117,12 @@ describeWithRedis("The module's interceptor", () => {
       expect(changes()).toEqual([]);
     });
 
+    test("sends an event stream's plain result, and its late error, as events", async () => {
+      const server = await fixture.server({ platform, controllers: [Routes] });
+      expect(await server.get('/event')).toMatchObject({ status: 200, text: expect.stringContaining('data: only') });
+      expect(await server.get('/late')).toMatchObject({ status: 200, text: expect.stringContaining('System busy') });
+    });
+
     test('builds no chain for a route that has no other interceptor', async () => {
       const server = await fixture.server({ platform, controllers: [Routes] });
       const chains = jest.spyOn(InterceptorsConsumer.prototype, 'createContext');
@@ -104,6 +131,12 @@ describeWithRedis("The module's interceptor", () => {
       expect((await server.get('/rejects')).status).toBe(429);
       expect(chains).not.toHaveBeenCalled();
     });
+  });
+
+  test('runs inline beside that of another copy of the library', async () => {
+    const providers = [{ provide: APP_INTERCEPTOR, useValue: new OfAnotherCopy() }];
+    const server = await fixture.server({ controllers: [Routes], providers });
+    expect([(await server.get('/plain')).text, changes()]).toEqual(['plain, mapped', []]);
   });
 
   test('gives the same responses, and warns once, if Nest calls it like any other', async () => {

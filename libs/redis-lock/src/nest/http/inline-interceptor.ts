@@ -2,6 +2,7 @@
 // one. That costs a simple route a third more CPU time. No public API can see a handler's errors before the
 // application's interceptors and filters do, so this file wraps the private method that builds the chain.
 import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
+import { SSE_METADATA } from '@nestjs/common/constants.js';
 import type { ExternalContextCreator } from '@nestjs/core';
 import { catchError, from, isObservable, lastValueFrom, map, throwError, type Observable } from 'rxjs';
 
@@ -25,11 +26,16 @@ interface Consumer {
   ) => Promise<unknown>;
 }
 
+/** Shared by all copies of the library in a process, because one copy's patch may meet the other's interceptor. */
+const INLINE = Symbol.for('nestjs-redis-lock.inline-interceptor');
+
 /**
  * An interceptor that only maps the values and errors that come back. It keeps its place among the other interceptors,
  * but needs no link in their chain, and no chain if it's the only one.
  */
 export abstract class InlineInterceptor {
+  readonly [INLINE] = true;
+
   /** Whether it maps anything for this type of handler. */
   abstract appliesTo(type: string | undefined): boolean;
   abstract mapValue(value: unknown, call: Call): unknown;
@@ -46,8 +52,9 @@ export abstract class InlineInterceptor {
     if (!this.appliesTo(call.type)) return result;
     return result.then(
       (value) => (isObservable(value) ? this.mapEmitted(from(value), call) : this.mapValue(value, call)),
-      // As a chain reports it. For an `@Sse` route, Nest 10 sends that as an event, but not a rejection.
-      (error: unknown) => throwError(() => this.mapError(error, call)),
+      (error: unknown) => {
+        throw this.mapError(error, call);
+      },
     );
   }
 
@@ -58,6 +65,8 @@ export abstract class InlineInterceptor {
     );
   }
 }
+
+const PASS_THROUGH: NestInterceptor = { intercept: (_, next) => next.handle() };
 
 const patches = new WeakMap<object, Promise<void>>();
 
@@ -81,15 +90,22 @@ async function patchIfKnown(prototype: Consumer, consumer: Consumer): Promise<vo
     const at = interceptors.findIndex(isInline);
     if (at === -1) return intercept.call(this, interceptors, args, ...rest);
     const inline = interceptors[at] as unknown as InlineInterceptor;
-    const outer = interceptors[at - 1];
-    const others = outer ? interceptors.toSpliced(at - 1, 2, joined(outer, inline)) : interceptors.slice(1);
+    // An event stream keeps its chain: behind one, it opens while the handler runs, and a plain result is an event.
+    const outer = interceptors[at - 1] ?? (sendsEvents(rest[1]) ? PASS_THROUGH : undefined);
+    const others = interceptors.slice(at + 1);
+    if (outer) others.unshift(...interceptors.slice(0, Math.max(0, at - 1)), joined(outer, inline));
     const result = interceptInline.call(this, others, args, ...rest);
     return outer ? result : inline.mapResult(result, { type: rest[3], args });
   };
 }
 
 function isInline(interceptor: object): boolean {
-  return interceptor instanceof InlineInterceptor;
+  return (interceptor as Partial<InlineInterceptor>)[INLINE] === true;
+}
+
+/** Whether a handler has `@Sse()`. */
+export function sendsEvents(handler: object): boolean {
+  return Reflect.getMetadata(SSE_METADATA, handler) === true;
 }
 
 /** One link that does the work of two. */
