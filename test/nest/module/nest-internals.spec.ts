@@ -1,8 +1,17 @@
 import { expect, jest, test } from '@jest/globals';
+import { PATH_METADATA, ROUTE_ARGS_METADATA, SSE_METADATA } from '@nestjs/common/constants.js';
 import { BaseExceptionFilter, ModulesContainer } from '@nestjs/core';
 import { checkNestInternals } from '../../../libs/redis-lock/src/nest/module/nest-internals.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
+
+function hideMetadata(hidden: string): void {
+  const { getMetadata } = Reflect;
+  const metadata = jest
+    .spyOn(Reflect, 'getMetadata')
+    .mockImplementation((key, ...rest): unknown => (key === hidden ? undefined : getMetadata(key, ...rest)));
+  queueMicrotask(() => metadata.mockRestore());
+}
 
 describeWithRedis('The check of undocumented members of Nest', () => {
   const fixture = NestFixture.use();
@@ -29,13 +38,9 @@ describeWithRedis('The check of undocumented members of Nest', () => {
       (modules) =>
         modules.forEach(({ providers }) => providers.forEach((each) => Object.assign(each, { settlementSignal: {} }))),
     ],
-    [
-      'metadata for @Res() and @Next()',
-      () => {
-        const metadata = jest.spyOn(Reflect, 'getMetadata').mockReturnValue(undefined);
-        queueMicrotask(() => metadata.mockRestore());
-      },
-    ],
+    ['metadata for @Res() and @Next()', () => hideMetadata(ROUTE_ARGS_METADATA)],
+    ['metadata for @Sse() and paths', () => hideMetadata(SSE_METADATA)],
+    ['metadata for @Sse() and paths', () => hideMetadata(PATH_METADATA)],
   ])('warns without %s', async (member, remove) => {
     const app = await fixture.module({});
     const [modules, locks] = [app.get(ModulesContainer), locksOf(app)];

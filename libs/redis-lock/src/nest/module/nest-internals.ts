@@ -1,8 +1,10 @@
-import { Next, Res } from '@nestjs/common';
+import { Next, Res, Sse } from '@nestjs/common';
+import { PATH_METADATA } from '@nestjs/common/constants.js';
 import type { ModulesContainer } from '@nestjs/core';
 import { isKeyHiddenFromClients } from '../../compat/status-code.js';
 import { warnOfChangedDependency, type ReliedOn } from '../../shared/changed-dependency.js';
 import { writesItself } from '../handlers/locked-handler.interceptor.js';
+import { sendsEvents } from '../http/inline-interceptor.js';
 import type { LockService } from '../service/lock.service.js';
 import { isMock } from '../service/mocked-service.js';
 import { canWatchEarly } from './data-sources.js';
@@ -38,6 +40,12 @@ const INTERNALS: readonly Internal[] = [
     consequence: '@LockedHandler and @IdempotentHandler cannot tell whether a handler writes its own response',
     fits: recognizesOwnResponses,
   },
+  {
+    dependency: '@nestjs/common',
+    member: 'metadata for @Sse() and paths',
+    consequence: "an event stream may report errors differently, and a route's foreign placeholders get no warning",
+    fits: recognizesRoutes,
+  },
 ];
 
 /** Warns of each undocumented member that the installed version of Nest lacks. */
@@ -55,4 +63,10 @@ function recognizesOwnResponses(): boolean {
     return writesItself(Probe, 'handle');
   };
   return writesWith(Res()) && writesWith(Next()) && !writesWith(Res({ passthrough: true }));
+}
+
+function recognizesRoutes(): boolean {
+  const handler = (): void => undefined;
+  Sse('probe')({}, 'handle', { value: handler });
+  return sendsEvents(handler) && Reflect.getMetadata(PATH_METADATA, handler) === 'probe';
 }

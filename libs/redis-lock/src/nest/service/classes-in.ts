@@ -1,5 +1,5 @@
 import type { Type } from '@nestjs/common';
-import type { ModulesContainer } from '@nestjs/core';
+import { DiscoveryService, type ModulesContainer } from '@nestjs/core';
 import type { InstanceWrapper } from '@nestjs/core/injector/instance-wrapper.js';
 
 /** The classes of all providers and controllers, without duplicates. */
@@ -9,12 +9,10 @@ export function classesIn(modules: ModulesContainer): Set<Type> {
 
 /** All providers and controllers, each with its class. */
 export function* providersIn(modules: ModulesContainer): Generator<[Type, InstanceWrapper]> {
-  for (const { providers, controllers } of modules.values()) {
-    for (const wrapper of [...providers.values(), ...controllers.values()]) {
-      const { metatype, instance, isFactory } = wrapper;
-      const type = isClass(metatype) && !isFactory ? metatype : (instance as object | undefined)?.constructor;
-      if (isClass(type)) yield [type, wrapper];
-    }
+  const discovery = new DiscoveryService(modules);
+  for (const wrapper of [...discovery.getProviders(), ...discovery.getControllers()]) {
+    const type = [(wrapper.instance as object | undefined)?.constructor, wrapper.metatype].find(isClass);
+    if (type) yield [type, wrapper];
   }
 }
 
