@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions, PeerCertificate } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { Cluster } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
 import { clusterTls } from '../../../../libs/redis-lock/src/store/redis/ioredis/cluster-tls.js';
 import { freePort } from '../../../../scripts/lib/servers.mjs';
 import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
@@ -67,6 +67,12 @@ describe('The certificate of a node in a Cluster that was given as shop.example'
   ])('at %s, for %s: accepted is %s', (host, subjectaltname, isAccepted) => {
     const check = clusterTls({}, ['shop.example', '10.0.0.2'])?.checkServerIdentity;
     expect(check?.(host, { subject: {}, subjectaltname } as PeerCertificate) === undefined).toBe(isAccepted);
+  });
+
+  test("is checked against the issuers of ioredis's profile", () => {
+    const issuers = (tls: unknown): unknown => new Redis({ tls: tls as never, lazyConnect: true }).options.tls?.ca;
+    expect(issuers('RedisCloudFixed')).toContain('BEGIN CERTIFICATE');
+    expect(issuers(clusterTls('RedisCloudFixed', ['shop.example']))).toBe(issuers('RedisCloudFixed'));
   });
 
   test.each<ConnectionOptions>([{ servername: 'own.example' }, { checkServerIdentity: () => undefined }])(

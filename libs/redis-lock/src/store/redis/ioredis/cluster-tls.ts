@@ -7,9 +7,11 @@ import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
  * one of the given hosts instead. Options that already say how to identify a server stay as they are.
  */
 export function clusterTls(
-  tls: ConnectionOptions | undefined,
+  given: ConnectionOptions | string | undefined,
   hosts: readonly string[],
 ): ConnectionOptions | undefined {
+  // A string names one of ioredis's profiles.
+  const tls = typeof given === 'string' ? ({ profile: given } as ConnectionOptions) : given;
   if (!tls || tls.servername || tls.checkServerIdentity) return tls;
   const names = hosts.filter((host) => !isIP(host));
   return {
