@@ -12,11 +12,15 @@ return type(reply) == 'table' and reply.err or ''
 /**
  * Why a server is too old for the scripts, or undefined if it isn't. The version in INFO only raises the question:
  * Kvrocks, for one, calls itself Redis 4.0.0 and runs them all.
+ * @throws the error that prevented a reply, such as a timeout, which says nothing about the server's age
  */
 export async function whyTooOld(info: string, { prefix, slot, call }: Probed): Promise<string | undefined> {
   const version = olderVersionIn(info);
   if (version === undefined) return undefined;
-  const error = await call('eval', TRIAL, 1, scratchKey(prefix, tagOf(slot ?? 0))).catch(String);
+  const error = await call('eval', TRIAL, 1, scratchKey(prefix, tagOf(slot ?? 0))).catch((failure: Error) => {
+    if (failure.name !== 'ReplyError') throw failure;
+    return failure.message;
+  });
   // A replica refuses the command before it reads the arguments.
   const mayRunScripts = error === '' || /READONLY/.test(String(error));
   return mayRunScripts ? undefined : `Redis ${version} is too old: 6.2 or later is needed`;
