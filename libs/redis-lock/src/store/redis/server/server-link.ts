@@ -27,8 +27,10 @@ const LOADING_MS = 100;
 /** Stop waiting for the connection a little early, so that a caller with the same time limit still hears the reason. */
 export const PATIENCE = 0.98;
 
-/** The part of the command timeout that a caller must have waited before a slow connection counts as a fault. */
-const OVERDUE = 0.5;
+/** Whether a slow connection counts as a fault. A healthy server needs a moment too, and so do credentials. */
+export function isOverdue(waitedMs: number, commandTimeoutMs: number): boolean {
+  return waitedMs >= commandTimeoutMs / 2;
+}
 
 export interface ServerLinkOptions extends Pick<ScriptAdapterOptions, 'prefix' | 'ownSlot'> {
   readonly source: RedisServerSource;
@@ -138,11 +140,11 @@ export class ServerLink {
   private readonly call: Probed['call'] = (command, ...args) =>
     this.inTime(this.redis.call(command, ...args), 2 * this.options.commandTimeoutMs);
 
-  /** A healthy server needs a moment too, so a short wait says nothing about it. */
   private notReady(name: string, waitedMs: number): LockUnavailableError {
     const { login, commandTimeoutMs } = this.options;
-    const isOverdue = waitedMs >= OVERDUE * commandTimeoutMs;
-    const reason = login?.whyNotYet ?? (isOverdue ? this.reachability.reason : this.outage.reason);
+    const reason = isOverdue(waitedMs, commandTimeoutMs)
+      ? (login?.whyNotYet ?? this.reachability.reason)
+      : this.outage.reason;
     return reason || this.generation > 0 ? notConnected(name, reason) : stillConnecting(name);
   }
 
