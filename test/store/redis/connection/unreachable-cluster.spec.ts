@@ -1,5 +1,6 @@
 import { expect, jest, test } from '@jest/globals';
 import { Cluster } from 'ioredis';
+import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/connection/cluster-connection.js';
 import { closeCluster, openCluster } from '../../../../libs/redis-lock/src/store/redis/ioredis/redis-options.js';
 import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
@@ -41,6 +42,27 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
     const { url } = await newNode();
     const says = said(/no slots are assigned yet; run redis-cli --cluster check/);
     expect(await reasonsOf(fixture, { cluster: [url] })).toEqual(says);
+  });
+
+  test('the time ends while the node of the key is still connecting → no blame', async () => {
+    const { url, port } = await newNode('--cluster-announce-ip', '127.0.0.1');
+    const slots = Array.from({ length: 16_384 }, (_, slot) => slot);
+    await fixture.userClient({ enableReadyCheck: false }, url).call('CLUSTER', ['ADDSLOTS', ...slots]);
+    const proxy = await fixture.proxy();
+    proxy.hold('answers');
+    const emit = jest.spyOn(Cluster.prototype, 'emit');
+    fixture.closeLater(() => emit.mockRestore());
+    const natMap = { [`127.0.0.1:${port}`]: { host: '127.0.0.1', port: proxy.port } };
+    const connection = new ClusterConnection({
+      source: { cluster: [url], options: { natMap } },
+      commandTimeoutMs: 10_000,
+      scripts: [],
+      warnings: { warn: () => undefined },
+    });
+    fixture.closeLater(async () => connection.close());
+    await waitFor(() => emit.mock.calls.some(([event]) => event === 'refresh'));
+    const ready = connection.untilReady('order', 0, 'order');
+    expect(await rejection(ready)).toMatchObject({ what: 'the connection to Redis is still being made' });
   });
 
   test('no node has the slot of the key', async () => {

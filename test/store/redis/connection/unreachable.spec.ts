@@ -126,6 +126,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
   test.each<[string, (port: number) => Partial<LockClientOptions>]>([
     ['one server', (port) => ({ connection: { port, host: '127.0.0.1' } })],
     ['a Cluster', (port) => ({ connection: clusterAt(port) })],
+    ['a Cluster with slow credentials', (port) => ({ connection: clusterAt(port), credentials: pending })],
     ['a server with slow credentials', (port) => ({ connection: { port, host: '127.0.0.1' }, credentials: pending })],
     ['a Sentinel', (port) => ({ connection: { sentinels: [{ host: '127.0.0.1', port }], name: 'locks' } })],
     ['Redlock', (port) => ({ connection: undefined, nodes: [1, 2, 3].map((db) => `redis://127.0.0.1:${port}/${db}`) })],

@@ -3,7 +3,7 @@ import type { Notices } from '../../../shared/warnings.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { Outage } from '../server/outage.js';
-import { PATIENCE, type ServerLinkOptions } from '../server/server-link.js';
+import { isOverdue, PATIENCE, type ServerLinkOptions } from '../server/server-link.js';
 import { closesUnanswered, silent } from '../errors/unanswered.js';
 import { scratchKey } from '../physical-key.js';
 import { redirectionOf, type Redirection } from './redirection.js';
@@ -99,7 +99,8 @@ export class ClusterConnection implements Servers {
       // Before measuring the time: this opens connections, and a caller that is late here never learns the reason.
       this.refresh();
       const left = PATIENCE * withinMs - (time.now() - since);
-      if (left <= 0) throw reason ?? this.unreachable(name);
+      if (left <= 0 && node && !reason) return node.untilReady(name, 0);
+      if (left <= 0) throw reason ?? this.unreachable(name, withinMs);
       // The slot may move to another node in the meantime, so don't wait long for this one.
       if (node)
         await node
@@ -227,12 +228,14 @@ export class ClusterConnection implements Servers {
     }
   }
 
-  private unreachable(name: string): LockUnavailableError {
+  private unreachable(name: string, waitedMs = Infinity): LockUnavailableError {
     if (this.closed)
       return new LockUnavailableError(name, 'the client was closed', { mayHaveRun: false, retryable: false });
     // The slots are known, but no node has this one.
     const unserved = this.slots.table.length > 0 ? new Error(`no node serves this key's slot; ${CHECK}`) : undefined;
-    return noNode(name, this.options.login?.whyNotYet ?? this.outage.reason ?? unserved);
+    const { login, commandTimeoutMs } = this.options;
+    const noLogin = isOverdue(waitedMs, commandTimeoutMs) ? login?.whyNotYet : undefined;
+    return noNode(name, noLogin ?? this.outage.reason ?? unserved);
   }
 
   /** ioredis reports that every node failed, but gives a reason only if a node answered. */
