@@ -99,6 +99,17 @@ describe('guard', () => {
     expect(codes()).toEqual(expected);
   });
 
+  test('logs a job that throws when it is read, instead of ending the process', async () => {
+    const job = {
+      get cronTime(): never {
+        throw new Error('not ready');
+      },
+    };
+    const guarded = nodes.client().guard('export', () => undefined, { job: () => job });
+    await nodes.until(-59_900);
+    expect([codes()[0], guarded]).toEqual(['TASK_FAILED', expect.any(Function)]);
+  });
+
   test('lets a task call itself', async () => {
     const page: (number: number) => Promise<unknown> = nodes
       .client()

@@ -91,6 +91,7 @@ export class TaskRunner {
       recovers: this.recovery !== undefined,
       findJob: source.job,
       check: async (view) => this.check(view),
+      failed: (error) => this.reporter.failed(error),
     });
   }
 

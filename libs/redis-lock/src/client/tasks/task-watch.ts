@@ -21,6 +21,8 @@ export interface Watched {
    * @param view undefined without a job that is started.
    */
   check(view: LocalView | undefined): Promise<boolean>;
+  /** The job couldn't be read. */
+  failed(error: unknown): void;
 }
 
 /**
@@ -57,7 +59,7 @@ export class TaskWatch {
     this.timer = undefined;
     await locks.tasks.turns.next();
     if (locks.engine.isShuttingDown) return;
-    if (!locks.tasks.isStarting) await this.look();
+    if (!locks.tasks.isStarting) await this.look().catch((error: unknown) => task.failed(error));
     // It has been told to hurry meanwhile.
     if (this.timer) return;
     const isSettled = this.dueAt > 0;
