@@ -127,8 +127,7 @@ export function planOf(seed, topology = topologyOf(seed)) {
     deaf: random() < 0.6 ? 0 : random() * 0.3,
     wrong: random() < 0.5 ? 0 : 1,
     // The replica that takes over would not know the newest tokens, and its clock doesn't make up for that.
-    // Reserved tokens are rationed at the smaller lead, but not at the larger.
-    aheadMs: random() < 0.8 || kinds.includes('failover') ? 0 : seed % 2 === 0 ? 10_000 : 100_000,
+    aheadMs: random() < 0.8 || kinds.includes('failover') ? 0 : 10_000,
     faults: faults.sort((one, other) => one.at - other.at),
   };
 }

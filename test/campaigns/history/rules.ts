@@ -72,10 +72,10 @@ export const RULES = {
     },
   },
   reservedTokens: {
-    rule: 'the tokens of hand-overs are reserved with the first one',
+    rule: 'a token is even only if the tokens of hand-overs are reserved with it',
     patch: {
-      find: 'if isRationed then reserved = 0 end',
-      put: 'reserved = 0',
+      find: '(number % 2 == 1) ~= isRationed',
+      put: 'number % 2 == 1',
     },
   },
 } satisfies Record<string, Rule>;

@@ -141,7 +141,7 @@ export const confirmedGrant: Scenario = async (stage) => {
   await stage.enter('next', next.client.tryAcquire(KEY, { ttl: LONG.ttl }));
 };
 
-/** Locks are handed over within a process while the counter is ahead of the clock, as after a failover. */
+/** Callers of one process follow each other while the counter is ahead of the clock, as after a failover. */
 export const handOver: Scenario = async (stage) => {
   const [one, other] = [await stage.actor(), await stage.actor()];
   await stage.redis.set(`${stage.prefix}:fence`, 8e15);

@@ -1,7 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { RESERVED_TOKENS, type AcquireCommand, type LockClient, type LockOptions } from 'nestjs-redis-lock';
 import { READER, WRITER } from '../../../libs/redis-lock/src/engine/common/shares.js';
-import { RATIONING_LEAD_US } from '../../../libs/redis-lock/src/store/redis/scripts/pieces/tokens.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 
@@ -16,9 +15,9 @@ describeWithRedisServer('Tokens while the counter is ahead of the clock', () => 
   const fixture = StoreFixture.use();
   const counter = async (): Promise<number> => Number(await fixture.redis.get(fixture.fence));
 
-  /** By default, so far ahead that numbers are rationed until the test ends. The counter is even. */
-  async function putAhead(us = 0.9 * RATIONING_LEAD_US.max): Promise<number> {
-    const ahead = Date.now() * 1_000 + us;
+  /** An hour, as clients of an earlier release can leave it under load. The counter is even. */
+  async function putAhead(): Promise<number> {
+    const ahead = (Date.now() + 60 * MINUTE) * 1_000;
     await fixture.redis.set(fixture.fence, ahead);
     return ahead;
   }
@@ -79,9 +78,17 @@ describeWithRedisServer('Tokens while the counter is ahead of the clock', () => 
     expect(await tokensOf(locks, 1, { mode: 'write' })).toEqual([ahead + 3]);
   });
 
-  test('after the clock was set far back, numbers are reserved as usual', async () => {
-    const ahead = await putAhead(2 * RATIONING_LEAD_US.max);
-    expect([await acquire('k', 'm#01'), await counter()]).toEqual([ahead + 2, ahead + 2 + RESERVED_TOKENS]);
+  test('at a small lead, tokens are even and numbers are reserved as usual', async () => {
+    const { store } = fixture;
+    await store.inspect('other');
+    // A batch reads the clock once, so its second token meets the lead that the first one left.
+    const [, first, , second] = await Promise.all([
+      store.inspect('other'),
+      acquire('k', 'm#01'),
+      store.release({ key: 'k', member: 'm#01', minHoldMs: 0 }),
+      acquire('k', 'm#02'),
+    ]);
+    expect([first % 2, second - first, (await counter()) - second]).toEqual([0, RESERVED_TOKENS + 2, RESERVED_TOKENS]);
   });
 
   test('one release that lets in a thousand readers leaves the counter at the clock', async () => {

@@ -6,11 +6,8 @@ import { FOREIGN } from './names.js';
 /** The highest number that is ever given out. It is exact in JavaScript, and so are the numbers reserved after it. */
 export const HIGHEST_TOKEN = 9_007_199_254_740_000;
 
-/**
- * Between these leads of the counter over the clock, in µs, reserved numbers are rationed. Load never causes the larger
- * one: the clock was set back, and hand-overs shouldn't stop until it has caught up.
- */
-export const RATIONING_LEAD_US = { min: 250, max: 60_000_000 };
+/** While the counter is further ahead of the clock than this, in µs, reserved numbers are rationed. */
+const RATIONING_LEAD_US = 250;
 
 /**
  * `count(reserved, member)`: a number above all that were given out, and at least the last even µs of the server's
@@ -31,7 +28,7 @@ local function count(reserved, member)
   end
   number = highest + 1
   if acceptsRationing(member) then
-    local isRationed = number > now + ${RATIONING_LEAD_US.min} and number < now + ${RATIONING_LEAD_US.max}
+    local isRationed = number > now + ${RATIONING_LEAD_US}
     if isRationed then reserved = 0 end
     if (number % 2 == 1) ~= isRationed then number = number + 1 end
   end
