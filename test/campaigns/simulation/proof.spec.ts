@@ -22,7 +22,7 @@ const proofs: Proof[] = [
   RULES.reservedTokens,
   {
     rule: 'a lock without reserved tokens is not handed over',
-    patch: { find: 'token % 2 === 1 && member.includes', put: 'false && member.includes' },
+    patch: { find: 'token % 2 === 1 && acceptsRationing', put: 'false && acceptsRationing' },
   },
   {
     rule: 'a batch takes only locks that are free',

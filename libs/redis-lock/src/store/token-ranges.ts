@@ -15,6 +15,11 @@ export function memberSeparator(store: LockStore & Partial<RationingStore>): str
   return store.rationsTokens ? BEFORE_NUMBER + RATIONED : BEFORE_NUMBER;
 }
 
+/** Whether a member's name says that it expects rationed tokens. */
+export function acceptsRationing(member: string): boolean {
+  return member.includes(BEFORE_NUMBER + RATIONED);
+}
+
 interface Issued {
   readonly member: string;
   readonly token: number;
@@ -23,6 +28,6 @@ interface Issued {
 
 /** How many numbers after a token belong to the member that got it. */
 export function reservedAfter({ member, token, share }: Issued): number {
-  if (token % 2 === 1 && member.includes(BEFORE_NUMBER + RATIONED)) return 0;
+  if (token % 2 === 1 && acceptsRationing(member)) return 0;
   return share ? RESERVED_SHARE_TOKENS : RESERVED_TOKENS;
 }

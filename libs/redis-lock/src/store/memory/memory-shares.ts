@@ -188,13 +188,13 @@ export class MemoryShares {
   }
 
   private own(key: string, member: string, { permits, limit }: Share, leaseMs: number): AcquiredReply {
-    const token = this.tokens.token(RESERVED_SHARE_TOKENS);
+    const token = this.tokens.token(RESERVED_SHARE_TOKENS, member);
     this.add(key, { member, token, permits, limit, expiresAt: leaseNow() + leaseMs, confirmed: true });
     return { status: 'acquired', token, remainingMs: leaseMs };
   }
 
   private grant(key: string, member: string, share: Share): void {
-    const token = this.tokens.token(RESERVED_SHARE_TOKENS);
+    const token = this.tokens.token(RESERVED_SHARE_TOKENS, member);
     const expiresAt = leaseNow() + GRANT_CONFIRM_MS;
     const { permits, limit } = share;
     this.add(key, { member, token, permits, limit, expiresAt, confirmed: false });

@@ -1,4 +1,8 @@
 import { time } from '../../shared/time.js';
+import { acceptsRationing } from '../token-ranges.js';
+
+/** While the counter is further ahead of the clock than this, in µs, reserved numbers are rationed. A restart takes longer. */
+const RATIONING_LEAD_US = 100_000;
 
 /** Counts arrival numbers and fencing tokens. They grow with every number, and with the clock. */
 export class MemoryTokens {
@@ -11,10 +15,12 @@ export class MemoryTokens {
     return this.highest;
   }
 
-  /** Returns a fencing token, and reserves that many numbers after it. */
-  token(reserved: number): number {
-    const token = this.number();
-    this.highest = token + reserved;
+  /** Returns a fencing token, and reserves that many numbers after it unless they are rationed; see `RationingStore`. */
+  token(reserved: number, member: string): number {
+    let token = this.number();
+    const isRationed = acceptsRationing(member) && token > time.wallNow() * 1000 + RATIONING_LEAD_US;
+    if (acceptsRationing(member) && (token % 2 === 1) !== isRationed) token++;
+    this.highest = isRationed ? token : token + reserved;
     return token;
   }
 }

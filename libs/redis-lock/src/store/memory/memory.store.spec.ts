@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { createLockClient } from '../../create-lock-client.js';
 import { GRANT_CONFIRM_MS, POLL_CAP_MS, type Grant, type GrantInbox } from '../lock-store.js';
 import { MemoryLockStore } from './memory.store.js';
 
@@ -39,6 +40,34 @@ describe('MemoryLockStore', () => {
     expect(await acquire('passing')).toMatchObject({ queued: 1 });
     jest.advanceTimersByTime(1);
     expect(await store.inspect(key)).toMatchObject({ holder: 'holder', queued: 0 });
+  });
+
+  test.each([undefined, { permits: 1, limit: 5 }])(
+    'tokens stay near the clock at any rate (share: %j)',
+    async (share) => {
+      let token = 0;
+      for (let n = 1; n <= 10_000; n++) {
+        const member = `one#0${n}`;
+        const before = token;
+        ({ token } = await store.acquire({ key, member, share, leaseMs: 60_000, withinMs: 1_000 }));
+        if (token <= before) throw new Error(`${token} after ${before}`);
+        await store.release({ key, member, share, minHoldMs: 0 });
+      }
+      expect(token % 2).toBe(1);
+      expect(token / 1_000 - Date.now()).toBeLessThan(120);
+      jest.advanceTimersByTime(120);
+      expect(await acquire('one#010001')).toMatchObject({ token: Date.now() * 1_000 });
+    },
+  );
+
+  test('a client hands nothing over under a rationed token', async () => {
+    const locks = createLockClient({ store });
+    await locks.run('other', () => undefined);
+    jest.setSystemTime(Date.now() - 1_000);
+    const tokens = await Promise.all([1, 2, 3].map(async () => locks.run(key, (lock) => lock.fencingToken)));
+    expect(tokens.map((token) => token % 2)).toEqual([1, 1, 1]);
+    expect(new Set(tokens).size).toBe(3);
+    await locks.close();
   });
 
   test('nothing is left when a key is free and nobody waits', async () => {

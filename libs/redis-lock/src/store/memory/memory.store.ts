@@ -46,6 +46,8 @@ type Acquirer = Pick<AcquireCommand, 'member' | 'leaseMs'>;
  * runs on a single node. To make several clients exclude each other, pass them the same MemoryLockStore.
  */
 export class MemoryLockStore implements LockStore {
+  /** @internal */
+  readonly rationsTokens = true;
   private readonly queues = new MemoryQueues();
   private readonly inboxes = new MemoryInboxes();
   private readonly holds = new MemoryHolds((key, member) => {
@@ -219,7 +221,7 @@ export class MemoryLockStore implements LockStore {
       if (member === caller) return undefined;
       if (!this.inboxes.reaches(head)) continue;
       const now = leaseNow();
-      const token = this.tokens.token(RESERVED_TOKENS);
+      const token = this.tokens.token(RESERVED_TOKENS, member);
       const grant = { member, token, expiresAt: now + GRANT_LEASE_MS, voidAt: now + GRANT_CONFIRM_MS };
       this.holds.put(key, grant);
       this.inboxes.tell({ key, member, token });
@@ -229,7 +231,7 @@ export class MemoryLockStore implements LockStore {
   }
 
   private own(key: string, { member, leaseMs }: Acquirer): AcquiredReply {
-    const token = this.tokens.token(RESERVED_TOKENS);
+    const token = this.tokens.token(RESERVED_TOKENS, member);
     this.holds.put(key, { member, token, expiresAt: leaseNow() + leaseMs });
     return { status: 'acquired', token, remainingMs: leaseMs };
   }
