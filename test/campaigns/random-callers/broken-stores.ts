@@ -2,6 +2,7 @@ import { leaseNow } from '../../../libs/redis-lock/src/store/memory/lease-clock.
 import type { AcquireCommand, AcquireReply, ReleaseCommand, ReleaseReply } from 'nestjs-redis-lock';
 import { MAX_PERMITS } from '../../../libs/redis-lock/src/engine/common/shares.js';
 import type { MemoryQueues } from '../../../libs/redis-lock/src/store/memory/memory-queue.js';
+import type { SharedLock } from '../../../libs/redis-lock/src/store/memory/memory-shares.js';
 import { Store } from '../../store/contract/store.js';
 
 /** Says to everybody that the lock is his although somebody else works under it, with a token that may be good. */
@@ -77,14 +78,12 @@ export class ReadersBesideWriters extends Store {
 export class ShortensOtherLeases extends Store {
   override async acquire(command: AcquireCommand): Promise<AcquireReply> {
     const reply = await super.acquire(command);
-    const locks = Reflect.get(Reflect.get(this.sound, 'shares') as object, 'locks') as Map<string, Set<Expiring>>;
-    for (const holder of locks.get(command.key) ?? []) {
+    const locks = Reflect.get(Reflect.get(this.sound, 'shares') as object, 'locks') as Map<string, SharedLock>;
+    const lock = locks.get(command.key);
+    for (const holder of lock?.holders.values() ?? []) {
       holder.expiresAt = Math.min(holder.expiresAt, leaseNow() + command.leaseMs / 2);
+      lock?.byExpiry.set(holder, holder.expiresAt);
     }
     return reply;
   }
-}
-
-interface Expiring {
-  expiresAt: number;
 }

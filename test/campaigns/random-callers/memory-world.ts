@@ -2,7 +2,7 @@ import { leaseNow } from '../../../libs/redis-lock/src/store/memory/lease-clock.
 import { MemoryLockStore, type LockStore } from 'nestjs-redis-lock';
 import type { MemoryHolds } from '../../../libs/redis-lock/src/store/memory/memory-holds.js';
 import type { MemoryQueues } from '../../../libs/redis-lock/src/store/memory/memory-queue.js';
-import type { MemoryShares } from '../../../libs/redis-lock/src/store/memory/memory-shares.js';
+import type { MemoryShares, SharedLock } from '../../../libs/redis-lock/src/store/memory/memory-shares.js';
 import { KEYS } from './kinds.js';
 import { World } from './world.js';
 
@@ -11,7 +11,7 @@ export class MemoryWorld extends World {
   private readonly holds: MemoryHolds;
   private readonly queues: MemoryQueues;
   private readonly shares: MemoryShares;
-  private readonly sharers: Map<string, Set<{ member?: string; token: number; expiresAt: number; confirmed: boolean }>>;
+  private readonly sharers: Map<string, SharedLock>;
   private readonly sharedQueues: MemoryQueues;
 
   /** @param store a MemoryLockStore, or one of the test stores that are built around one. */
@@ -27,9 +27,13 @@ export class MemoryWorld extends World {
   }
 
   override async expire(key: string): Promise<number[]> {
-    const sharers = this.sharers.get(key) ?? [];
-    // A grant that ends unconfirmed would cost the other callers of its client their places.
-    for (const sharer of sharers) Object.assign(sharer, { expiresAt: leaseNow() + 1, confirmed: true });
+    const lock = this.sharers.get(key);
+    const sharers = [...(lock?.holders.values() ?? [])];
+    for (const sharer of sharers) {
+      // A grant that ends unconfirmed would cost the other callers of its client their places.
+      Object.assign(sharer, { expiresAt: leaseNow() + 1, confirmed: true });
+      lock?.byExpiry.set(sharer, sharer.expiresAt);
+    }
     const hold = this.holds.find(key);
     if (hold) this.holds.put(key, { member: hold.member, token: hold.token, expiresAt: leaseNow() + 1 });
     return tokensOf([...sharers, ...(hold ? [hold] : [])]);
@@ -37,15 +41,14 @@ export class MemoryWorld extends World {
 
   override async deleteLock(key: string): Promise<number[]> {
     const hold = this.holds.find(key);
-    const sharers = this.sharers.get(key) ?? [];
+    const sharers = this.sharers.get(key)?.holders.values() ?? [];
     this.holds.remove(key);
     this.sharers.delete(key);
     return tokensOf([...sharers, ...(hold ? [hold] : [])]);
   }
 
   override async deleteQueue(key: string): Promise<void> {
-    this.queues.drop(key, () => true);
-    this.sharedQueues.drop(key, () => true);
+    for (const queues of [this.queues, this.sharedQueues]) while (queues.size(key) > 0) queues.shift(key);
   }
 
   override breakConnections(): undefined {}

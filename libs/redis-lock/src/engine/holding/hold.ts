@@ -8,7 +8,7 @@ import type { ReleaseOutcome } from '../common/lock-handle.js';
 import type { QueuedSuccessor } from '../common/releases.js';
 import type { HoldReport } from '../observing/reports.js';
 import type { LockSettings } from '../common/settings.js';
-import type { HeapEntry } from './min-heap.js';
+import type { HeapEntry } from '../../shared/min-heap.js';
 import type { StandIn } from './standby.js';
 import { GRANT_CONFIRM_MS, type AcquiredReply, type ReplicaDemand, type Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-ranges.js';

@@ -5,7 +5,7 @@ import { LINGER_MS } from '../../shared/deadlines.js';
 import type { Hold, Lease, Watch } from './hold.js';
 import type { Standby } from './standby.js';
 import { latenessOf, type Lateness } from './lateness.js';
-import { MinHeap } from './min-heap.js';
+import { MinHeap } from '../../shared/min-heap.js';
 import { LONG_HOLD_MS, leaseOf, type LockSettings } from '../common/settings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { runOutsideContext } from '../../shared/async-context.js';

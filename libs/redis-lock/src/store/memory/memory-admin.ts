@@ -60,7 +60,7 @@ export class MemoryAdmin implements LockAdmin {
     if (!holds.find(key) && shares.has(key)) {
       shares.force(command);
     } else {
-      queues.drop(key, (waiting) => waiting === member);
+      queues.drop(key, member);
       takeAway(holds, command);
       if (!holds.find(key)) grantNext(key);
     }

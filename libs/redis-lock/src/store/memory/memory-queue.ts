@@ -1,8 +1,9 @@
 import { clientOf } from '../layout.js';
 import { POLL_CAP_MS, type QueueRequest, type Share } from '../lock-store.js';
+import { MinHeap, NOT_IN_HEAP, type HeapEntry } from '../../shared/min-heap.js';
 import { time } from '../../shared/time.js';
 
-export interface Waiter {
+export interface Waiter extends HeapEntry {
   readonly member: string;
   readonly arrival: number;
   /** The member is granted the lock even though the store can't see its inbox. */
@@ -12,8 +13,8 @@ export interface Waiter {
 }
 
 interface Queue {
-  /** By arrival number, smallest first. */
-  readonly waiters: Waiter[];
+  readonly waiters: Map<string, Waiter>;
+  readonly byArrival: MinHeap<Waiter>;
   /** Deletes the queue when nobody has asked for long enough. */
   readonly timer: NodeJS.Timeout;
 }
@@ -23,12 +24,12 @@ export class MemoryQueues {
   private readonly queues = new Map<string, Queue>();
 
   size(key: string): number {
-    return this.queues.get(key)?.waiters.length ?? 0;
+    return this.queues.get(key)?.waiters.size ?? 0;
   }
 
   /** The waiting members, in order. */
   waitersOf(key: string): readonly Waiter[] {
-    return this.queues.get(key)?.waiters ?? [];
+    return [...(this.queues.get(key)?.waiters.values() ?? [])].sort((one, other) => one.arrival - other.arrival);
   }
 
   /** Queues a member. One that already waits keeps its place. */
@@ -42,39 +43,46 @@ export class MemoryQueues {
     const { arrival } = request;
     const unseen = request.uncountable ?? request.unseen ?? false;
     const queue = this.asked(key);
-    const known = queue.waiters.find((waiter) => waiter.member === member);
+    const known = queue.waiters.get(member);
     if (known) {
       known.unseen = unseen;
       known.share = share;
       return { arrival: known.arrival, rejoined: false };
     }
     const place = arrival ?? nextArrival();
-    const before = queue.waiters.findLastIndex((waiter) => waiter.arrival <= place);
-    queue.waiters.splice(before + 1, 0, { member, arrival: place, unseen, share });
+    const waiter = { member, arrival: place, unseen, share, ...NOT_IN_HEAP };
+    queue.waiters.set(member, waiter);
+    queue.byArrival.set(waiter, place);
     return { arrival: place, rejoined: arrival !== undefined };
   }
 
   first(key: string): Waiter | undefined {
-    return this.queues.get(key)?.waiters[0];
+    return this.queues.get(key)?.byArrival.first;
   }
 
   shift(key: string): Waiter | undefined {
-    const head = this.queues.get(key)?.waiters.shift();
-    this.dropEmpty(key);
+    const head = this.first(key);
+    this.drop(key, head?.member);
     return head;
   }
 
-  /** Removes the members for which `leaves` returns true. */
-  drop(key: string, leaves: (member: string) => boolean): void {
-    const waiters = this.queues.get(key)?.waiters ?? [];
-    const staying = waiters.filter(({ member }) => !leaves(member));
-    waiters.splice(0, waiters.length, ...staying);
-    this.dropEmpty(key);
+  /** Removes a member, if it waits. */
+  drop(key: string, member: string | undefined): void {
+    const queue = this.queues.get(key);
+    const waiter = member === undefined ? undefined : queue?.waiters.get(member);
+    if (!queue || !waiter) return;
+    queue.waiters.delete(waiter.member);
+    queue.byArrival.delete(waiter);
+    if (queue.waiters.size > 0) return;
+    time.clearTimeout(queue.timer);
+    this.queues.delete(key);
   }
 
   /** A client that didn't confirm a grant is presumed dead: removes all its members from the queue. */
   dropClientOf(key: string, dead: string): void {
-    this.drop(key, (member) => clientOf(member) === clientOf(dead));
+    for (const member of this.queues.get(key)?.waiters.keys() ?? []) {
+      if (clientOf(member) === clientOf(dead)) this.drop(key, member);
+    }
   }
 
   clear(): void {
@@ -90,15 +98,8 @@ export class MemoryQueues {
     }
     const timer = time.setTimeout(() => this.queues.delete(key), 5 * POLL_CAP_MS);
     timer.unref();
-    const fresh = { waiters: [], timer };
+    const fresh: Queue = { waiters: new Map(), byArrival: new MinHeap(), timer };
     this.queues.set(key, fresh);
     return fresh;
-  }
-
-  private dropEmpty(key: string): void {
-    const queue = this.queues.get(key);
-    if (!queue || queue.waiters.length > 0) return;
-    time.clearTimeout(queue.timer);
-    this.queues.delete(key);
   }
 }

@@ -19,11 +19,12 @@ import { RESTING } from '../layout.js';
 import type { MemoryInboxes } from './memory-inboxes.js';
 import { MemoryQueues } from './memory-queue.js';
 import type { MemoryTokens } from './memory-tokens.js';
+import { MinHeap, NOT_IN_HEAP, type HeapEntry } from '../../shared/min-heap.js';
 import { time } from '../../shared/time.js';
 import { leaseNow } from './lease-clock.js';
 
 /** One member's share of a lock. */
-interface Holder {
+interface Holder extends HeapEntry {
   /** Undefined while its permits rest until `minHold` is over. */
   readonly member: string | undefined;
   readonly token: number;
@@ -36,11 +37,20 @@ interface Holder {
   timer?: NodeJS.Timeout;
 }
 
+/** A lock that somebody holds. */
+export interface SharedLock {
+  /** By member. Permits that rest have none, and are their own key. */
+  readonly holders: Map<string | Holder, Holder>;
+  readonly byExpiry: MinHeap<Holder>;
+  /** How many permits they have together. */
+  used: number;
+}
+
 type Acquire = AcquireCommand & { readonly share: Share };
 
 /** Locks that several members can hold together. */
 export class MemoryShares {
-  private readonly locks = new Map<string, Set<Holder>>();
+  private readonly locks = new Map<string, SharedLock>();
   readonly queues = new MemoryQueues();
 
   constructor(
@@ -50,7 +60,7 @@ export class MemoryShares {
 
   /** Whether anybody holds or waits for a lock with shares under this key. */
   has(key: string): boolean {
-    return this.current(key).length > 0 || this.queues.size(key) > 0;
+    return this.current(key) !== undefined || this.queues.size(key) > 0;
   }
 
   acquire({ key, member, leaseMs, share, queue }: Acquire): AcquireReply {
@@ -71,7 +81,7 @@ export class MemoryShares {
 
   release({ key, member, token, minHoldMs }: ReleaseCommand): ReleaseReply {
     const holder = this.find(key, member, token);
-    if (token === undefined) this.queues.drop(key, (other) => other === member);
+    if (token === undefined) this.queues.drop(key, member);
     const status = holder ? this.end(key, holder, minHoldMs) : 'lost';
     this.serve(key);
     return { status };
@@ -89,30 +99,33 @@ export class MemoryShares {
 
   reduce({ key, member, token }: ReduceCommand): boolean {
     const holder = this.find(key, member, token);
-    if (holder) holder.permits = 1;
+    const lock = this.locks.get(key);
+    if (holder && lock) {
+      lock.used -= holder.permits - 1;
+      holder.permits = 1;
+    }
     this.serve(key);
     return holder !== undefined;
   }
 
   holders(key: string): Holders {
-    const holders = this.current(key);
     return {
-      holders: holders.flatMap(({ member, token, permits, expiresAt }) => {
+      holders: this.holdersOf(key).flatMap(({ member, token, permits, expiresAt }) => {
         if (member === undefined) return [];
         const heldSince = Math.floor(token / 1000);
         return [{ holder: member, token, permits, heldSince, remainingMs: expiresAt - leaseNow() }];
       }),
-      permits: permitsOf(holders),
+      permits: this.locks.get(key)?.used ?? 0,
       queued: this.queues.size(key),
     };
   }
 
   keys(): string[] {
-    return [...this.locks.keys()].filter((key) => this.current(key).length > 0);
+    return [...this.locks.keys()].filter((key) => this.current(key));
   }
 
   describe(key: string): Pick<LockDescription, 'holders' | 'restMs' | 'handedOff' | 'limit'> {
-    const all = this.current(key);
+    const all = this.holdersOf(key);
     const holders = all.flatMap(({ member, token, permits, expiresAt, confirmed }) =>
       member === undefined ? [] : [{ member, token, permits, remainingMs: expiresAt - leaseNow(), confirmed }],
     );
@@ -123,17 +136,16 @@ export class MemoryShares {
 
   /** Removes a member, or all holders and the permits that rest, and serves the queue. */
   force({ key, member }: ForceCommand): void {
-    for (const holder of this.current(key)) {
+    for (const holder of this.holdersOf(key)) {
       if (member === undefined || holder.member === member) this.remove(key, holder);
     }
-    this.queues.drop(key, (waiting) => waiting === member);
+    this.queues.drop(key, member);
     this.serve(key);
   }
 
   /** Names the holder whose lease ends first. Undefined if nobody holds the lock. */
   state(key: string): HeldReply | undefined {
-    const holders = this.current(key);
-    const [first] = holders.sort((one, other) => one.expiresAt - other.expiresAt);
+    const first = this.current(key)?.byExpiry.first;
     if (!first) return undefined;
     return {
       status: 'held',
@@ -146,23 +158,29 @@ export class MemoryShares {
   }
 
   clear(): void {
-    for (const holders of this.locks.values()) for (const { timer } of holders) time.clearTimeout(timer);
+    for (const { holders } of this.locks.values()) for (const { timer } of holders.values()) time.clearTimeout(timer);
     this.locks.clear();
     this.queues.clear();
   }
 
-  private current(key: string): Holder[] {
-    const holders = this.locks.get(key) ?? [];
-    for (const holder of holders) if (holder.expiresAt <= leaseNow()) this.lapse(key, holder);
-    return [...holders];
+  /** The lock without the holders whose time is over. Undefined if none is left. */
+  private current(key: string): SharedLock | undefined {
+    const byExpiry = this.locks.get(key)?.byExpiry;
+    while (byExpiry?.first && byExpiry.first.expiresAt <= leaseNow()) this.lapse(key, byExpiry.first);
+    return this.locks.get(key);
+  }
+
+  private holdersOf(key: string): Holder[] {
+    return [...(this.current(key)?.holders.values() ?? [])];
   }
 
   private find(key: string, member: string, token?: number): Holder | undefined {
-    return this.current(key).find((one) => one.member === member && (token === undefined || one.token === token));
+    const holder = this.current(key)?.holders.get(member);
+    return token === undefined || holder?.token === token ? holder : undefined;
   }
 
   private leavesRoom(key: string, { permits, limit }: Share): boolean {
-    return permitsOf(this.current(key)) + permits <= limit;
+    return (this.current(key)?.used ?? 0) + permits <= limit;
   }
 
   private end(key: string, holder: Holder, minHoldMs: number): 'released' | 'kept' {
@@ -180,7 +198,7 @@ export class MemoryShares {
     for (let head = this.queues.first(key); head?.share; head = this.queues.first(key)) {
       const { member, share } = head;
       if (!this.leavesRoom(key, share)) break;
-      this.queues.shift(key);
+      this.queues.drop(key, member);
       if (member === caller?.member) answer = this.own(key, member, share, caller.leaseMs);
       else if (this.inboxes.reaches(head)) this.grant(key, member, share);
     }
@@ -201,13 +219,17 @@ export class MemoryShares {
     this.inboxes.tell({ key, member, token, share });
   }
 
-  private add(key: string, holder: Holder): void {
-    const holders = this.locks.get(key) ?? new Set();
-    this.locks.set(key, holders.add(holder));
+  private add(key: string, fields: Omit<Holder, keyof HeapEntry>): void {
+    const holder = { ...fields, ...NOT_IN_HEAP };
+    const lock: SharedLock = this.locks.get(key) ?? { holders: new Map(), byExpiry: new MinHeap(), used: 0 };
+    this.locks.set(key, lock);
+    lock.holders.set(holder.member ?? holder, holder);
+    lock.used += holder.permits;
     this.watch(key, holder);
   }
 
   private watch(key: string, holder: Holder): void {
+    this.locks.get(key)?.byExpiry.set(holder, holder.expiresAt);
     time.clearTimeout(holder.timer);
     holder.timer = time.setTimeout(() => this.current(key), holder.expiresAt - leaseNow() + 1).unref();
   }
@@ -220,11 +242,10 @@ export class MemoryShares {
 
   private remove(key: string, holder: Holder): void {
     time.clearTimeout(holder.timer);
-    const holders = this.locks.get(key);
-    if (holders?.delete(holder) && holders.size === 0) this.locks.delete(key);
+    const lock = this.locks.get(key);
+    if (!lock?.holders.delete(holder.member ?? holder)) return;
+    lock.byExpiry.delete(holder);
+    lock.used -= holder.permits;
+    if (lock.holders.size === 0) this.locks.delete(key);
   }
-}
-
-function permitsOf(holders: readonly Holder[]): number {
-  return holders.reduce((sum, { permits }) => sum + permits, 0);
 }

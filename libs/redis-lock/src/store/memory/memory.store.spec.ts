@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { createLockClient } from '../../create-lock-client.js';
+import { time } from '../../shared/time.js';
 import { GRANT_CONFIRM_MS, POLL_CAP_MS, type Grant, type GrantInbox } from '../lock-store.js';
 import { MemoryLockStore } from './memory.store.js';
 
@@ -68,6 +69,23 @@ describe('MemoryLockStore', () => {
     expect(tokens.map((token) => token % 2)).toEqual([1, 1, 1]);
     expect(new Set(tokens).size).toBe(3);
     await locks.close();
+  });
+
+  test('a call costs the same however many hold and wait for permits', async () => {
+    const clockReadsOf = async (count: number): Promise<number> => {
+      const share = { permits: 1, limit: count };
+      const members = Array.from({ length: 2 * count }, (_, n) => `one#${n + 1}`);
+      const reads = jest.spyOn(time, 'now');
+      for (const member of members)
+        await store.acquire({ key, member, share, leaseMs: 60_000, withinMs: 1, queue: {} });
+      expect(await store.holders(key)).toMatchObject({ permits: count, queued: count });
+      for (const member of members) await store.release({ key, member, share, minHoldMs: 0 });
+      expect(await store.inspect(key)).toEqual({ status: 'free' });
+      const { length } = reads.mock.calls;
+      reads.mockRestore();
+      return length;
+    };
+    expect(await clockReadsOf(200)).toBeLessThan(12 * (await clockReadsOf(20)));
   });
 
   test('nothing is left when a key is free and nobody waits', async () => {

@@ -89,7 +89,7 @@ export class MemoryLockStore implements LockStore {
     const { key, member, token, share, minHoldMs, successor } = command;
     if (share) return this.shares.release(command);
     const hold = this.holds.find(key);
-    if (token === undefined) this.queues.drop(key, (other) => other === member);
+    if (token === undefined) this.queues.drop(key, member);
     if (!hold || !owns(hold, member, token)) {
       if (!hold) this.grantNext(key);
       return { status: 'lost' };

@@ -8,6 +8,9 @@ export interface HeapEntry {
   position: number;
 }
 
+/** The fields of an entry that is in no heap yet. */
+export const NOT_IN_HEAP: Readonly<HeapEntry> = { priority: Infinity, sequence: 0, position: -1 };
+
 /** A binary heap whose first entry has the smallest priority. Among equals, the one that was set first comes first. */
 export class MinHeap<T extends HeapEntry> {
   private readonly entries: T[] = [];
