@@ -75,6 +75,16 @@ describeWithRedisServer('Batches', () => {
     expect(await log.batches()).toEqual([count, ...batches]);
   });
 
+  test('fake timers hold back no call that is sent alone while a reply is due', async () => {
+    const { store } = fixture;
+    const share = { permits: 1, limit: 2 };
+    await acquire(store, 'other', { share });
+    const nextTick = jest.spyOn(process, 'nextTick').mockReturnValue();
+    const calls = keysOf(3).map((key) => acquire(store, key, { share }));
+    nextTick.mockRestore();
+    expect(await Promise.all(calls)).toMatchObject(calls.map(() => ACQUIRED));
+  });
+
   test('fake timers hold no batch back', async () => {
     const { store } = fixture;
     await store.inspect('other');

@@ -158,6 +158,7 @@ export class ScriptSender {
       this.resuming = underWay;
     }
     this.silence.answered();
+    this.writes.flush();
     if (this.silence.unanswered === 0) this.flush();
   }
 

@@ -25,9 +25,13 @@ export class WriteBatch {
     this.corked = stream;
     this.waiting = 0;
     stream.cork();
-    process.nextTick(() => {
-      this.corked = undefined;
-      stream.uncork();
-    });
+    process.nextTick(this.flush);
   }
+
+  /** Sends what was held back. Call this on each reply too: under a test's fake timers, the next tick may never come. */
+  readonly flush = (): void => {
+    const { corked } = this;
+    this.corked = undefined;
+    corked?.uncork();
+  };
 }
