@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { createLockClient } from '../../create-lock-client.js';
+import { time } from '../../shared/time.js';
 import { GRANT_CONFIRM_MS, POLL_CAP_MS, type Grant, type GrantInbox } from '../lock-store.js';
 import { MemoryLockStore } from './memory.store.js';
 
@@ -39,6 +41,51 @@ describe('MemoryLockStore', () => {
     expect(await acquire('passing')).toMatchObject({ queued: 1 });
     jest.advanceTimersByTime(1);
     expect(await store.inspect(key)).toMatchObject({ holder: 'holder', queued: 0 });
+  });
+
+  test.each([undefined, { permits: 1, limit: 5 }])(
+    'tokens stay near the clock at any rate (share: %j)',
+    async (share) => {
+      let token = 0;
+      for (let n = 1; n <= 10_000; n++) {
+        const member = `one#0${n}`;
+        const before = token;
+        ({ token } = await store.acquire({ key, member, share, leaseMs: 60_000, withinMs: 1_000 }));
+        if (token <= before) throw new Error(`${token} after ${before}`);
+        await store.release({ key, member, share, minHoldMs: 0 });
+      }
+      expect(token % 2).toBe(1);
+      expect(token / 1_000 - Date.now()).toBeLessThan(120);
+      jest.advanceTimersByTime(120);
+      expect(await acquire('one#010001')).toMatchObject({ token: Date.now() * 1_000 });
+    },
+  );
+
+  test('a client hands nothing over under a rationed token', async () => {
+    const locks = createLockClient({ store });
+    await locks.run('other', () => undefined);
+    jest.setSystemTime(Date.now() - 1_000);
+    const tokens = await Promise.all([1, 2, 3].map(async () => locks.run(key, (lock) => lock.fencingToken)));
+    expect(tokens.map((token) => token % 2)).toEqual([1, 1, 1]);
+    expect(new Set(tokens).size).toBe(3);
+    await locks.close();
+  });
+
+  test('a call costs the same however many hold and wait for permits', async () => {
+    const clockReadsOf = async (count: number): Promise<number> => {
+      const share = { permits: 1, limit: count };
+      const members = Array.from({ length: 2 * count }, (_, n) => `one#${n + 1}`);
+      const reads = jest.spyOn(time, 'now');
+      for (const member of members)
+        await store.acquire({ key, member, share, leaseMs: 60_000, withinMs: 1, queue: {} });
+      expect(await store.holders(key)).toMatchObject({ permits: count, queued: count });
+      for (const member of members) await store.release({ key, member, share, minHoldMs: 0 });
+      expect(await store.inspect(key)).toEqual({ status: 'free' });
+      const { length } = reads.mock.calls;
+      reads.mockRestore();
+      return length;
+    };
+    expect(await clockReadsOf(200)).toBeLessThan(12 * (await clockReadsOf(20)));
   });
 
   test('nothing is left when a key is free and nobody waits', async () => {
