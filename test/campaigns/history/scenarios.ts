@@ -82,6 +82,8 @@ export const repeatedLeave: Scenario = async (stage) => {
   late.network.cut();
   late.network.release('answers');
   await stage.untilConnected(late);
+  // The inbox reconnects too, and its commands must not pass for the repeated release.
+  await stage.listen(late);
   await stage.enter('late', late.client.acquire(KEY, LONG));
   await stage.untilQuiet(late);
   await stage.untilSent(late);

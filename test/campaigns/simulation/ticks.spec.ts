@@ -19,13 +19,13 @@ describe('The simulation of a scheduled task', () => {
 
   test.each([
     ['nothing is caught up', 'ageMs < catchUpMs', 'false', /: catch-up: /],
-    ['nodes check too rarely', 'initialMs: 500, maxMs: 5_000', 'initialMs: 500, maxMs: 50_000', /could have begun/],
+    ['nodes check too rarely', 'initialMs: 500, maxMs: 5_000', 'initialMs: 50_000, maxMs: 50_000', /could have begun/],
     ['missed ticks are not reported', "missed.map((range) => ({ kind: 'missed', ...range }))", '[]', /: silent: /],
     [
       'pauses are ignored',
       'return { ...settings, pauses, declared',
       'return { ...settings, pauses: [], declared',
-      /: paused: /,
+      /despite a pause|although it was paused/,
     ],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
   ])(

@@ -335,8 +335,10 @@ describeWithRedisServer('Batches on Redlock nodes', () => {
     const released = await batched(store, () => holds.map((hold) => store.release(hold)));
     expect(released).toEqual(keys.map(() => ({ status: 'released' })));
     await servers.expectNothingLeft();
-    // Three times two inspections and a batch.
-    expect((await log.names()).filter((name) => name === 'evalsha')).toHaveLength(9);
+    // Three times two inspections and a batch. A node that replies after the majority gets it in up to three parts.
+    const { length } = (await log.names()).filter((name) => name === 'evalsha');
+    expect(length).toBeGreaterThanOrEqual(3 * 3);
+    expect(length).toBeLessThanOrEqual(3 * 5);
     expect(await redis.exists(servers.fence)).toBe(Number(fencing));
   });
 });
