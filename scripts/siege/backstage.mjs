@@ -73,7 +73,7 @@ export class Backstage {
    */
   async stuckLocks() {
     const names = await this.#redis.keys(`${this.#prefix}:lock:{*`);
-    const locks = names.filter((name) => !/{scheduler:[^:}]+(:|}:answer$)/.test(name));
+    const locks = names.filter((name) => !/{scheduler(-settings)?:[^:}]+(:|}:answer$)/.test(name));
     const leases = await Promise.all(locks.map((name) => this.#redis.pttl(name)));
     return locks.filter((_, index) => leases[index] === -1 || Number(leases[index]) > LONGEST_LEASE_MS);
   }

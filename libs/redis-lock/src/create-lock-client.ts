@@ -209,7 +209,8 @@ function refuseUnset(source: unknown, option: string, owner: string): void {
   const text = typeof source === 'string' ? source.trim() : undefined;
   if (!hint || (text && isValidUrl(text))) return;
   const what = text === undefined ? String(source) : text === '' ? 'an empty string' : 'not a valid Redis URL';
-  throw new LockArgumentError(`${owner}: option "${option}" is ${what}.${hint}`, owner);
+  const expected = 'It must be a URL (redis://… or rediss://…), ioredis options or an ioredis client.';
+  throw new LockArgumentError(`${owner}: option "${option}" is ${what}. ${expected}${hint}`, owner);
 }
 
 function isValidUrl(text: string): boolean {
