@@ -1,3 +1,4 @@
+import type { ConnectionOptions } from 'node:tls';
 import type { ClusterOptions, RedisOptions } from 'ioredis';
 import type { OrText, WithText } from '../../../shared/from-text.js';
 
@@ -14,14 +15,14 @@ type Converted =
   | 'enableTLSForSentinelMode'
   | 'updateSentinels';
 
-type Tls = NonNullable<RedisOptions['tls']>;
+type TlsOrText = Omit<ConnectionOptions, 'rejectUnauthorized'> & WithText<{ rejectUnauthorized?: boolean }>;
 
 type AddressOrText = WithText<Pick<RedisOptions, 'host' | 'port'>>;
 
 /** ioredis options, as the environment gives them. */
 type ServerOrText = Omit<RedisOptions, Converted | 'tls' | 'sentinels'> &
   WithText<Pick<RedisOptions, Converted & keyof RedisOptions>> & {
-    tls?: OrText<Omit<Tls, 'rejectUnauthorized'> & WithText<Pick<Tls, 'rejectUnauthorized'>>> | undefined;
+    tls?: OrText<TlsOrText> | undefined;
     sentinels?: AddressOrText[] | undefined;
   };
 
