@@ -106,8 +106,7 @@ describeWithServers("Today's example app beside", () => {
 
       old = await start(release);
       oldOrders = await trade(old, 1);
-      // A task's record has taken the place of its history, which is only read for the list of tasks.
-      oldNames = [...usedNames].filter((name) => !/\{scheduler:.*:runs\}$/.test(name));
+      oldNames = [...usedNames];
       for (const table of (await rows('SHOW TABLES')).flatMap((row) => Object.values<string>(row))) {
         oldRows.set(table, await rows(`SELECT * FROM ${table}`));
       }

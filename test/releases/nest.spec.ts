@@ -96,9 +96,6 @@ describeWithRedisServer('Nest apps:', () => {
       expect(await finishedTask(watcher)).toMatchObject(task);
     });
 
-    // A released dashboard reads a history of its own, which today's nodes don't write.
-    if (first.checkout !== release) return;
-
     test('the dashboard shows the task history of a process that has stopped', async () => {
       const worker = await startShop(first);
       await worker.post('/task');

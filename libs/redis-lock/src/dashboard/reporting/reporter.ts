@@ -16,6 +16,7 @@ import type { LockEvent } from '../frames.js';
 import { ActivityLog } from './activity-log.js';
 import { record } from './distribution.js';
 import { EventLog } from './event-log.js';
+import { HistoryCopy } from './history-copy.js';
 import { HotKeyLog } from './hot-key-log.js';
 import { EVERYBODY, MOST_KEYS, readMessage, type Question, type Report, type Waits } from './messages.js';
 import { TaskReports } from './task-reports.js';
@@ -30,9 +31,11 @@ export class Reporter implements ClientTelemetry {
   private readonly events = new EventLog(this.where);
   private readonly tasks = new TaskReports(this.where);
   private readonly hotKeys = new HotKeyLog();
+  private readonly historyCopy: HistoryCopy;
   private readonly subscription: PeerSubscription | undefined;
 
   constructor(private readonly client: LockClient) {
+    this.historyCopy = new HistoryCopy(client.parts.store);
     client.engine.monitor.join(this);
     this.subscription = client.parts.store.peers?.listen([EVERYBODY], { heard: (message) => this.answer(message) });
   }
@@ -51,6 +54,7 @@ export class Reporter implements ClientTelemetry {
   }
 
   taskRecorded(history: TaskHistory): void {
+    this.historyCopy.recorded(history);
     this.tasks.recorded(history);
   }
 

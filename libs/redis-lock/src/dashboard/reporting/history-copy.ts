@@ -1,0 +1,25 @@
+import { hostname } from 'node:os';
+import { historyKey, TASK_PREFIX } from '../../client/tasks/task-keys.js';
+import { KEPT_MS } from '../../client/tasks/task-record.js';
+import type { TaskHistory } from '../../shared/telemetry.js';
+import { time } from '../../shared/time.js';
+import type { LockStore } from '../../store/lock-store.js';
+
+/** A record is also reported each time it's read. Only its first reports after a run are news. In ms. */
+const JUST_ENDED_MS = 10_000;
+
+/** Copies a task's runs to where the dashboard of an earlier release reads them, after each run of this process. */
+export class HistoryCopy {
+  private readonly host = hostname();
+
+  constructor(private readonly store: LockStore) {}
+
+  recorded({ template, runs }: TaskHistory): void {
+    const [run] = runs;
+    // In a store without records, the runs are kept there anyway.
+    if (!this.store.answers || run?.ms === undefined || run.host !== this.host || run.pid !== process.pid) return;
+    if (time.wallNow() - run.at - run.ms > JUST_ENDED_MS) return;
+    const key = historyKey(template.slice(TASK_PREFIX.length));
+    this.store.keepTrace?.({ key, text: JSON.stringify(runs), keepMs: KEPT_MS }).catch(() => undefined);
+  }
+}
