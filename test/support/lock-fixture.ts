@@ -12,6 +12,7 @@ import { ClientFixture } from './client-fixture.js';
 import { CommandLog } from './command-log.js';
 import { connected } from './connected.js';
 import { newRedis, PATIENT } from './redis.js';
+import { isTaskRecord } from './task-records.js';
 import { waitFor } from './wait-for.js';
 import { Warnings } from '../../libs/redis-lock/src/shared/warnings.js';
 
@@ -136,10 +137,10 @@ export class LockFixture extends ClientFixture {
     }
   }
 
-  /** Contract 5: nothing is left but the fence counter, neither in Redis nor in the clients. */
+  /** Contract 5: nothing is left but the fence counter and the records of tasks, neither in Redis nor in the clients. */
   async expectNothingLeft(): Promise<void> {
     const left = async (): Promise<string[]> => [
-      ...(await this.redisKeys()).filter((key) => key !== this.fence),
+      ...(await this.redisKeys()).filter((key) => key !== this.fence && !isTaskRecord(key)),
       ...this.clients.flatMap(keptBy),
     ];
     let last = await left();

@@ -174,6 +174,21 @@ describe('catchUp', () => {
     expect(nodes.runs).toEqual([[TICK, 1]]);
   });
 
+  test('many new tasks check their records a few at a time', async () => {
+    const { answers } = nodes.store;
+    const read = answers.read.bind(answers);
+    const seen = new Set<string>();
+    answers.read = async (key) => (key.startsWith('scheduler:') && seen.add(key), read(key));
+    const { locks, job } = nodes.start({ catchUp });
+    const names = Array.from({ length: 100 }, (_, index) => `task-${index}`);
+    const tasks = names.map((name) => locks.guard(name, () => undefined, { catchUp, job: () => job }));
+    await jest.advanceTimersByTimeAsync(1);
+    expect(seen.size).toBe(32);
+    await nodes.until(-MINUTE / 2);
+    const records = await Promise.all(names.map(async (name) => read(`scheduler:${name}`)));
+    expect(records.filter(Boolean)).toHaveLength(tasks.length);
+  });
+
   test('a long run on a node without the option is not repeated', async () => {
     const gate = deferred();
     nodes.start({ work: async () => gate.promise });

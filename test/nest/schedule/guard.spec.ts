@@ -100,7 +100,7 @@ describeWithRedis('guard', () => {
   test('called by nobody who has times → the lock of the task alone', async () => {
     const guarded = fixture.client().guard('plain', async () => 'ran');
     expect([await guarded(), await guarded()]).toEqual(['ran', 'ran']);
-    expect(await fixture.client().isLocked('scheduler:plain')).toBe(false);
+    await fixture.expectNothingLeft();
   });
 
   test('without locks → every node runs', async () => {

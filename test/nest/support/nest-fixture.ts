@@ -13,6 +13,7 @@ import {
 import { ClientFixture } from '../../support/client-fixture.js';
 import { CommandLog } from '../../support/command-log.js';
 import { newRedis, PATIENT, sharedRedisUrl } from '../../support/redis.js';
+import { isTaskRecord } from '../../support/task-records.js';
 import { waitFor } from '../../support/wait-for.js';
 import { TestServer } from './test-server.js';
 
@@ -173,8 +174,4 @@ export async function shuttingDown(locks: LockService): Promise<void> {
 async function fastify(): Promise<AbstractHttpAdapter> {
   const { FastifyAdapter } = await import('@nestjs/platform-fastify');
   return new FastifyAdapter({ forceCloseConnections: true });
-}
-
-function isTaskRecord(name: string): boolean {
-  return /:\{scheduler(-settings)?:.*\}:answer$/.test(name);
 }
