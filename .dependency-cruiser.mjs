@@ -6,9 +6,9 @@
  */
 export const ROOMS = {
   nest: ['module', 'leader', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'service', 'http'],
-  client: ['transactions', 'tasks', 'kinds', 'inspecting', 'running', 'options', 'key'],
+  client: ['transactions', 'tasks', 'election', 'idempotency', 'permits', 'inspecting', 'running', 'options', 'key'],
   thread: [],
-  engine: ['waiting', 'holding', 'observing', 'common'],
+  engine: ['waiting', 'holding', 'observing', 'commands', 'model'],
   store: ['redlock', 'redis', 'memory', 'pass-through', 'port'],
   shared: [],
 };

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, test } from '@jest/globals';
 import { FEATURES } from '../libs/redis-lock/src/cli/conformance/features/index.js';
-import { WRITER } from '../libs/redis-lock/src/engine/common/shares.js';
+import { WRITER } from '../libs/redis-lock/src/engine/model/shares.js';
 import { PROTOCOL_VERSION } from '../libs/redis-lock/src/store/layout.js';
 import {
   GRANT_CONFIRM_MS,

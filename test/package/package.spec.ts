@@ -232,7 +232,7 @@ describe('The package, as it is built', () => {
 
     test('has types with their comments, and with nothing that is internal', async () => {
       expect(await read('dist/esm/client/lock-client.d.ts')).toContain('* Runs the work once per key, under a lock');
-      expect(await read('libs/redis-lock/src/engine/common/lock-events.ts')).toContain('@internal');
+      expect(await read('libs/redis-lock/src/engine/model/lock-events.ts')).toContain('@internal');
       const declarations = await Promise.all(
         compiled()
           .filter((path) => path.endsWith('.d.ts'))

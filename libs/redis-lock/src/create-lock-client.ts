@@ -16,7 +16,7 @@ import { warnOfSeconds } from './shared/meant-seconds.js';
 import { unsetHint } from './shared/refuse.js';
 import { LockArgumentError } from './shared/lock.errors.js';
 import { checkAsyncContext, runOutsideContext } from './shared/async-context.js';
-import type { ClientSettings } from './engine/common/settings.js';
+import type { ClientSettings } from './engine/model/settings.js';
 import type { LockStore } from './store/lock-store.js';
 import { MemoryLockStore } from './store/memory/memory.store.js';
 import { PassThroughLockStore } from './store/pass-through/pass-through.store.js';

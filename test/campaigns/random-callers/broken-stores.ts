@@ -1,6 +1,6 @@
 import { leaseNow } from '../../../libs/redis-lock/src/store/memory/lease-clock.js';
 import type { AcquireCommand, AcquireReply, ReleaseCommand, ReleaseReply } from 'nestjs-redis-lock';
-import { MAX_PERMITS } from '../../../libs/redis-lock/src/engine/common/shares.js';
+import { MAX_PERMITS } from '../../../libs/redis-lock/src/engine/model/shares.js';
 import type { MemoryQueues } from '../../../libs/redis-lock/src/store/memory/memory-queue.js';
 import type { SharedLock } from '../../../libs/redis-lock/src/store/memory/memory-shares.js';
 import { Store } from '../../store/contract/store.js';

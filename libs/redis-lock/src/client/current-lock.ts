@@ -1,5 +1,5 @@
 import { LockKey } from './key/lock-key.js';
-import type { LockHandle } from '../engine/common/lock-handle.js';
+import type { LockHandle } from '../engine/model/lock-handle.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
 import { findScope } from '../engine/holding/scope.js';
 

@@ -1,6 +1,6 @@
 import { statusOf, type LockHealth, type LockProblem } from '../shared/health.js';
 import type { LockStore, PingReply } from '../store/lock-store.js';
-import type { InTime } from './common/in-time.js';
+import type { InTime } from './commands/command-timeout.js';
 import type { Lateness } from './holding/lateness.js';
 import { time } from '../shared/time.js';
 

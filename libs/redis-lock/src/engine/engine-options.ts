@@ -1,6 +1,6 @@
 import type { Warnings } from '../shared/warnings.js';
 import type { LockStore } from '../store/lock-store.js';
-import type { ClientSettings } from './common/settings.js';
+import type { ClientSettings } from './model/settings.js';
 import type { Standby } from './holding/standby.js';
 import type { Observers } from './observing/observe.js';
 

@@ -1,7 +1,7 @@
 import type { TimeoutCause } from '../shared/holder-text.js';
 import type { Warnings } from '../shared/warnings.js';
-import { Groups } from './common/groups.js';
-import { labelOf, type KeyName } from './common/key-name.js';
+import { Groups } from '../shared/multi-map.js';
+import { labelOf, type KeyName } from './model/key-name.js';
 import type { Database, Transaction } from './holding/transaction.js';
 import type { LockRequest } from './waiting/request.js';
 

@@ -4,10 +4,10 @@ import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { Mutex } from './holding/mutex.js';
 import { findScopeToEnter } from './holding/scope.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
-import type { KeyName } from './common/key-name.js';
+import type { KeyName } from './model/key-name.js';
 import { keptByTransaction, timedOut, tooMany, unanswered } from './refusals.js';
-import type { LockSettings } from './common/settings.js';
-import { covers, deadlockReason } from './common/shares.js';
+import type { LockSettings } from './model/settings.js';
+import { covers, deadlockReason } from './model/shares.js';
 import type { LockRequest } from './waiting/request.js';
 import type { LockScope } from './holding/lock-scope.js';
 

@@ -2,8 +2,8 @@ import { LockBusyError, LockTimeoutError, LockUnavailableError, type LockError }
 import { HOLDS_IT_ITSELF, type LockHolder, type TimeoutCause } from '../shared/holder-text.js';
 import type { HeldReply } from '../store/lock-store.js';
 import type { Hold } from './holding/hold.js';
-import { labelOf, type KeyName } from './common/key-name.js';
-import type { LockSettings } from './common/settings.js';
+import { labelOf, type KeyName } from './model/key-name.js';
+import type { LockSettings } from './model/settings.js';
 import type { PoolWaiters } from './pool-waiters.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { LockRequest } from './waiting/request.js';

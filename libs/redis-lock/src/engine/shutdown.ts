@@ -1,7 +1,7 @@
 import { elapsedSince, now, type Moment } from '../shared/clock.js';
 import { time } from '../shared/time.js';
-import type { Releases } from './common/releases.js';
-import type { ClientSettings } from './common/settings.js';
+import type { Releases } from './commands/releases.js';
+import type { ClientSettings } from './model/settings.js';
 import type { BackgroundReleases } from './holding/background-releases.js';
 import { Hold } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';

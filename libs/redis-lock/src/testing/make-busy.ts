@@ -1,5 +1,5 @@
 import { LockClient } from '../client/lock-client.js';
-import type { LockHandle } from '../engine/common/lock-handle.js';
+import type { LockHandle } from '../engine/model/lock-handle.js';
 import { LockKey } from '../client/key/lock-key.js';
 import type { LockOptions } from '../client/options/lock-options.js';
 import { LockArgumentError } from '../shared/lock.errors.js';

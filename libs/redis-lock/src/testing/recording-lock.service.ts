@@ -1,7 +1,7 @@
 import type { LockClientOptions } from '../create-lock-client.js';
 import type { IdempotentOptions } from '../client/options/idempotent-options.js';
 import type { LockedWork } from '../client/running/lock-runner.js';
-import type { LockHandle } from '../engine/common/lock-handle.js';
+import type { LockHandle } from '../engine/model/lock-handle.js';
 import { LockKey, type LockKeys } from '../client/key/lock-key.js';
 import type { LockOptions, RunOptions } from '../client/options/lock-options.js';
 import type { StartedRun } from '../client/running/coalescer.js';

@@ -1,5 +1,5 @@
-import { processOf } from '../../engine/common/process-name.js';
-import { modeOf } from '../../engine/common/shares.js';
+import { processOf } from '../../shared/process-name.js';
+import { modeOf } from '../../engine/model/shares.js';
 import type { LockMode } from '../../shared/telemetry.js';
 import type { DescribedHolder, DescribedWaiter, LockDescription } from '../../store/lock-store.js';
 

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { processName } from '../../engine/common/process-name.js';
+import { processName } from '../../shared/process-name.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuse, refuseUnknown } from '../../shared/refuse.js';
 

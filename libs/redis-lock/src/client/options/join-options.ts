@@ -1,4 +1,4 @@
-import type { LockSettings } from '../../engine/common/settings.js';
+import type { LockSettings } from '../../engine/model/settings.js';
 import type { LockOptions } from './lock-options.js';
 import { resolveLockSettings } from './lock-settings.js';
 

@@ -1,4 +1,4 @@
-import type { ClientSettings, LockSettings } from '../../engine/common/settings.js';
+import type { ClientSettings, LockSettings } from '../../engine/model/settings.js';
 import { refuse, refuseNoObject, refuseUnknown } from '../../shared/refuse.js';
 import type { LockStore } from '../../store/lock-store.js';
 import { refuseCoalesce } from './lock-coalescing.js';

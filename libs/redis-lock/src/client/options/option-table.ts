@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { ClientSettings, LockSettings } from '../../engine/common/settings.js';
+import type { ClientSettings, LockSettings } from '../../engine/model/settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { ReplicaDemand } from '../../store/lock-store.js';
 import type { LockOptions } from './lock-options.js';

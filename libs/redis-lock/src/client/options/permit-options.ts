@@ -3,7 +3,7 @@ import type { LockOptions } from './lock-options.js';
 import { numberFromText } from '../../shared/from-text.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuse } from '../../shared/refuse.js';
-import { MAX_PERMITS, READER, WRITER } from '../../engine/common/shares.js';
+import { MAX_PERMITS, READER, WRITER } from '../../engine/model/shares.js';
 
 /** @throws LockArgumentError if the store doesn't support semaphores and read/write locks. */
 export function refusePermits(store: Partial<LockStore>, lock: string): void {

@@ -1,4 +1,4 @@
-import { isQueuing, type LockSettings } from '../../engine/common/settings.js';
+import { isQueuing, type LockSettings } from '../../engine/model/settings.js';
 import { presumedTransactions, runningScopes } from '../../engine/holding/scope.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockEngine } from '../../engine/lock-engine.js';

@@ -1,5 +1,5 @@
 import type { LockRunner, LockedWork } from './lock-runner.js';
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { AccessOptions, LockOptions } from '../options/lock-options.js';
 import { refuseMisplaced } from '../options/option-table.js';

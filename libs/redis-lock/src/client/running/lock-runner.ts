@@ -1,9 +1,9 @@
 import type { EngineOptions } from '../../engine/engine-options.js';
 import { LockEngine } from '../../engine/lock-engine.js';
-import { LockEventEmitter } from '../../engine/common/lock-events.js';
-import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
+import { LockEventEmitter } from '../../engine/model/lock-events.js';
+import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import type { LockSettings } from '../../engine/common/settings.js';
+import type { LockSettings } from '../../engine/model/settings.js';
 import { LockArgumentError, LockLostError, LockShutdownError } from '../../shared/lock.errors.js';
 import type { Warnings } from '../../shared/warnings.js';
 import type { Holders, LockStore } from '../../store/lock-store.js';

@@ -2,12 +2,12 @@ import type { LockEngine } from '../../engine/lock-engine.js';
 import { timedOut } from '../../engine/refusals.js';
 import { elapsedSince, now } from '../../shared/clock.js';
 import type { LockKey } from '../key/lock-key.js';
-import type { LockSettings } from '../../engine/common/settings.js';
+import type { LockSettings } from '../../engine/model/settings.js';
 import { isLockError, LockBusyError, LockTimeoutError, type LockError } from '../../shared/lock.errors.js';
 import type { LockHolder, TimeoutCause } from '../../shared/holder-text.js';
 import { MultiLockHandle } from './multi-lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import { mayPass } from '../../engine/common/retries.js';
+import { mayPass } from '../../engine/commands/retries.js';
 
 /** How many times a caller releases what it has because another key is busy. */
 const GIVES_BACK = 3;

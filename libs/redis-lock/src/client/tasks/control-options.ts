@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { isDate } from 'node:util/types';
-import { processName } from '../../engine/common/process-name.js';
+import { processName } from '../../shared/process-name.js';
 import { parseDuration, RETENTION } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseUnknown } from '../../shared/refuse.js';

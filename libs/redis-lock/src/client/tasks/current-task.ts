@@ -1,4 +1,4 @@
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
 import { findScope } from '../../engine/holding/scope.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 

@@ -1,4 +1,4 @@
-import { mayPass } from '../../engine/common/retries.js';
+import { mayPass } from '../../engine/commands/retries.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { time } from '../../shared/time.js';
 import { LockKey } from '../key/lock-key.js';

@@ -1,5 +1,5 @@
-import { asCall } from '../../engine/common/lock-handle.js';
-import { mayPass } from '../../engine/common/retries.js';
+import { asCall } from '../../engine/model/lock-handle.js';
+import { mayPass } from '../../engine/commands/retries.js';
 import { recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';

@@ -1,6 +1,6 @@
 import type { LockClient } from '../../client/lock-client.js';
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
-import { processOf } from '../../engine/common/process-name.js';
+import { processOf } from '../../shared/process-name.js';
 import { clientOf } from '../../store/layout.js';
 import type { LockEvent, LockRow, OpenLock, Waiter } from '../frames.js';
 import type { Waits } from '../reporting/messages.js';

@@ -1,4 +1,4 @@
-import { processOf } from '../../engine/common/process-name.js';
+import { processOf } from '../../shared/process-name.js';
 import { clientOf } from '../../store/layout.js';
 import type { LockRow, ProcessRow } from '../frames.js';
 import type { Report } from '../reporting/messages.js';

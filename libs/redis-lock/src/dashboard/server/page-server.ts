@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { hostname } from 'node:os';
 import { inspect } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
-import { processName } from '../../engine/common/process-name.js';
+import { processName } from '../../shared/process-name.js';
 import { isLockError } from '../../shared/lock.errors.js';
 import { Board } from '../board/board.js';
 import type { Refusal, ReleaseAnswer, ReleaseRequest, TaskRequest, TaskResponse } from '../actions.js';

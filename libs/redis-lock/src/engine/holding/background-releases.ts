@@ -1,5 +1,5 @@
 import { time } from '../../shared/time.js';
-import type { LockHandle } from '../common/lock-handle.js';
+import type { LockHandle } from '../model/lock-handle.js';
 
 /** The releases of one key that are under way. */
 interface Pending {

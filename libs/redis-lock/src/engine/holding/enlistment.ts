@@ -1,5 +1,5 @@
-import type { LockSettings } from '../common/settings.js';
-import { modeOf } from '../common/shares.js';
+import type { LockSettings } from '../model/settings.js';
+import { modeOf } from '../model/shares.js';
 import { Footprint, type Effect } from './footprint.js';
 import type { LockScope } from './lock-scope.js';
 import { openMarks, openTransactions, presumedTransactions } from './scope.js';

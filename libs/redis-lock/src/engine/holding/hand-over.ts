@@ -1,7 +1,7 @@
 import { GRANT_CONFIRM_MS, RESERVED_SHARE_TOKENS, type ReplicaDemand, type Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-ranges.js';
 import type { Hold, Lease } from './hold.js';
-import { leaseOf, type LockSettings } from '../common/settings.js';
+import { leaseOf, type LockSettings } from '../model/settings.js';
 import { time } from '../../shared/time.js';
 
 /** How long a process may keep handing a lock over to its own callers, in ms. Other processes may be waiting for it. */

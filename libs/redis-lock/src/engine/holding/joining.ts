@@ -2,10 +2,10 @@ import { now } from '../../shared/clock.js';
 import { LockArgumentError, LockLostError, LockUnavailableError } from '../../shared/lock.errors.js';
 import type { RenewReply } from '../../store/lock-store.js';
 import { Lease } from './hold.js';
-import type { KeyName } from '../common/key-name.js';
-import type { EngineParts } from '../common/parts.js';
-import { withRetries } from '../common/retries.js';
-import type { LockSettings } from '../common/settings.js';
+import type { KeyName } from '../model/key-name.js';
+import type { EngineParts } from '../commands/engine-deps.js';
+import { withRetries } from '../commands/retries.js';
+import type { LockSettings } from '../model/settings.js';
 
 /** A lock as it's handed over to another process. */
 export interface HandedOffLock {

@@ -1,5 +1,5 @@
-import type { Caller } from '../common/caller.js';
-import type { LockHandle } from '../common/lock-handle.js';
+import type { Caller } from '../model/caller.js';
+import type { LockHandle } from '../model/lock-handle.js';
 import type { Hold } from './hold.js';
 import { Mutex } from './mutex.js';
 import { nextStep } from './steps.js';

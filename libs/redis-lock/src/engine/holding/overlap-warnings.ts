@@ -1,5 +1,5 @@
 import type { Warnings } from '../../shared/warnings.js';
-import { labelOf } from '../common/key-name.js';
+import { labelOf } from '../model/key-name.js';
 import type { LockScope } from './lock-scope.js';
 
 /**

@@ -1,11 +1,11 @@
 import { LockArgumentError, type LockLostError } from '../../shared/lock.errors.js';
-import { LockHandle, type ReleaseOutcome, type SerializeOptions } from '../common/lock-handle.js';
+import { LockHandle, type ReleaseOutcome, type SerializeOptions } from '../model/lock-handle.js';
 import { Enlistment } from './enlistment.js';
 import type { Hold } from './hold.js';
 import type { LeaseCommands } from './lease-commands.js';
 import { runInScope } from './scope.js';
 import type { LockScope } from './lock-scope.js';
-import type { Caller } from '../common/caller.js';
+import type { Caller } from '../model/caller.js';
 
 /** The handle of one key. */
 export class ScopeHandle extends LockHandle {

@@ -1,5 +1,5 @@
 import type { LockMisuseCode } from '../../shared/warning-codes.js';
-import { labelOf } from '../common/key-name.js';
+import { labelOf } from '../model/key-name.js';
 import type { LockScope } from './lock-scope.js';
 import type { Transaction } from './transaction.js';
 

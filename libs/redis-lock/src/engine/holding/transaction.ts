@@ -1,4 +1,4 @@
-import { Groups } from '../common/groups.js';
+import { Groups } from '../../shared/multi-map.js';
 import type { Hold } from './hold.js';
 import type { LockScope } from './lock-scope.js';
 import { nextStep } from './steps.js';

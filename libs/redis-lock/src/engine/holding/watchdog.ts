@@ -6,7 +6,7 @@ import type { Hold, Lease, Watch } from './hold.js';
 import type { Standby } from './standby.js';
 import { latenessOf, type Lateness } from './lateness.js';
 import { MinHeap } from '../../shared/min-heap.js';
-import { LONG_HOLD_MS, leaseOf, type LockSettings } from '../common/settings.js';
+import { LONG_HOLD_MS, leaseOf, type LockSettings } from '../model/settings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { runOutsideContext } from '../../shared/async-context.js';
 import type { Monitor } from '../observing/monitor.js';

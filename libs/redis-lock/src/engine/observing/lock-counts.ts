@@ -1,7 +1,7 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { HotKeys, type HotKey } from './hot-keys.js';
 import { time } from '../../shared/time.js';
-import { labelOf, type KeyName } from '../common/key-name.js';
+import { labelOf, type KeyName } from '../model/key-name.js';
 
 /** The most templates that are counted by themselves. */
 const MOST_TEMPLATES = 500;

@@ -1,5 +1,5 @@
 import type { Warnings } from '../../shared/warnings.js';
-import { labelOf, type KeyName } from '../common/key-name.js';
+import { labelOf, type KeyName } from '../model/key-name.js';
 import { FewLines } from './few-lines.js';
 
 /** Logs locks that are held for long without a limit. */

@@ -9,9 +9,9 @@ import type {
   TaskProblemCount,
   TaskRun,
 } from '../../shared/telemetry.js';
-import { labelOf, type KeyName } from '../common/key-name.js';
-import type { LockSettings } from '../common/settings.js';
-import { modeOf } from '../common/shares.js';
+import { labelOf, type KeyName } from '../model/key-name.js';
+import type { LockSettings } from '../model/settings.js';
+import { modeOf } from '../model/shares.js';
 import type { Audience } from './audience.js';
 import { areCommandsHeard, areLocksHeard } from './channels.js';
 import type { TracedLease } from './holder-trace.js';

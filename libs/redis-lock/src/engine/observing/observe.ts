@@ -3,7 +3,7 @@ import type { Deadlines } from '../../shared/deadlines.js';
 import type { Warnings } from '../../shared/warnings.js';
 import type { LockTelemetry, ObservedClient } from '../../shared/telemetry.js';
 import type { LockStore } from '../../store/lock-store.js';
-import type { ClientSettings } from '../common/settings.js';
+import type { ClientSettings } from '../model/settings.js';
 import { Audience } from './audience.js';
 import { areCommandsHeard } from './channels.js';
 import { HolderTraces } from './holder-trace.js';

@@ -3,8 +3,8 @@ import type { LinkedList } from '../../shared/linked-list.js';
 import type { Share } from '../../store/lock-store.js';
 import { mayShareLease } from '../holding/hand-over.js';
 import { LeaseGroup, type Lease } from '../holding/hold.js';
-import type { LockSettings } from '../common/settings.js';
-import { isReader } from '../common/shares.js';
+import type { LockSettings } from '../model/settings.js';
+import { isReader } from '../model/shares.js';
 import type { LockRequest } from './request.js';
 
 /** How the callers in one queue get into the lock, and which share of it they get. */

@@ -1,6 +1,6 @@
 import { driftOf, now } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
-import type { EngineParts } from '../common/parts.js';
+import type { EngineParts } from '../commands/engine-deps.js';
 import type { Lease } from '../holding/hold.js';
 import type { Demand } from './member.js';
 import type { Member } from './member.js';

@@ -12,11 +12,11 @@ import {
   type HeldReply,
   type Share,
 } from '../../store/lock-store.js';
-import type { QueuedSuccessor } from '../common/releases.js';
-import { mayPass } from '../common/retries.js';
+import type { QueuedSuccessor } from '../commands/releases.js';
+import { mayPass } from '../commands/retries.js';
 import { Lease } from '../holding/hold.js';
-import { notAnswered, UNREACHABLE } from '../common/in-time.js';
-import type { EngineParts } from '../common/parts.js';
+import { notAnswered, UNREACHABLE } from '../commands/command-timeout.js';
+import type { EngineParts } from '../commands/engine-deps.js';
 import { confirm, canStartWork } from './confirmation.js';
 import type { GrantReceiver, Inbox } from './inbox.js';
 import { Member, Attempt, type Demand } from './member.js';

@@ -1,5 +1,5 @@
 import { now, type Moment } from '../../shared/clock.js';
-import { leaseOf, type LockSettings } from '../common/settings.js';
+import { leaseOf, type LockSettings } from '../model/settings.js';
 import type { AcquiredReply, ReplicaDemand, Share } from '../../store/lock-store.js';
 import { Lease } from '../holding/hold.js';
 

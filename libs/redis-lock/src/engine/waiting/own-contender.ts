@@ -1,6 +1,6 @@
 import type { LockUnavailableError } from '../../shared/lock.errors.js';
-import { Retries } from '../common/retries.js';
-import { isQueuing, type LockSettings } from '../common/settings.js';
+import { Retries } from '../commands/retries.js';
+import { isQueuing, type LockSettings } from '../model/settings.js';
 import { Contender, type ContenderOwner, type ContenderParts } from './contender.js';
 import type { LockRequest } from './request.js';
 

@@ -1,5 +1,5 @@
 import { POLL_CAP_MS } from '../../store/lock-store.js';
-import { UNREACHABLE } from '../common/in-time.js';
+import { UNREACHABLE } from '../commands/command-timeout.js';
 import type { LockRequest } from './request.js';
 import { runOutsideContext } from '../../shared/async-context.js';
 import { now, type Moment } from '../../shared/clock.js';

@@ -12,8 +12,8 @@ import type { HeldReply } from '../../store/lock-store.js';
 import type { Asked } from '../observing/monitor.js';
 import type { AcquireReport } from '../observing/reports.js';
 import type { Hold, Lease } from '../holding/hold.js';
-import type { KeyName } from '../common/key-name.js';
-import type { LockSettings } from '../common/settings.js';
+import type { KeyName } from '../model/key-name.js';
+import type { LockSettings } from '../model/settings.js';
 import type { Contender } from './contender.js';
 
 /** What a caller is waiting for right now. */

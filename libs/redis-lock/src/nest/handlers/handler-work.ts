@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { passFor, type Method } from '../locked/decorated-method.js';
 import { LockAbortedError } from '../../shared/lock.errors.js';
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
 
 const works = new AsyncLocalStorage<HandlerWork>();
 

@@ -1,4 +1,4 @@
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
 
 /** Wraps a stream that a handler has returned, as GraphQL subscriptions do, so that it can hold a lock. */
 export function heldIfStream(answer: unknown): unknown {

@@ -16,7 +16,7 @@ import { lockObservable } from '../locked/locked-kinds.js';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
-import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
+import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import type { LockService } from '../service/lock.service.js';
 import { refuseEmptyMock } from '../service/mocked-service.js';

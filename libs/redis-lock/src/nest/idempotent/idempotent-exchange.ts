@@ -1,10 +1,10 @@
 import type { ServerResponse } from 'node:http';
 import type { CallHandler, ExecutionContext } from '@nestjs/common';
 import { lastValueFrom, type Subscriber } from 'rxjs';
-import { exemptFromMaxBytes } from '../../client/kinds/stored-results.js';
+import { exemptFromMaxBytes } from '../../client/idempotency/stored-results.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import { DEFAULT_MAX_BYTES, type IdempotentOptions } from '../../client/options/idempotent-options.js';
-import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
+import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { LockBusyError, LockTimeoutError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';

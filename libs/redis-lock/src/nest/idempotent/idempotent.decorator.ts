@@ -15,7 +15,7 @@ import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
 import { checkOptions, type ArgumentsMatch, type LockedOptions } from '../locked/locked.decorator.js';
 import { compileMethodKey, type MethodKey } from '../locked/method-key.js';
 import { callerOf } from '../locked/method-caller.js';
-import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
+import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 
 /** Options of an idempotent method. */
 export type IdempotentMethodOptions = Omit<IdempotentOptions, 'signal'> & Pick<LockedOptions, 'instance'>;

@@ -1,7 +1,7 @@
 import 'reflect-metadata';
 import { LockKey } from '../../client/key/lock-key.js';
-import type { ElectionOptions } from '../../client/kinds/election.js';
-import type { ElectionCallbacks } from '../../client/kinds/leader-term.js';
+import type { ElectionOptions } from '../../client/election/election.js';
+import type { ElectionCallbacks } from '../../client/election/leader-term.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../../client/options/lock-settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { placeOf } from '../locked/decorated-method.js';

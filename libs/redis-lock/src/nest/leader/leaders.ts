@@ -1,5 +1,5 @@
 import type { ModulesContainer } from '@nestjs/core';
-import type { ElectionCallbacks } from '../../client/kinds/leader-term.js';
+import type { ElectionCallbacks } from '../../client/election/leader-term.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { injectedService } from '../locked/locked-method.js';
 import { providersIn } from '../service/classes-in.js';

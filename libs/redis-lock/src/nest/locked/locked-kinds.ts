@@ -1,6 +1,6 @@
 import { EMPTY, isObservable, Observable, of, Subject, takeUntil, type Subscriber } from 'rxjs';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
 import type { LockService } from '../service/lock.service.js';
 import type { Method } from './decorated-method.js';

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import type { Observable } from 'rxjs';
 import 'reflect-metadata';
 import type { RunOptions } from '../../client/options/lock-options.js';
-import { MAX_PERMITS } from '../../engine/common/shares.js';
+import { MAX_PERMITS } from '../../engine/model/shares.js';
 import { DEFAULT_SETTINGS, givenIn, resolveLockSettings } from '../../client/options/lock-settings.js';
 import type { Place } from '../../client/options/option-table.js';
 import { LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
@@ -15,7 +15,7 @@ import { lockMethod } from './locked-method.js';
 import { blameRequest, callCondition, compileMethodKey, isNotObtained, type MethodKey } from './method-key.js';
 import { callerOf } from './method-caller.js';
 import type { LockedCall } from './method-locks.js';
-import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
+import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 
 /** A call that didn't get its lock. */
 export interface BusyCall {

@@ -1,5 +1,5 @@
 import type { Type } from '@nestjs/common';
-import type { Caller } from '../../engine/common/caller.js';
+import type { Caller } from '../../engine/model/caller.js';
 import type { DecoratedMethod } from './decorated-method.js';
 import { callerWithoutInterceptors } from './without-interceptors.js';
 

@@ -2,7 +2,7 @@ import { isPromise } from 'node:util/types';
 import { LockClient } from '../../client/lock-client.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockService } from './lock.service.js';
-import { Election } from '../../client/kinds/election.js';
+import { Election } from '../../client/election/election.js';
 
 /** The methods that decorators rely on to acquire a lock and to run the work. All but `elect` return promises. */
 const NEEDED: readonly unknown[] = [

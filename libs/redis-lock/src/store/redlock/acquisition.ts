@@ -9,7 +9,7 @@ import { NodeCount } from './node-count.js';
 import { Vote } from './vote.js';
 import { acquireScript, type NodeAnswer } from './scripts/acquire.js';
 import { undoScript } from './scripts/undo.js';
-import type { RedlockParts } from './parts.js';
+import type { RedlockParts } from './redlock-deps.js';
 import type { Cancellation } from './cancellations.js';
 import { TokenWriting } from './token-writing.js';
 import { time } from '../../shared/time.js';

@@ -31,7 +31,7 @@ import { Release } from './release.js';
 import { Inspection } from './inspection.js';
 import { Nodes } from './nodes.js';
 import { RedlockHealth } from './redlock-health.js';
-import type { RedlockParts } from './parts.js';
+import type { RedlockParts } from './redlock-deps.js';
 import { Renewal } from './renewal.js';
 import { ObservedCommands } from '../redis/server/observed-commands.js';
 import { keepTraceScript, readTraceScript } from '../redis/scripts/trace.js';

@@ -4,7 +4,7 @@ import type { RenewCommand, RenewReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { NodeCount } from './node-count.js';
 import { Vote } from './vote.js';
-import type { RedlockParts } from './parts.js';
+import type { RedlockParts } from './redlock-deps.js';
 import { acquireScript } from './scripts/acquire.js';
 import { releaseScript } from './scripts/release.js';
 import { renewScript } from './scripts/renew.js';

@@ -10,7 +10,7 @@ import type { Script } from '../scripts/script.js';
 import type { ServerLink } from '../server/server-link.js';
 import { SilenceWatch } from './silence-watch.js';
 import { socketOf, type RedisSocket } from './socket-of.js';
-import { WriteBatch } from './write-batch.js';
+import { WriteBatch } from './socket-cork.js';
 
 /** The most calls in one batch. Redis serves nobody else while it runs, and this process can fill the next meanwhile. */
 export const BATCH_SIZE = 32;

@@ -10,9 +10,9 @@ import type {
   Share,
   Successor,
 } from '../../store/lock-store.js';
-import type { ReleaseOutcome } from './lock-handle.js';
-import type { InTime } from './in-time.js';
-import type { ClientSettings } from './settings.js';
+import type { ReleaseOutcome } from '../model/lock-handle.js';
+import type { InTime } from './command-timeout.js';
+import type { ClientSettings } from '../model/settings.js';
 import { time } from '../../shared/time.js';
 
 /** A lease that its holder is releasing. */

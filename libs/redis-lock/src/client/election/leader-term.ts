@@ -1,5 +1,5 @@
 import { Leadership } from './leadership.js';
-import { asCall, type LockHandle } from '../../engine/common/lock-handle.js';
+import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 import type { Notices } from '../../shared/warnings.js';
 import type { LockLossReason, LockLostError } from '../../shared/lock.errors.js';
 import { findScope } from '../../engine/holding/scope.js';

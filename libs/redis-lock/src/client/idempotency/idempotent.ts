@@ -1,6 +1,6 @@
 import type { StoredResults } from './stored-results.js';
 import type { ResultSettings } from '../options/idempotent-options.js';
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';

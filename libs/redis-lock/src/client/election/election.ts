@@ -2,7 +2,7 @@ import { onAbort } from '../../shared/on-abort.js';
 import { backoffDelay, type BackoffRange } from '../../shared/backoff.js';
 import type { Leadership } from './leadership.js';
 import type { Warnings } from '../../shared/warnings.js';
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockOptions } from '../options/lock-options.js';
 import { LockShutdownError } from '../../shared/lock.errors.js';
 import { runOutsideContext } from '../../shared/async-context.js';

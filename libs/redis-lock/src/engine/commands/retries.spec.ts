@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { laterBy, now } from '../../shared/clock.js';
-import { notAnswered } from './in-time.js';
+import { notAnswered } from './command-timeout.js';
 import { Retries } from './retries.js';
 
 test('After a blocked event loop, a call is resent once, and a tick whose time is up is not', () => {

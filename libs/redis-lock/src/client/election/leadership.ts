@@ -1,4 +1,4 @@
-import type { LockHandle } from '../../engine/common/lock-handle.js';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
 
 /** One term of a leader, from its election until it resigns, is stopped or loses the lock. */
 export class Leadership {

@@ -2,7 +2,7 @@ import { backoffDelay } from '../../shared/backoff.js';
 import { elapsedSince, now, type Moment } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
-import { UNREACHABLE } from './in-time.js';
+import { UNREACHABLE } from './command-timeout.js';
 
 /** For how many command timeouts a command is resent. It takes two to find out that a connection is dead. */
 const TIMEOUTS = 3;

@@ -1,6 +1,6 @@
 import { Election, type ElectionOptions, type ElectionParts } from './election.js';
 import { resolveLockSettings } from '../options/lock-settings.js';
-import { type LockSettings } from '../../engine/common/settings.js';
+import { type LockSettings } from '../../engine/model/settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseNoObject } from '../../shared/refuse.js';
 

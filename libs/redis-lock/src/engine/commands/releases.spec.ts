@@ -3,9 +3,9 @@ import { waitFor } from '../../../../../test/support/wait-for.js';
 import { Deadlines } from '../../shared/deadlines.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { LockStore } from '../../store/lock-store.js';
-import { answersInTime } from './in-time.js';
+import { answersInTime } from './command-timeout.js';
 import { Releases } from './releases.js';
-import type { ClientSettings } from './settings.js';
+import type { ClientSettings } from '../model/settings.js';
 
 const HOUR = 3_600_000;
 const lease = { key: 'order', member: 'a#1', token: 1, leaseMs: HOUR, remainingAt: () => HOUR };

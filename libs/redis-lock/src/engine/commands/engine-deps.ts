@@ -1,8 +1,8 @@
 import type { Deadlines } from '../../shared/deadlines.js';
 import type { LockStore } from '../../store/lock-store.js';
-import type { InTime } from './in-time.js';
+import type { InTime } from './command-timeout.js';
 import type { Releases } from './releases.js';
-import type { ClientSettings } from './settings.js';
+import type { ClientSettings } from '../model/settings.js';
 
 /** What all locks of a client share. */
 export interface EngineParts {
