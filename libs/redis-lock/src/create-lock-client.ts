@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { LockClient } from './client/lock-client.js';
-import { type LockClientParts } from './client/running/lock-runner.js';
+import { type LockClientDeps } from './client/running/lock-runner.js';
 import { adaptStore } from './compat/adapt-store.js';
 import { IoredisMockStore } from './compat/ioredis-mock.js';
 import { processWarnings, type LockLogger } from './shared/logger.js';
@@ -115,7 +115,7 @@ export function resolveParts(
   options: LockClientOptions,
   owner: string,
   { name = 'default', defaultLogger = processWarnings, extra = [], own = [] }: Surroundings = {},
-): LockClientParts {
+): LockClientDeps {
   const settings = resolveClientSettings(options, owner, [...OWN_OPTIONS, ...extra]);
   const { store, telemetry } = options;
   checkMethods(options.logger, 'logger', ['warn'], owner);

@@ -1,5 +1,5 @@
 import type { LockClient, LockClientOptions, LockHandle } from 'nestjs-redis-lock';
-import type { ContenderParts } from '../../../libs/redis-lock/src/engine/waiting/contender.js';
+import type { ContenderDeps } from '../../../libs/redis-lock/src/engine/waiting/contender.js';
 import { Network } from '../../../scripts/lib/network.mjs';
 import type { LockFixture } from '../../support/lock-fixture.js';
 import { connected } from '../../support/connected.js';
@@ -110,7 +110,7 @@ export class Stage {
 
   /** Lets somebody listen from now on, so that nothing but the scenario makes it send a command. */
   async listen(actor: Actor): Promise<void> {
-    (Reflect.get(engineOf(actor.client), 'parts') as ContenderParts).inbox.open();
+    (Reflect.get(engineOf(actor.client), 'deps') as ContenderDeps).inbox.open();
     await this.untilListening(actor);
     await this.untilQuiet(actor);
   }

@@ -20,7 +20,7 @@ describeWithRedisServer('A task is retried by another node, listed and paused', 
     const attempts: number[] = [];
     const guarded = other.guard('export', () => attempts.push(currentTask().attempt), { attempts: 2, job: () => job });
     await waitFor(async () =>
-      (await internalsOf(other).parts.store.answers?.read('scheduler:export'))?.includes('lastSuccess'),
+      (await internalsOf(other).deps.store.answers?.read('scheduler:export'))?.includes('lastSuccess'),
     );
     expect(await guarded.call(job)).toBeUndefined();
     const operator = fixture.client({ connection });

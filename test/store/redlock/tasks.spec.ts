@@ -9,7 +9,7 @@ describeWithRedisServer('Scheduled tasks on Redlock', () => {
 
   test.each(['a tick', 'an interval'])('%s runs once although the vote was split', async (kind) => {
     const locks = await servers.connectedClient();
-    const { store } = internalsOf(locks).parts;
+    const { store } = internalsOf(locks).deps;
     const acquire = store.acquire.bind(store);
     // Two rivals each reach one server first. Like this client, they find no majority and withdraw.
     jest.spyOn(store, 'acquire').mockImplementationOnce(async (command) => {

@@ -11,7 +11,7 @@ import { runIdempotent } from './idempotency/idempotent.js';
 import { ReadWriteLock } from './permits/read-write-lock.js';
 import { Semaphore } from './permits/semaphore.js';
 import { LockInspector } from './inspecting/lock-inspector.js';
-import type { LockClientParts, LockedWork } from './running/lock-runner.js';
+import type { LockClientDeps, LockedWork } from './running/lock-runner.js';
 import { resolveFenceOptions, type FenceOptions } from './options/fence-options.js';
 import { splitIdempotentOptions, type IdempotentOptions } from './options/idempotent-options.js';
 import { resolveJoinSettings, type JoinOptions } from './options/join-options.js';
@@ -35,9 +35,9 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   private draining: Promise<void> | undefined;
 
   /** @internal */
-  constructor(parts: LockClientParts) {
-    super(parts);
-    this.results = new StoredResults(parts, this.engine);
+  constructor(deps: LockClientDeps) {
+    super(deps);
+    this.results = new StoredResults(deps, this.engine);
   }
 
   /**
@@ -54,7 +54,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   async idempotent<T>(key: string | LockKey, work: LockedWork<T>, options?: IdempotentOptions): Promise<T> {
     const { lockOptions, ...settings } = splitIdempotentOptions(key, options);
     const name = LockKey.of(key);
-    const wanted = this.prepare(name, lockOptions, this.parts.settings.lock, work);
+    const wanted = this.prepare(name, lockOptions, this.deps.settings.lock, work);
     warnOfSeconds(this.warnings, { keep: options?.keep }, name.text);
     this.results.refuseLacking(name);
     return runIdempotent(this.results, name, settings, {
@@ -72,7 +72,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    */
   elect(key: string | LockKey, options: ElectionOptions): Election {
     const name = LockKey.of(key);
-    const { backoff, lock: defaults } = this.parts.settings;
+    const { backoff, lock: defaults } = this.deps.settings;
     const settings = resolveElectionSettings(options, defaults, name.text);
     this.check(settings, options, name.text);
     if (this.engine.isShuttingDown) throw new LockShutdownError(name.text);
@@ -191,13 +191,13 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   async join(text: string, options?: JoinOptions): Promise<LockHandle> {
     const handed = parseHandOffText(text);
     const name = LockKey.of(handed.key.text).text;
-    if (!this.parts.store.join) {
+    if (!this.deps.store.join) {
       throw new LockArgumentError(
         `Lock "${name}": this store does not support joining locks (Redlock "nodes" never do).`,
         name,
       );
     }
-    const settings = resolveJoinSettings(options, this.parts.settings.lock, name);
+    const settings = resolveJoinSettings(options, this.deps.settings.lock, name);
     this.check(settings, options, name);
     return this.engine.join(handed, settings);
   }
@@ -213,7 +213,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     const { keepMs } = resolveFenceOptions(options, text);
     warnOfSeconds(this.warnings, options, text);
     const own = tokenOf(token, text);
-    const { store } = this.parts;
+    const { store } = this.deps;
     if (!store.raiseFence) {
       throw new LockArgumentError(
         `Lock "${text}": this store cannot record fencing tokens (Redlock "nodes" never can).`,
@@ -274,7 +274,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   async close(): Promise<void> {
     this.closing ??= this.drain().then(async () => {
       await Promise.all([this.engine.close(), this.taskControl.close()]);
-      if (this.parts.ownsStore) await this.parts.store.close();
+      if (this.deps.ownsStore) await this.deps.store.close();
     });
     return this.closing;
   }

@@ -22,7 +22,7 @@ import { Requests } from './requests.js';
 import { isQueuing, type LockSettings } from './model/settings.js';
 import type { Asked, Monitor, ObservedCaller } from './observing/monitor.js';
 import { observe } from './observing/observe.js';
-import type { ContenderParts } from './waiting/contender.js';
+import type { ContenderDeps } from './waiting/contender.js';
 import { Inbox } from './waiting/inbox.js';
 import { KeyQueues } from './waiting/key-queues.js';
 import { LockRequest } from './waiting/request.js';
@@ -40,7 +40,7 @@ export class LockEngine {
   /** How the names of this client's members begin. */
   readonly instance = `${processName()}-${time.randomBytes(16).toString('hex')}`;
   private members = 0;
-  private readonly parts: ContenderParts;
+  private readonly deps: ContenderDeps;
   private readonly queues: KeyQueues;
   readonly monitor: Monitor;
   private readonly keeper: HoldKeeper;
@@ -67,13 +67,13 @@ export class LockEngine {
     );
     const memberPrefix = this.instance + memberSeparator(store);
     const newMember = (): string => `${memberPrefix}${++this.members}`;
-    this.parts = { store, settings, deadlines, inTime, releases, inbox, newMember };
-    this.queues = new KeyQueues(this.parts, settings.enabled);
+    this.deps = { store, settings, deadlines, inTime, releases, inbox, newMember };
+    this.queues = new KeyQueues(this.deps, settings.enabled);
     this.lasting = new LastingProblems(warnings);
     this.health = new EngineHealth(store, inTime, () => this.keeper.lateness());
     this.monitor = observe(observers, { store, deadlines, settings, warnings, client: this.health });
     const openInbox = (): void => inbox.open();
-    this.keeper = new HoldKeeper({ ...this.parts, events, warnings, monitor: this.monitor, openInbox, standby });
+    this.keeper = new HoldKeeper({ ...this.deps, events, warnings, monitor: this.monitor, openInbox, standby });
     this.reentry = new Reentry(this.keeper);
     const { queues, keeper, monitor, background } = this;
     const refused = (asked: Asked, error: LockError, waitedMs: number): unknown => this.refused(asked, error, waitedMs);
@@ -104,7 +104,7 @@ export class LockEngine {
     settings: LockSettings,
     quiet: boolean,
   ): Promise<ScopeHandle> {
-    const request = new LockRequest(key, settings, this.parts.deadlines);
+    const request = new LockRequest(key, settings, this.deps.deadlines);
     try {
       await request.race(releasing, (waitedMs) => unanswered(key.text, waitedMs));
     } catch (error) {
@@ -132,7 +132,7 @@ export class LockEngine {
 
   private request(key: KeyName, settings: LockSettings, isNested: boolean, quiet: boolean): Promise<ScopeHandle> {
     const around = isNested ? holdsAround(this.keeper) : undefined;
-    const request = new LockRequest(key, settings, this.parts.deadlines, around, quiet);
+    const request = new LockRequest(key, settings, this.deps.deadlines, around, quiet);
     this.requests.add(request);
     const scope = isNested && this.options.settings.enabled ? this.reentry.scopeFor(key, settings) : undefined;
     const handle = scope ? this.enterAgain(request, scope) : this.requests.enqueue(request);
@@ -172,7 +172,7 @@ export class LockEngine {
     const report = this.monitor.asks(key, settings);
     this.startStandby(settings);
     try {
-      const lease = await joinLease(this.parts, handed, settings);
+      const lease = await joinLease(this.deps, handed, settings);
       const handle = this.keeper.keep({ ...asked, report, started }, lease, fencingToken, now());
       if (this.isInTransaction(settings)) Enlistment.of(handle.scope).enter(settings);
       return handle;
@@ -185,8 +185,8 @@ export class LockEngine {
   async close(): Promise<void> {
     this.keeper.close();
     this.monitor.close();
-    this.parts.deadlines.clear();
-    await Promise.all([this.parts.inbox.close(), this.options.standby?.close()]);
+    this.deps.deadlines.clear();
+    await Promise.all([this.deps.inbox.close(), this.options.standby?.close()]);
   }
 
   /**
@@ -195,9 +195,9 @@ export class LockEngine {
    * @throws LockUnavailableError. Lasting problems are logged as well.
    */
   async ask<T>(key: string, question: (store: LockStore) => Promise<T>, once = false): Promise<T> {
-    const send = (): Promise<T> => this.parts.inTime(key, question(this.parts.store));
+    const send = (): Promise<T> => this.deps.inTime(key, question(this.deps.store));
     try {
-      return await (once ? send() : withRetries(this.parts.settings.commandTimeoutMs, send));
+      return await (once ? send() : withRetries(this.deps.settings.commandTimeoutMs, send));
     } catch (error) {
       if (this.isOpenTo(false)) this.lasting.log(error);
       throw error;

@@ -1,6 +1,6 @@
 import type { TimeoutCause } from '../shared/holder-text.js';
 import type { Warnings } from '../shared/warnings.js';
-import { Groups } from '../shared/multi-map.js';
+import { MultiMap } from '../shared/multi-map.js';
 import { labelOf, type KeyName } from './model/key-name.js';
 import type { Database, Transaction } from './holding/transaction.js';
 import type { LockRequest } from './waiting/request.js';
@@ -9,9 +9,9 @@ const REMEDY = 'Take the lock before the transaction begins: put @Locked above t
 
 /** The callers that wait inside a database transaction. Each holds a connection, which the lock's holder may need. */
 export class PoolWaiters {
-  private readonly byTransaction = new Groups<Transaction, LockRequest>();
-  private readonly byDatabase = new Groups<Database | undefined, Transaction>();
-  private readonly byKey = new Map<string, Groups<Transaction, LockRequest>>();
+  private readonly byTransaction = new MultiMap<Transaction, LockRequest>();
+  private readonly byDatabase = new MultiMap<Database | undefined, Transaction>();
+  private readonly byKey = new Map<string, MultiMap<Transaction, LockRequest>>();
 
   constructor(private readonly warnings: Warnings) {}
 
@@ -20,7 +20,7 @@ export class PoolWaiters {
       this.byTransaction.add(transaction, request);
       this.byDatabase.add(transaction.database, transaction);
     }
-    const onKey = this.byKey.get(request.key.text) ?? new Groups();
+    const onKey = this.byKey.get(request.key.text) ?? new MultiMap();
     this.byKey.set(request.key.text, onKey);
     for (const innermost of transactions.slice(-1)) onKey.add(innermost, request);
   }

@@ -11,7 +11,7 @@ import type { KeyQueue } from './waiting/key-queue.js';
 import type { KeyQueues } from './waiting/key-queues.js';
 import type { LockRequest } from './waiting/request.js';
 
-interface Parts {
+interface Deps {
   readonly queues: KeyQueues;
   readonly keeper: HoldKeeper;
   readonly monitor: Monitor;
@@ -27,7 +27,7 @@ export class Requests implements Iterable<LockRequest> {
   onEnded: (() => void) | undefined;
   private whenNobodyWaits: (() => void) | undefined;
 
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly deps: Deps) {}
 
   [Symbol.iterator](): Iterator<LockRequest> {
     return this.all[Symbol.iterator]();
@@ -40,8 +40,8 @@ export class Requests implements Iterable<LockRequest> {
   /** Acquires a lock of the caller's own, through the queue of its key. */
   enqueue(request: LockRequest): Promise<ScopeHandle> {
     const { key, settings } = request;
-    request.report = this.parts.monitor.asks(key, settings);
-    const queue = this.parts.queues.of(key.text, settings.share);
+    request.report = this.deps.monitor.asks(key, settings);
+    const queue = this.deps.queues.of(key.text, settings.share);
     const refusal = request.over ?? whyNotQueue(request, queue);
     if (refusal) {
       this.finish(request, refusal);
@@ -61,7 +61,7 @@ export class Requests implements Iterable<LockRequest> {
           queue.remove(request);
           fail(error);
         },
-        late: (waitedMs) => lateIn(queue, request, waitedMs, this.parts.poolWaiters),
+        late: (waitedMs) => lateIn(queue, request, waitedMs, this.deps.poolWaiters),
       };
       queue.add(request);
     });
@@ -72,7 +72,7 @@ export class Requests implements Iterable<LockRequest> {
     request.dispose();
     if (!request.registration?.remove()) return;
     if (error && (request.quiet || request.isRestarted)) request.report?.dropped();
-    else if (error) this.parts.refused(request, error, request.elapsedMs);
+    else if (error) this.deps.refused(request, error, request.elapsedMs);
     this.onEnded?.();
     if (this.all.size === 0) this.whenNobodyWaits?.();
   }
@@ -88,7 +88,7 @@ export class Requests implements Iterable<LockRequest> {
   }
 
   private keep(request: LockRequest, queue: KeyQueue, lease: Lease, token: number, at: Moment): ScopeHandle {
-    const handle = this.parts.keeper.keep(request, lease, token, at, queue);
+    const handle = this.deps.keeper.keep(request, lease, token, at, queue);
     this.finish(request);
     return handle;
   }

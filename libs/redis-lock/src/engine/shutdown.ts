@@ -8,7 +8,7 @@ import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { Requests } from './requests.js';
 import type { LockRequest } from './waiting/request.js';
 
-interface Parts {
+interface Deps {
   readonly settings: ClientSettings;
   readonly keeper: HoldKeeper;
   readonly requests: Requests;
@@ -27,8 +27,8 @@ export class Shutdown {
   private sweeper: NodeJS.Timeout | undefined;
   private readonly checks = new Set<() => void>();
 
-  constructor(private readonly parts: Parts) {
-    this.budgetMs = parts.settings.drainMs;
+  constructor(private readonly deps: Deps) {
+    this.budgetMs = deps.settings.drainMs;
   }
 
   /** From now on, no caller waits longer than `shutdown.drain`: it could keep a server or a worker from closing. */
@@ -45,7 +45,7 @@ export class Shutdown {
    * endless waits and end its loops. So this skips the first two, and leaves half of the time for later.
    */
   async waitForCallers(cutoff: Moment, { early = false } = {}): Promise<void> {
-    const { keeper, requests } = this.parts;
+    const { keeper, requests } = this.deps;
     const handles = [...keeper.holds].filter(({ isCall }) => !isCall);
     const endless = [...requests].filter(({ settings }) => settings.waitMs === Infinity);
     const skipped = new Set<object>(early ? [...handles, ...endless] : []);
@@ -63,7 +63,7 @@ export class Shutdown {
 
   /** See LockClient.drain. */
   async drain(): Promise<void> {
-    const { keeper, requests, releases, background } = this.parts;
+    const { keeper, requests, releases, background } = this.deps;
     this.state = 'draining';
     time.clearTimeout(this.sweeper);
     requests.reject(({ around }) => around === undefined);
@@ -76,7 +76,7 @@ export class Shutdown {
   }
 
   private sweep(began: Moment): void {
-    const { settings, requests } = this.parts;
+    const { settings, requests } = this.deps;
     this.sweeper = time.setTimeout(() => this.sweep(began), SWEEP_MS).unref();
     // A caller whose key may be free gets the time that Redis needs to answer.
     requests.reject(
@@ -87,7 +87,7 @@ export class Shutdown {
 
   private async until(isDone: () => boolean, limitMs = this.budgetMs): Promise<void> {
     if (isDone()) return;
-    const { keeper, requests } = this.parts;
+    const { keeper, requests } = this.deps;
     keeper.onEnded = requests.onEnded = (): void => this.checks.forEach((check) => check());
     const { budgetMs } = this;
     const started = now();

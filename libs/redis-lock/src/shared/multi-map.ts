@@ -1,7 +1,7 @@
 const NONE: ReadonlySet<never> = new Set();
 
 /** Values grouped by a key. A group exists for as long as it has values. */
-export class Groups<Key, Value> {
+export class MultiMap<Key, Value> {
   private readonly groups = new Map<Key, Set<Value>>();
 
   /** How many groups there are. */

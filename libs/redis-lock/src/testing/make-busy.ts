@@ -28,7 +28,7 @@ export async function makeBusy(
   const name = LockKey.of(key);
   // Another client on the same store, like that of another process. It logs no warnings.
   const observers = { name: 'makeBusy', telemetry: undefined };
-  const other = new LockClient({ ...locks.parts, observers, warnings: new Warnings(), ownsStore: false });
+  const other = new LockClient({ ...locks.deps, observers, warnings: new Warnings(), ownsStore: false });
   const busy = await other.acquire(name, {
     ...kind,
     wait: 0,

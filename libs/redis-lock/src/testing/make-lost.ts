@@ -21,7 +21,7 @@ export async function makeLost(locks: LockClient, key: string | LockKey): Promis
   const leases = locks.engine.holdsOf(name).map(({ lease }) => lease);
   for (const lease of leases) {
     const { key: text, member, token, share } = lease;
-    await locks.parts.store.release({ key: text, member, token, share, minHoldMs: 0 });
+    await locks.deps.store.release({ key: text, member, token, share, minHoldMs: 0 });
     // The lease may have been handed over in the meantime.
     lease.hold?.lose('taken');
   }

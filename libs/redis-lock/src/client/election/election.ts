@@ -13,7 +13,7 @@ import { time } from '../../shared/time.js';
 export interface ElectionOptions
   extends ElectionCallbacks, Pick<LockOptions, 'ttl' | 'minHold' | 'maxHold' | 'replicas'> {}
 
-export interface ElectionParts {
+export interface ElectionDeps {
   readonly key: string;
   readonly callbacks: ElectionCallbacks;
   /** Waits for the lock until the signal aborts. */
@@ -37,13 +37,13 @@ export class Election implements AsyncDisposable {
   private failures = 0;
 
   /** @internal */
-  constructor(private readonly parts: ElectionParts) {
+  constructor(private readonly deps: ElectionDeps) {
     this.campaign = runOutsideContext(async () => this.stand());
   }
 
   /** The key of the election. */
   get key(): string {
-    return this.parts.key;
+    return this.deps.key;
   }
 
   /** Whether this candidate is certain to be the leader right now, by this machine's clock. */
@@ -109,7 +109,7 @@ export class Election implements AsyncDisposable {
   }
 
   private async acquire(): Promise<LockHandle | undefined> {
-    const { acquire, backoff, warnings } = this.parts;
+    const { acquire, backoff, warnings } = this.deps;
     try {
       const lock = await acquire(this.stopping.signal);
       this.refusals = 0;
@@ -132,7 +132,7 @@ export class Election implements AsyncDisposable {
       await lock.release();
       return;
     }
-    const { key, callbacks, warnings } = this.parts;
+    const { key, callbacks, warnings } = this.deps;
     const term = new LeaderTerm({
       lock,
       callbacks,

@@ -1,4 +1,4 @@
-import { Election, type ElectionOptions, type ElectionParts } from './election.js';
+import { Election, type ElectionOptions, type ElectionDeps } from './election.js';
 import { resolveLockSettings } from '../options/lock-settings.js';
 import { type LockSettings } from '../../engine/model/settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
@@ -36,8 +36,8 @@ export function resolveElectionSettings(options: ElectionOptions, defaults: Lock
 export class Elections {
   private readonly open = new Set<Election>();
 
-  start(parts: ElectionParts): Election {
-    const election = new Election(parts);
+  start(deps: ElectionDeps): Election {
+    const election = new Election(deps);
     this.open.add(election);
     void election.over.then(() => this.open.delete(election));
     return election;

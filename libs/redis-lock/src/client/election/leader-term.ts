@@ -31,7 +31,7 @@ export interface ElectionCallbacks {
   onRevoked?(reason: RevocationReason, leadership: Leadership): unknown;
 }
 
-export interface LeaderTermParts {
+export interface LeaderTermDeps {
   readonly lock: LockHandle;
   readonly callbacks: ElectionCallbacks;
   readonly warn: Notices['warn'];
@@ -49,15 +49,15 @@ export class LeaderTerm {
   private work: Promise<unknown> | undefined;
   private finish!: () => void;
 
-  constructor(private readonly parts: LeaderTermParts) {
-    this.leadership = new Leadership(parts.lock);
+  constructor(private readonly deps: LeaderTermDeps) {
+    this.leadership = new Leadership(deps.lock);
     this.over = new Promise((resolve) => (this.finish = resolve));
   }
 
   begin(): void {
-    const { signal } = asCall(this.parts.lock, { name: 'onElected' });
+    const { signal } = asCall(this.deps.lock, { name: 'onElected' });
     signal.addEventListener('abort', () => this.end((signal.reason as LockLostError).reason));
-    this.work = this.call('onElected', () => this.parts.callbacks.onElected(this.leadership));
+    this.work = this.call('onElected', () => this.deps.callbacks.onElected(this.leadership));
     void this.work.then((succeeded) => succeeded || this.end('failed'));
   }
 
@@ -66,17 +66,17 @@ export class LeaderTerm {
     if (this.endedBy) return;
     this.endedBy = reason;
     this.leadership.end(reason);
-    const told = this.call('onRevoked', () => this.parts.callbacks.onRevoked?.(reason, this.leadership));
+    const told = this.call('onRevoked', () => this.deps.callbacks.onRevoked?.(reason, this.leadership));
     void this.close(told);
   }
 
   /** Whether the calling code runs inside `onElected` or `onRevoked` of this term. */
   get isAroundCaller(): boolean {
-    return findScope(({ handle }) => handle === this.parts.lock) !== undefined;
+    return findScope(({ handle }) => handle === this.deps.lock) !== undefined;
   }
 
   private async close(told: Promise<unknown>): Promise<void> {
-    const { lock, warn } = this.parts;
+    const { lock, warn } = this.deps;
     const late = runOutsideContext(() =>
       time
         .setTimeout(() => {
@@ -99,12 +99,12 @@ export class LeaderTerm {
   private async call(name: keyof ElectionCallbacks, callback: () => unknown): Promise<boolean> {
     try {
       // The callback must not run in the async context of whoever ended the term.
-      await runOutsideContext(() => this.parts.lock.inScope(callback));
+      await runOutsideContext(() => this.deps.lock.inScope(callback));
       return true;
     } catch (error) {
       if (name === 'onElected' && this.isAbort(error)) return true;
       const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      this.parts.warn('LEADER_CALLBACK_FAILED', `${name} threw: ${what}`);
+      this.deps.warn('LEADER_CALLBACK_FAILED', `${name} threw: ${what}`);
       return false;
     }
   }

@@ -16,7 +16,7 @@ import type { LockEngine } from '../../engine/lock-engine.js';
 import { TOO_LARGE } from '../../shared/bounded-json.js';
 import { time } from '../../shared/time.js';
 
-export interface StoredResultsParts {
+export interface StoredResultsDeps {
   readonly store: LockStore;
   readonly settings: ClientSettings;
   readonly warnings: Warnings;
@@ -41,13 +41,13 @@ export class StoredResults {
   private readonly uncommitted = new WeakMap<Hold, { readonly scope: LockScope; readonly answer: string }>();
 
   constructor(
-    private readonly parts: StoredResultsParts,
+    private readonly deps: StoredResultsDeps,
     private readonly engine: LockEngine,
   ) {}
 
   /** @throws LockArgumentError if the store can't keep results. */
   refuseLacking({ text }: LockKey): void {
-    if (!this.parts.settings.enabled || this.parts.store.answers) return;
+    if (!this.deps.settings.enabled || this.deps.store.answers) return;
     throw new LockArgumentError(
       `Idempotent call "${text}": this store cannot store results (Redlock "nodes" never can). Use a single ` +
         'Redis, Sentinel or Cluster.',
@@ -96,7 +96,7 @@ export class StoredResults {
     }
     if (answer !== TOO_LARGE) return this.record(lock, answer, keepMs);
     await this.record(lock, notStoredText('tooLarge'), keepMs);
-    this.parts.warnings.warn(
+    this.deps.warnings.warn(
       'RESULT_TOO_LARGE',
       `The result of the idempotent call "${lock.key}" is larger than "maxBytes", ${maxBytes} bytes. It was ` +
         'not stored, so later calls get LockAnswerNotKeptError.',

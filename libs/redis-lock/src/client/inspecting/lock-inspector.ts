@@ -29,7 +29,7 @@ export abstract class LockInspector extends LockRunner {
    */
   async isLocked(key: string | LockKey): Promise<boolean> {
     const { text } = LockKey.of(key);
-    return (await this.ask(text, () => this.parts.store.inspect(text))).status === 'held';
+    return (await this.ask(text, () => this.deps.store.inspect(text))).status === 'held';
   }
 
   /**
@@ -39,7 +39,7 @@ export abstract class LockInspector extends LockRunner {
    */
   async inspect(key: string | LockKey): Promise<LockDetails> {
     const { text } = LockKey.of(key);
-    const admin = adminOf(this.parts.store, text);
+    const admin = adminOf(this.deps.store, text);
     return detailsOf(await this.ask(text, async () => admin.describe(text), true));
   }
 
@@ -53,7 +53,7 @@ export abstract class LockInspector extends LockRunner {
    */
   async list(options: ListOptions = {}): Promise<LockPage> {
     const wanted = resolveListOptions(options);
-    const admin = adminOf(this.parts.store, wanted.match);
+    const admin = adminOf(this.deps.store, wanted.match);
     return listLocks(wanted, async (command) => this.ask(wanted.match, async () => admin.list(command), true));
   }
 
@@ -68,7 +68,7 @@ export abstract class LockInspector extends LockRunner {
   async forceRelease(key: string | LockKey, options: ForceReleaseOptions = {}): Promise<ForcedRelease> {
     const name = LockKey.of(key);
     const { by, member } = resolveForceOptions(options, name.text);
-    const admin = adminOf(this.parts.store, name.text);
+    const admin = adminOf(this.deps.store, name.text);
     // Only once: a second command could take the lock from the next holder.
     const reply = await this.ask(name.text, async () => admin.force({ key: name.text, member, by }), true);
     return reportForced(this, name, by, reply);
@@ -88,7 +88,7 @@ export abstract class LockInspector extends LockRunner {
    * @throws LockArgumentError for an invalid option.
    */
   async health(options: HealthOptions = {}): Promise<LockHealth> {
-    const { timeoutMs } = resolveHealthOptions(options, this.parts.settings.commandTimeoutMs);
+    const { timeoutMs } = resolveHealthOptions(options, this.deps.settings.commandTimeoutMs);
     warnOfSeconds(this.warnings, options, 'health');
     if (!this.engine.isShuttingDown) return this.engine.health.check(timeoutMs);
     return { status: 'down', roundTripMs: undefined, problems: [SHUTDOWN] };

@@ -21,7 +21,7 @@ import { warnOfSeconds } from '../../shared/meant-seconds.js';
 /** Work that runs under a lock. */
 export type LockedWork<T> = (lock: LockHandle) => T | PromiseLike<T>;
 
-export interface LockClientParts extends EngineOptions {
+export interface LockClientDeps extends EngineOptions {
   /** Whether closing the client also closes the store. */
   readonly ownsStore: boolean;
 }
@@ -47,13 +47,13 @@ export class LockRunner {
   /** @internal */
   constructor(
     /** @internal */
-    readonly parts: LockClientParts,
+    readonly deps: LockClientDeps,
   ) {
-    this.warnings = parts.warnings;
-    this.tasks = new TaskNames(parts.warnings);
-    this.events = new LockEventEmitter(parts.warnings);
-    this.engine = new LockEngine(parts, this.events);
-    this.tryDefaults = { ...parts.settings.lock, waitMs: 0, optional: true };
+    this.warnings = deps.warnings;
+    this.tasks = new TaskNames(deps.warnings);
+    this.events = new LockEventEmitter(deps.warnings);
+    this.engine = new LockEngine(deps, this.events);
+    this.tryDefaults = { ...deps.settings.lock, waitMs: 0, optional: true };
     this.warnings.emitTo((warning) => this.events.tell('warning', warning));
     // If nobody listens by then, they're kept for Nest, whose providers start to listen later.
     void Promise.resolve().then(() => this.events.listenerCount('warning') > 0 && this.warnings.emitEarly());
@@ -68,9 +68,9 @@ export class LockRunner {
    */
   async run<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<T> {
     if (options?.coalesce !== undefined) {
-      return (await this.coalesce(this, key, work, options, this.parts.settings.lock)).outcome;
+      return (await this.coalesce(this, key, work, options, this.deps.settings.lock)).outcome;
     }
-    const wanted = this.prepare(key, options, this.parts.settings.lock, work);
+    const wanted = this.prepare(key, options, this.deps.settings.lock, work);
     return this.complete(await this.acquireChecked(wanted), work, wanted.settings.onLost);
   }
 
@@ -97,7 +97,7 @@ export class LockRunner {
    * LockArgumentError.
    */
   async acquire(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
-    return this.acquireChecked(this.prepare(key, options, this.parts.settings.lock));
+    return this.acquireChecked(this.prepare(key, options, this.deps.settings.lock));
   }
 
   /**
@@ -114,7 +114,7 @@ export class LockRunner {
    * @internal
    */
   async acquireOptional(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
-    const { lock } = this.parts.settings;
+    const { lock } = this.deps.settings;
     return this.acquireChecked(this.prepare(key, options, { ...lock, optional: true }));
   }
 
@@ -131,7 +131,7 @@ export class LockRunner {
     options: RunOptions,
     optional: boolean,
   ): Promise<StartedRun<T>> {
-    return this.coalesce(method, key, work, options, { ...this.parts.settings.lock, optional });
+    return this.coalesce(method, key, work, options, { ...this.deps.settings.lock, optional });
   }
 
   /**
@@ -139,7 +139,7 @@ export class LockRunner {
    * @internal
    */
   async holdersOf(name: LockKey): Promise<Holders> {
-    const { store } = this.parts;
+    const { store } = this.deps;
     refusePermits(store, name.text);
     return this.ask(name.text, async () => (await store.holders?.(name.text)) ?? NOBODY);
   }
@@ -161,7 +161,7 @@ export class LockRunner {
   async settle(
     lock: LockHandle,
     result?: unknown,
-    onLost: LockOptions['onLost'] = this.parts.settings.lock.onLost,
+    onLost: LockOptions['onLost'] = this.deps.settings.lock.onLost,
   ): Promise<void> {
     if (lock.releasesInBackground) await this.engine.background.start(lock);
     else if ((await lock.release()) === 'lost' && onLost !== 'warn') {
@@ -194,7 +194,7 @@ export class LockRunner {
 
   /** @internal */
   protected check(settings: LockSettings, options: object | undefined, name: string): void {
-    refuseUnsupported(this.parts.store, settings, name);
+    refuseUnsupported(this.deps.store, settings, name);
     warnOfSeconds(this.warnings, options, name);
   }
 
@@ -224,7 +224,7 @@ export class LockRunner {
     const mode = checkCoalesce(options, key.text);
     const complete = async (lock: LockHandle, onWorkEnd?: () => void): Promise<T> =>
       this.complete(lock, async () => (async () => work(lock))().finally(onWorkEnd), settings.onLost);
-    if (!this.parts.settings.enabled || !mayShare(key, settings)) {
+    if (!this.deps.settings.enabled || !mayShare(key, settings)) {
       return { outcome: complete(await this.engine.acquire(key, settings)) };
     }
     const coalescer = this.coalescers.get(method) ?? new Coalescer(this.engine);
@@ -242,7 +242,7 @@ export class LockRunner {
     rest: (minHoldMs: number) => number,
     retryMs?: number,
   ): Promise<ScopeHandle> {
-    const { settings } = this.prepare(key, options, this.parts.settings.lock);
+    const { settings } = this.prepare(key, options, this.deps.settings.lock);
     return this.engine.acquire(key, {
       ...settings,
       minHoldMs: rest(settings.minHoldMs),
@@ -257,7 +257,7 @@ export class LockRunner {
    * @internal
    */
   async takeTick(key: LockKey, own: Partial<LockSettings>): Promise<ScopeHandle> {
-    return this.engine.acquire(key, { ...this.parts.settings.lock, ...own }, true);
+    return this.engine.acquire(key, { ...this.deps.settings.lock, ...own }, true);
   }
 
   /**

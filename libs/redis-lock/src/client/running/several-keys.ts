@@ -7,7 +7,7 @@ import { isLockError, LockBusyError, LockTimeoutError, type LockError } from '..
 import type { LockHolder, TimeoutCause } from '../../shared/holder-text.js';
 import { MultiLockHandle } from './multi-lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import { mayPass } from '../../engine/commands/retries.js';
+import { isRetryable } from '../../engine/commands/retries.js';
 
 /** How many times a caller releases what it has because another key is busy. */
 const GIVES_BACK = 3;
@@ -158,5 +158,5 @@ export class SeveralKeys {
 
 /** Whether the key may be available later: somebody else holds it, or Redis is briefly unreachable. */
 function isWorthWaiting(error: unknown): boolean {
-  return mayPass(error) || error instanceof LockBusyError || error instanceof LockTimeoutError;
+  return isRetryable(error) || error instanceof LockBusyError || error instanceof LockTimeoutError;
 }

@@ -17,7 +17,7 @@ export async function despiteSplitVote<T>(locks: LockRunner, { text }: LockKey, 
       return await acquire();
     } catch (error) {
       // A store that can be fair decides in one place.
-      const mayBeSplit = error instanceof LockBusyError && locks.parts.store.unsupported?.includes('fair');
+      const mayBeSplit = error instanceof LockBusyError && locks.deps.store.unsupported?.includes('fair');
       if (!mayBeSplit || round === ROUNDS) throw error;
       if ((await locks.ask(text, async (store) => store.inspect(text))).status === 'held') throw error;
       await new Promise((resolve) => time.setTimeout(resolve, backoffDelay(round, PAUSES)));

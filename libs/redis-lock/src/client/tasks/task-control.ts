@@ -32,14 +32,14 @@ export class TaskControl {
   }
 
   get keepsRecords(): boolean {
-    return this.locks.parts.store.answers !== undefined;
+    return this.locks.deps.store.answers !== undefined;
   }
 
   /** The names that may be those of tasks, sorted. */
   async names(): Promise<string[]> {
     const { locks } = this;
     this.refuseWithoutRecords('listTasks');
-    const { admin } = locks.parts.store;
+    const { admin } = locks.deps.store;
     if (!admin?.listStored) {
       const message = 'listTasks: this store cannot list what it has stored; implement "admin.listStored".';
       throw new LockArgumentError(message, TASK_KEYS);
@@ -74,7 +74,7 @@ export class TaskControl {
     if (!local) await this.find('runTask', name);
     // Only a node with the job can tell whether a time is one of its ticks.
     const isLocal =
-      local && (tick === undefined || local.declared() || !this.keepsRecords || !this.locks.parts.store.peers);
+      local && (tick === undefined || local.declared() || !this.keepsRecords || !this.locks.deps.store.peers);
     const started = isLocal
       ? await orNotObtained(local.startByHand(tick, by))
       : await this.peers.startElsewhere({ name, tick, by });
@@ -119,7 +119,7 @@ export class TaskControl {
 
   private refuseWithoutRecords(call: string): void {
     if (this.keepsRecords) return;
-    const reason = this.locks.parts.settings.enabled
+    const reason = this.locks.deps.settings.enabled
       ? 'this store keeps no records of tasks ("answers"). Use a single Redis, Sentinel or Cluster instead of "nodes"'
       : 'locks are turned off ("enabled: false"), so there are no records of tasks';
     throw new LockArgumentError(`${call}: ${reason}.`, TASK_KEYS);

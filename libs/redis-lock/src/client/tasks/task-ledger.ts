@@ -64,21 +64,21 @@ export class TaskLedger {
    * @throws LockUnavailableError if the store refuses for good.
    */
   async write(lock: ScopeHandle, record: TaskRecord, neededMs: number): Promise<void> {
-    const { parts, engine } = this.locks;
-    await new StoredResults(parts, engine).write(lock, JSON.stringify(record), retentionFor(neededMs));
+    const { deps, engine } = this.locks;
+    await new StoredResults(deps, engine).write(lock, JSON.stringify(record), retentionFor(neededMs));
   }
 
   /** Like {@link write}, for a task that runs without its record too. Returns whether it was written. */
   async tryWrite({ key, hold, remainingMs }: ScopeHandle, record: TaskRecord, neededMs: number): Promise<boolean> {
-    const { engine, parts } = this.locks;
-    const { answers } = parts.store;
+    const { engine, deps } = this.locks;
+    const { answers } = deps.store;
     const keepMs = retentionFor(neededMs);
     if (!answers) return this.writeHistory(record, keepMs);
     const command = { key, member: hold.lease.member, token: hold.lease.token, answer: JSON.stringify(record), keepMs };
     const writing = engine.ask(key, async () => answers.keep(command));
     // Work that has finished in time must not lose its lock over this.
     const late = (): Error => new LockUnavailableError(key, 'the record was not written in time');
-    return withTimeout(writing, Math.min(remainingMs / 2, 3 * parts.settings.commandTimeoutMs), late).catch(
+    return withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late).catch(
       () => false,
     );
   }
@@ -112,15 +112,15 @@ export class TaskLedger {
   }
 
   private async readText(key: string): Promise<string | undefined> {
-    const { engine, parts } = this.locks;
-    const { answers } = parts.store;
+    const { engine, deps } = this.locks;
+    const { answers } = deps.store;
     return answers && engine.ask(key, async () => answers.read(key));
   }
 
   /** The runs that are stored without a record. No decision depends on them, so a failure only leaves them out. */
   async readHistory(): Promise<TaskRecord | undefined> {
-    const { engine, parts } = this.locks;
-    if (!parts.store.readTrace) return undefined;
+    const { engine, deps } = this.locks;
+    if (!deps.store.readTrace) return undefined;
     const key = historyKey(this.name);
     return parseHistory(await engine.ask(key, async (store) => store.readTrace?.(key), true).catch(() => undefined));
   }
@@ -131,7 +131,7 @@ export class TaskLedger {
     const { runs, lastSuccess, lastFailure } = record;
     this.local = { ...NO_RECORD, runs, lastSuccess, lastFailure };
     const command = { key: historyKey(this.name), text: JSON.stringify(runs), keepMs };
-    this.locks.parts.store.keepTrace?.(command).catch(() => undefined);
+    this.locks.deps.store.keepTrace?.(command).catch(() => undefined);
     return true;
   }
 }

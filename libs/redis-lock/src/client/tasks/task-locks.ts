@@ -1,4 +1,4 @@
-import { mayPass } from '../../engine/commands/retries.js';
+import { isRetryable } from '../../engine/commands/retries.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { time } from '../../shared/time.js';
 import { LockKey } from '../key/lock-key.js';
@@ -85,7 +85,7 @@ export class TaskLocks {
 
 /** Whether a run has the time to try again after an error. */
 export function mayRetry(due: Due, error: unknown): boolean {
-  return mayPass(error) && (retryMsOf(due) ?? 0) > 0;
+  return isRetryable(error) && (retryMsOf(due) ?? 0) > 0;
 }
 
 function retryMsOf({ retryUntil }: Due): number | undefined {

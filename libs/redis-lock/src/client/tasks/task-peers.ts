@@ -58,7 +58,7 @@ export class TaskPeers {
   constructor(private readonly locks: LockRunner) {}
 
   listen(): void {
-    const { peers } = this.locks.parts.store;
+    const { peers } = this.locks.deps.store;
     this.isOpen ??= new Promise((resolve) => {
       this.subscription = peers?.listen([CHANNEL], {
         heard: (text) => this.onMessage(parseJson(text) as Message | null | undefined),
@@ -117,7 +117,7 @@ export class TaskPeers {
         new LockUnavailableError(key, 'the store passes no messages, so only a node that has the task can run it', {
           retryable: false,
         });
-      expectWithin(OFFER_MS + this.locks.parts.settings.commandTimeoutMs, noMessages);
+      expectWithin(OFFER_MS + this.locks.deps.settings.commandTimeoutMs, noMessages);
       void this.isOpen?.then(async (isOpen) => {
         if (!isOpen) return end(noMessages());
         if (!this.requests.has(id)) return;
@@ -174,7 +174,7 @@ export class TaskPeers {
 
   /** Whoever waits for a message that is lost runs into a time limit. */
   private async send(message: Message): Promise<void> {
-    await this.locks.parts.store.peers?.say(CHANNEL, JSON.stringify(message)).catch(() => undefined);
+    await this.locks.deps.store.peers?.say(CHANNEL, JSON.stringify(message)).catch(() => undefined);
   }
 }
 

@@ -1,4 +1,4 @@
-import { mayPass } from '../../engine/commands/retries.js';
+import { isRetryable } from '../../engine/commands/retries.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
@@ -51,7 +51,7 @@ export class TaskRecorder {
       try {
         return await this.read();
       } catch (error) {
-        if (!this.deps.recovery && !mayPass(error)) return NO_STATE;
+        if (!this.deps.recovery && !isRetryable(error)) return NO_STATE;
         if (!mayRetry(due, error)) throw error;
         await time.pause(READ_AGAIN_MS);
       }
@@ -79,7 +79,7 @@ export class TaskRecorder {
     const { declaration } = this.deps;
     const declared = declaration.isNewerThan(latestDeclared(state)) && { declared: declaration.own() };
     const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
-    if (!this.locks.parts.store.answers || !(declared || stopped)) return;
+    if (!this.locks.deps.store.answers || !(declared || stopped)) return;
     await this.ledger.changeSettings((settings) => ({ ...settings, ...declared, ...stopped }), 0);
   }
 }

@@ -1,5 +1,5 @@
 import { asCall } from '../../engine/model/lock-handle.js';
-import { mayPass } from '../../engine/commands/retries.js';
+import { isRetryable } from '../../engine/commands/retries.js';
 import { recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
@@ -59,7 +59,7 @@ export class TaskRunner {
     private readonly task: TaskDefinition,
     private readonly source: TaskSource,
   ) {
-    const { settings, store } = locks.parts;
+    const { settings, store } = locks.deps;
     this.recovery = settings.enabled && store.answers ? task.recovery : undefined;
     this.taskLocks = new TaskLocks(locks, task, this.recovery !== undefined);
     this.reporter = new TaskReporter(locks, task.key, source.called);
@@ -77,7 +77,7 @@ export class TaskRunner {
     // Before any timer starts, and not at a tick, where nobody would handle the error.
     warnOfSeconds(locks.warnings, task.given, task.key.text);
     locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
-    if (task.recovery && !this.recovery && locks.parts.settings.enabled) {
+    if (task.recovery && !this.recovery && locks.deps.settings.enabled) {
       throw new LockArgumentError(
         `${source.called}: "catchUp" and "attempts" need a store that can keep a record of runs ("answers"). ` +
           'Use a single Redis, Sentinel or Cluster instead of "nodes", or remove these options.',
@@ -85,7 +85,7 @@ export class TaskRunner {
       );
     }
     this.warnIfReplaced = locks.tasks.add(task.key, this, source.called, isReplaceable);
-    if (!locks.parts.settings.enabled) return;
+    if (!locks.deps.settings.enabled) return;
     this.watch = new TaskWatch(locks, {
       job: this.job,
       recovers: this.recovery !== undefined,
@@ -201,7 +201,7 @@ export class TaskRunner {
     view: LocalView | undefined,
   ): Promise<Started | Skipped> {
     const { recovery, reporter } = this;
-    const hasRecord = this.locks.parts.store.answers !== undefined;
+    const hasRecord = this.locks.deps.store.answers !== undefined;
     const state = await this.recorder.readForRun(due ?? {});
     const plan = planTask(state, view, recovery, time.wallNow());
     const run = due ? chooseRun(due, state, plan, { recovery, hasRecord, now: time.wallNow() }) : {};
@@ -282,7 +282,7 @@ export class TaskRunner {
       return true;
     } catch (error) {
       if (recovery && !isReasonToSkip(error)) this.reporter.failed(error);
-      return !recovery && !mayPass(error);
+      return !recovery && !isRetryable(error);
     }
   }
 

@@ -67,7 +67,7 @@ export class Board {
     });
     this.gathering = new Gathering(
       randomUUID(),
-      client.parts.store.peers,
+      client.deps.store.peers,
       reporter && ((question) => reporter.report(question)),
       () => this.openLocks.keys,
     );

@@ -23,7 +23,7 @@ const COMMANDS_A_SECOND = 10;
 /** The shortest time between two looks, in ms. */
 const REST_MS = 1_000;
 
-export interface LockWatchParts {
+export interface LockWatchDeps {
   readonly client: LockClient;
   /** The keys that callers are known to wait for, the most important first. */
   readonly urgent: () => Iterable<string>;
@@ -44,7 +44,7 @@ export class LockWatch {
   error: string | undefined;
   private stopping: AbortController | undefined;
 
-  constructor(private readonly parts: LockWatchParts) {}
+  constructor(private readonly deps: LockWatchDeps) {}
 
   start(): void {
     if (this.stopping) return;
@@ -87,7 +87,7 @@ export class LockWatch {
       ({ cursor } = page);
       this.hasLooked = true;
       const commands = (page.commands ?? 1) + (cursor === undefined ? 0 : await this.lookAtUrgent(seen));
-      await rest((commands * 1_000 * this.parts.servers()) / COMMANDS_A_SECOND, signal);
+      await rest((commands * 1_000 * this.deps.servers()) / COMMANDS_A_SECOND, signal);
     } while (cursor !== undefined && seen.size < MOST_LOCKS && !signal.aborted);
     if (signal.aborted) return;
     this.more = cursor !== undefined;
@@ -96,9 +96,9 @@ export class LockWatch {
 
   /** What people look for must be there, however long it takes to see everything. Returns how many commands it took. */
   private async lookAtUrgent(seen: Set<string>): Promise<number> {
-    const urgent = [...this.parts.urgent()].filter((key) => !isTaskBookkeeping(key)).slice(0, MOST_URGENT);
+    const urgent = [...this.deps.urgent()].filter((key) => !isTaskBookkeeping(key)).slice(0, MOST_URGENT);
     for (const key of urgent) {
-      const row = this.rowOf(await this.parts.client.inspect(key));
+      const row = this.rowOf(await this.deps.client.inspect(key));
       if (row.held === 0 && row.restsUntil === undefined && !row.handedOff) continue;
       this.rows.set(key, row);
       seen.add(key);
@@ -107,13 +107,13 @@ export class LockWatch {
   }
 
   private async ask(cursor: string | undefined): Promise<ListReply> {
-    const { client } = this.parts;
+    const { client } = this.deps;
     return client.ask('*', async (store) => adminOf(store, '*').list({ limit: TOGETHER, cursor }), true);
   }
 
   private rowOf(lock: LockDetails): LockRow {
     const before = this.rows.get(lock.key);
-    const row = this.parts.rowOf(lock, before);
+    const row = this.deps.rowOf(lock, before);
     return before && isDeepStrictEqual(row, before) ? before : row;
   }
 }

@@ -6,7 +6,7 @@ import type { LockEvent, LockRow, OpenLock, Waiter } from '../frames.js';
 import type { Waits } from '../reporting/messages.js';
 import { holderOf, waiterOf } from './lock-rows.js';
 
-export interface OpenLocksParts {
+export interface OpenLocksDeps {
   readonly client: LockClient;
   readonly rowOf: (lock: LockDetails, before: LockRow | undefined) => LockRow;
   readonly eventsOf: (key: string) => readonly LockEvent[];
@@ -19,7 +19,7 @@ export class OpenLocks {
   private readonly viewers = new Map<string, number>();
   private readonly known = new Map<string, OpenLock>();
 
-  constructor(private readonly parts: OpenLocksParts) {}
+  constructor(private readonly deps: OpenLocksDeps) {}
 
   get keys(): readonly string[] {
     return [...this.viewers.keys()];
@@ -28,7 +28,7 @@ export class OpenLocks {
   /** Undefined until it has been looked at. */
   of(key: string): OpenLock | undefined {
     const lock = this.known.get(key);
-    return lock && { ...lock, events: this.parts.eventsOf(key) };
+    return lock && { ...lock, events: this.deps.eventsOf(key) };
   }
 
   open(key: string): void {
@@ -49,13 +49,13 @@ export class OpenLocks {
     if (next === undefined || count === undefined) return;
     this.viewers.delete(next);
     this.viewers.set(next, count);
-    const lock = await this.parts.client.inspect(next);
+    const lock = await this.deps.client.inspect(next);
     if (this.viewers.has(next)) this.known.set(next, this.detailed(lock, this.known.get(next)));
   }
 
   /** Who is in the queue, and who waits behind a caller of their own process. */
   private waitersOf(key: string, queued: LockDetails['waiters']): Waiter[] {
-    const reported = this.parts.waitsOf(key) ?? new Map<string, Waits>();
+    const reported = this.deps.waitsOf(key) ?? new Map<string, Waits>();
     const ids = queued.map(({ member }) => clientOf(member));
     const isAlone = (id: string): boolean => ids.indexOf(id) === ids.lastIndexOf(id);
     const inRedis = queued.map((waiter, index) => {
@@ -73,7 +73,7 @@ export class OpenLocks {
     const { holders, waiters } = lock;
     const earlier = new Map(before?.holders.map((holder) => [holder.member, holder]));
     return {
-      ...this.parts.rowOf(lock, before),
+      ...this.deps.rowOf(lock, before),
       holders: holders.map((holder) => holderOf(holder, earlier.get(holder.member))),
       waiters: this.waitersOf(lock.key, waiters),
       events: [],

@@ -35,9 +35,9 @@ export class Reporter implements ClientTelemetry {
   private readonly subscription: PeerSubscription | undefined;
 
   constructor(private readonly client: LockClient) {
-    this.historyCopy = new HistoryCopy(client.parts.store);
+    this.historyCopy = new HistoryCopy(client.deps.store);
     client.engine.monitor.join(this);
-    this.subscription = client.parts.store.peers?.listen([EVERYBODY], { heard: (message) => this.answer(message) });
+    this.subscription = client.deps.store.peers?.listen([EVERYBODY], { heard: (message) => this.answer(message) });
   }
 
   acquiring(lock: ObservedLock): AcquireTelemetry {
@@ -122,7 +122,7 @@ export class Reporter implements ClientTelemetry {
     const question = readMessage(message);
     if (!question || !('ask' in question)) return;
     // If Redis is away, the page hears nothing, and says so.
-    this.client.parts.store.peers?.say(question.ask, JSON.stringify(this.report(question))).catch(() => undefined);
+    this.client.deps.store.peers?.say(question.ask, JSON.stringify(this.report(question))).catch(() => undefined);
   }
 }
 

@@ -72,7 +72,7 @@ export class PageServer {
   constructor(private readonly options: PageServerOptions) {
     const { client, reporter, instance, actions, taskActions } = options;
     this.board = new Board(client, reporter);
-    const { prefix } = client.parts.settings;
+    const { prefix } = client.deps.settings;
     this.setup = {
       instance,
       prefix,

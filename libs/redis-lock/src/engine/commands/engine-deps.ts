@@ -5,7 +5,7 @@ import type { Releases } from './releases.js';
 import type { ClientSettings } from '../model/settings.js';
 
 /** What all locks of a client share. */
-export interface EngineParts {
+export interface EngineDeps {
   readonly store: LockStore;
   readonly settings: ClientSettings;
   /** The time limits of commands. */

@@ -56,7 +56,7 @@ export class Releases {
   private stopped = false;
 
   constructor(
-    private readonly parts: {
+    private readonly deps: {
       readonly store: LockStore;
       readonly settings: ClientSettings;
       readonly inTime: InTime;
@@ -80,7 +80,7 @@ export class Releases {
     const { key, member, token, share } = lease;
     const wasRunning = lease.remainingAt(sent) > 0;
     const successor = behind?.();
-    const { store, settings, inTime } = this.parts;
+    const { store, settings, inTime } = this.deps;
     const reply = store.release({ key, member, token, share, minHoldMs, successor: successor?.successor });
     return inTime(key, reply).then(
       (answer) => {
@@ -127,7 +127,7 @@ export class Releases {
     { leaseMs, ...command }: Leftover,
     first: FailedRelease | undefined,
   ): Promise<ReleaseOutcome> {
-    const { store, settings, inTime } = this.parts;
+    const { store, settings, inTime } = this.deps;
     const since = first?.sent ?? now();
     let failure = first?.error;
     let mayHaveFreedIt = false;

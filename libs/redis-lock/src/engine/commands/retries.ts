@@ -27,7 +27,7 @@ export class Retries {
 
   /** The pause before the next command, in ms. Undefined if the caller gets this error. */
   pauseAfter(error: unknown): number | undefined {
-    if (!mayPass(error)) return undefined;
+    if (!isRetryable(error)) return undefined;
     const { commandTimeoutMs, forMs } = this;
     const elapsedMs = elapsedSince(this.started);
     const isRefusal =
@@ -42,7 +42,7 @@ export class Retries {
 }
 
 /** Whether an error is worth another command. Missing replicas aren't: the caller chose how long to wait for them. */
-export function mayPass(error: unknown): error is LockUnavailableError {
+export function isRetryable(error: unknown): error is LockUnavailableError {
   return error instanceof LockUnavailableError && error.retryable && error.acknowledged === undefined;
 }
 

@@ -3,10 +3,10 @@ import { elapsedUntil, now, type Moment } from '../../shared/clock.js';
 import { LinkedList } from '../../shared/linked-list.js';
 import type { LockLostError } from '../../shared/lock.errors.js';
 import type { Warnings } from '../../shared/warnings.js';
-import { Groups } from '../../shared/multi-map.js';
+import { MultiMap } from '../../shared/multi-map.js';
 import type { LockEventEmitter, LockEvents } from '../model/lock-events.js';
 import type { ReleaseOutcome } from '../model/lock-handle.js';
-import type { EngineParts } from '../commands/engine-deps.js';
+import type { EngineDeps } from '../commands/engine-deps.js';
 import type { Asked, Monitor } from '../observing/monitor.js';
 import type { ForcedNotice } from '../../store/lock-store.js';
 import { Enlistment } from './enlistment.js';
@@ -27,7 +27,7 @@ export interface Waiter extends Asked {
   readonly started: Moment;
 }
 
-export interface HoldKeeperParts extends EngineParts {
+export interface HoldKeeperDeps extends EngineDeps {
   readonly events: LockEventEmitter;
   readonly warnings: Warnings;
   readonly monitor: Monitor;
@@ -40,7 +40,7 @@ export interface HoldKeeperParts extends EngineParts {
 export class HoldKeeper implements HoldOwner {
   readonly holds = new LinkedList<Hold>();
   /** Exists only after a forced release, since others tend to follow and most clients never see one. */
-  private byMember: Groups<string, Hold> | undefined;
+  private byMember: MultiMap<string, Hold> | undefined;
   readonly warnings: Warnings;
   readonly isEnabled: boolean;
   private readonly watchdog: Watchdog;
@@ -49,12 +49,12 @@ export class HoldKeeper implements HoldOwner {
   /** Called whenever a hold has ended, unless it was handed over. */
   onEnded: (() => void) | undefined;
 
-  constructor(private readonly parts: HoldKeeperParts) {
-    this.warnings = parts.warnings;
-    this.isEnabled = parts.settings.enabled;
-    this.watchdog = new Watchdog(parts.store, parts.monitor, parts.openInbox, parts.standby);
-    this.overlaps = new OverlapWarnings(parts.warnings);
-    this.commands = new LeaseCommands(parts, this.watchdog);
+  constructor(private readonly deps: HoldKeeperDeps) {
+    this.warnings = deps.warnings;
+    this.isEnabled = deps.settings.enabled;
+    this.watchdog = new Watchdog(deps.store, deps.monitor, deps.openInbox, deps.standby);
+    this.overlaps = new OverlapWarnings(deps.warnings);
+    this.commands = new LeaseCommands(deps, this.watchdog);
   }
 
   /** Starts keeping a lock that a caller has just acquired or joined, which was `at`. */
@@ -63,7 +63,7 @@ export class HoldKeeper implements HoldOwner {
     const waitedMs = elapsedUntil(at, asked.started);
     const wasHandedOver = lease.hold !== undefined;
     const path = wasHandedOver ? 'handed_over' : asked.waitsFor ? 'queued' : 'immediate';
-    hold.report = this.parts.monitor.acquired(asked, lease, { path, waitedMs, fencingToken });
+    hold.report = this.deps.monitor.acquired(asked, lease, { path, waitedMs, fencingToken });
     // The message of a grant can be read before the reply to the release that made it.
     successors?.released?.('released');
     lease.hold = hold;
@@ -124,7 +124,7 @@ export class HoldKeeper implements HoldOwner {
   /** Ends what a member holds, because somebody took it away. Returns false if it holds nothing. */
   takenAway({ member, by }: ForcedNotice): boolean {
     if (!this.byMember) {
-      this.byMember = new Groups();
+      this.byMember = new MultiMap();
       for (const hold of this.holds) this.byMember.add(hold.lease.member, hold);
     }
     const taken = [...this.byMember.of(member)];
@@ -138,13 +138,13 @@ export class HoldKeeper implements HoldOwner {
     const isLast = lease.leaveGroup();
     if (isLast && error.reason !== 'taken') {
       const { member, token, share, leaseMs } = lease;
-      this.parts.releases.inBackground({ key: key.text, member, token, share, minHoldMs, leaseMs });
+      this.deps.releases.inBackground({ key: key.text, member, token, share, minHoldMs, leaseMs });
     }
     this.ended(hold);
     if (isLast) lease.whenEnded?.();
     const { heldMs } = hold;
     this.warnings.warn('LOCK_LOST', `${error.message} It was held for ${Math.round(heldMs)} ms.`);
-    this.parts.monitor.lost(key);
+    this.deps.monitor.lost(key);
     hold.report?.ended({ outcome: 'lost', heldMs, loss: error });
     this.tell('lost', hold, { heldMs, reason: error.reason, cause: error.cause });
   }
@@ -156,7 +156,7 @@ export class HoldKeeper implements HoldOwner {
 
   onHeldLong(hold: Hold): void {
     const { heldMs } = hold;
-    this.parts.monitor.heldLong(hold.key, heldMs);
+    this.deps.monitor.heldLong(hold.key, heldMs);
     this.tell('heldLong', hold, { heldMs });
   }
 
@@ -197,7 +197,7 @@ export class HoldKeeper implements HoldOwner {
   }
 
   private send({ lease, minHoldMs, successors }: Hold, over: Over, at: Moment): Promise<ReleaseOutcome> {
-    return this.parts.releases.release(lease, minHoldMs, successors?.behind(lease), over, at);
+    return this.deps.releases.release(lease, minHoldMs, successors?.behind(lease), over, at);
   }
 
   /** Leaves the lock closed for others to join. If somebody has already joined, it's released like any other. */
@@ -246,10 +246,10 @@ export class HoldKeeper implements HoldOwner {
   ): void {
     if (!this.isHeard(name, hold)) return;
     const event = { key: hold.key.text, template: hold.key.template, fencingToken: hold.token, ...more };
-    this.parts.events.tell(name, event as LockEvents[Name][0]);
+    this.deps.events.tell(name, event as LockEvents[Name][0]);
   }
 
   private isHeard(name: keyof LockEvents, { settings }: Hold): boolean {
-    return !settings.silent && this.parts.events.listenerCount(name) > 0;
+    return !settings.silent && this.deps.events.listenerCount(name) > 0;
   }
 }

@@ -3,7 +3,7 @@ import { LockArgumentError, LockLostError, LockUnavailableError } from '../../sh
 import type { RenewReply } from '../../store/lock-store.js';
 import { Lease } from './hold.js';
 import type { KeyName } from '../model/key-name.js';
-import type { EngineParts } from '../commands/engine-deps.js';
+import type { EngineDeps } from '../commands/engine-deps.js';
 import { withRetries } from '../commands/retries.js';
 import type { LockSettings } from '../model/settings.js';
 
@@ -42,7 +42,7 @@ export function parseHandOffText(text: string): HandedOffLock {
  * @throws LockLostError if nobody holds it any more, LockUnavailableError.
  */
 export async function joinLease(
-  { store, settings, inTime, releases, newMember }: EngineParts,
+  { store, settings, inTime, releases, newMember }: EngineDeps,
   { key: { text: key }, token, fencingToken }: HandedOffLock,
   { ttlMs: leaseMs, replicas }: LockSettings,
 ): Promise<Lease> {

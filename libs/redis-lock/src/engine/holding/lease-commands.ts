@@ -4,7 +4,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseUnknown } from '../../shared/refuse.js';
 import { handOffText } from './joining.js';
 import type { SerializeOptions } from '../model/lock-handle.js';
-import type { EngineParts } from '../commands/engine-deps.js';
+import type { EngineDeps } from '../commands/engine-deps.js';
 import { withRetries } from '../commands/retries.js';
 import { isWriter, READER, WRITER } from '../model/shares.js';
 import type { Hold } from './hold.js';
@@ -15,13 +15,13 @@ import type { Warnings } from '../../shared/warnings.js';
 /** The commands to the store about locks that are held. */
 export class LeaseCommands {
   constructor(
-    private readonly parts: EngineParts & { readonly warnings: Warnings },
+    private readonly deps: EngineDeps & { readonly warnings: Warnings },
     private readonly watchdog: Watchdog,
   ) {}
 
   /** Whether the store guarantees that tokens grow. */
   get fences(): boolean {
-    return !this.parts.store.unsupported?.includes('fencing');
+    return !this.deps.store.unsupported?.includes('fencing');
   }
 
   /**
@@ -30,7 +30,7 @@ export class LeaseCommands {
    */
   async extend(hold: Hold, leaseMs: number): Promise<void> {
     await withRetries(
-      this.parts.settings.commandTimeoutMs,
+      this.deps.settings.commandTimeoutMs,
       async () => this.extendOnce(hold, leaseMs),
       () => hold.remainingMs > 0,
     );
@@ -40,11 +40,11 @@ export class LeaseCommands {
     const { key, lease } = hold;
     const sent = now();
     const { member, token, share } = lease;
-    const [reply] = this.parts.store.renew([{ key: key.text, member, token, share, leaseMs }]);
+    const [reply] = this.deps.store.renew([{ key: key.text, member, token, share, leaseMs }]);
     hold.extending++;
     const settled = (): unknown => hold.extending--;
     reply?.then(settled, settled);
-    const answer = reply && (await this.parts.inTime(key.text, reply));
+    const answer = reply && (await this.deps.inTime(key.text, reply));
     if (answer?.status !== 'renewed') lease.hold?.lose('taken');
     else lease.renewed(sent, answer);
     hold.throwIfLost();
@@ -61,8 +61,8 @@ export class LeaseCommands {
     const { member, token } = lease;
     // Set this first, so that no call enters as the writer from now on.
     lease.share = READER;
-    const reduced = this.parts.store.reduce?.({ key: key.text, member, token, share: WRITER });
-    if ((reduced && (await this.parts.inTime(key.text, reduced))) !== true) lease.hold?.lose('taken');
+    const reduced = this.deps.store.reduce?.({ key: key.text, member, token, share: WRITER });
+    if ((reduced && (await this.deps.inTime(key.text, reduced))) !== true) lease.hold?.lose('taken');
     hold.throwIfLost();
   }
 
@@ -74,7 +74,7 @@ export class LeaseCommands {
     const why = this.whyNotSerialized(hold);
     if (why) throw new LockArgumentError(`Lock "${key.text}" cannot be handed off: ${why}.`, key.text);
     if (keep !== undefined) hold.keepMs = parseDuration(keep, 'keep', key.text, { min: 1 });
-    warnOfSeconds(this.parts.warnings, options, key.text);
+    warnOfSeconds(this.deps.warnings, options, key.text);
     lease.serialized = true;
     return handOffText({ key, token: lease.token, fencingToken: hold.token });
   }
@@ -85,15 +85,15 @@ export class LeaseCommands {
   async handOff({ key, lease, keepMs }: Hold): Promise<boolean | undefined> {
     const { member, token } = lease;
     try {
-      const handedOff = this.parts.store.handOff?.({ key: key.text, member, token, keepMs });
-      return handedOff !== undefined && (await this.parts.inTime(key.text, handedOff));
+      const handedOff = this.deps.store.handOff?.({ key: key.text, member, token, keepMs });
+      return handedOff !== undefined && (await this.deps.inTime(key.text, handedOff));
     } catch {
       return undefined;
     }
   }
 
   private whyNotSerialized({ lease, minHoldMs }: Hold): string | undefined {
-    if (!this.parts.store.join) return 'this store does not support joining locks (Redlock "nodes" never do)';
+    if (!this.deps.store.join) return 'this store does not support joining locks (Redlock "nodes" never do)';
     if (lease.share) return 'semaphores and read/write locks cannot be joined; let the other process acquire its own';
     return minHoldMs > 0 ? 'it uses "minHold"; remove that option' : undefined;
   }

@@ -1,4 +1,4 @@
-import { Groups } from '../../shared/multi-map.js';
+import { MultiMap } from '../../shared/multi-map.js';
 import type { Hold } from './hold.js';
 import type { LockScope } from './lock-scope.js';
 import { nextStep } from './steps.js';
@@ -39,7 +39,7 @@ export class Transaction {
   /** Whether it's known which connection it runs on. */
   hasConnection = false;
   /** By key. They would wait forever for a lock that this transaction keeps. */
-  readonly waiters = new Groups<string, Waiter>();
+  readonly waiters = new MultiMap<string, Waiter>();
   /** The running scopes that were acquired inside it. */
   readonly entered = new Set<LockScope>();
   /** The locks inside it that have ended after reading on another connection, with the SQL of those reads. */

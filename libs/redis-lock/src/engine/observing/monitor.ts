@@ -17,10 +17,10 @@ import { areCommandsHeard, areLocksHeard } from './channels.js';
 import type { TracedLease } from './holder-trace.js';
 import { LockCounts, type Counts } from './lock-counts.js';
 import type { LongHolds } from './long-holds.js';
-import { AcquireReport, type HoldReport, type ReportParts } from './reports.js';
+import { AcquireReport, type HoldReport, type ReportDeps } from './reports.js';
 import type { SlowWaits } from './slow-waits.js';
 
-export interface MonitorParts extends ReportParts {
+export interface MonitorDeps extends ReportDeps {
   readonly audience: Audience;
   readonly slowWaits: SlowWaits;
   readonly longHolds: LongHolds;
@@ -49,24 +49,24 @@ export interface ObservedCaller {
 export class Monitor {
   readonly counts = new LockCounts();
 
-  constructor(private readonly parts: MonitorParts) {}
+  constructor(private readonly deps: MonitorDeps) {}
 
   /** Whoever wants to hear about single locks. The channels are left out until somebody subscribes. */
   private get telemetry(): ClientTelemetry | undefined {
-    const { audience } = this.parts;
+    const { audience } = this.deps;
     return areLocksHeard() ? audience.everybody : audience.telemetry;
   }
 
   /** From now on, another telemetry hears about the locks too. */
   join(telemetry: ClientTelemetry): void {
-    this.parts.audience.join(telemetry);
+    this.deps.audience.join(telemetry);
   }
 
   /** A caller asks for a lock. Returns undefined if nobody wants to hear about it. */
   asks(key: KeyName, settings: LockSettings): AcquireReport | undefined {
     const { telemetry } = this;
     if (!telemetry || settings.silent) return undefined;
-    return AcquireReport.begin(telemetry, observed(key, settings), this.parts);
+    return AcquireReport.begin(telemetry, observed(key, settings), this.deps);
   }
 
   /** Returns what hears about the hold; undefined if nobody wants to. */
@@ -106,7 +106,7 @@ export class Monitor {
   }
 
   heldLong(key: KeyName, heldMs: number): void {
-    this.parts.longHolds.log(key, heldMs);
+    this.deps.longHolds.log(key, heldMs);
   }
 
   renewed(key: KeyName, settings: LockSettings, report: HoldReport | undefined, error?: unknown): void {
@@ -133,13 +133,13 @@ export class Monitor {
   }
 
   answered(command: StoreCommand): void {
-    const { audience } = this.parts;
+    const { audience } = this.deps;
     const telemetry = areCommandsHeard() ? audience.everybody : audience.telemetry;
     try {
       const answer: unknown = telemetry?.answered?.(command);
-      if (answer instanceof Promise) answer.catch(this.parts.complain);
+      if (answer instanceof Promise) answer.catch(this.deps.complain);
     } catch (error) {
-      this.parts.complain(error);
+      this.deps.complain(error);
     }
   }
 
@@ -157,7 +157,7 @@ export class Monitor {
   ): void {
     counts.contentions++;
     this.counts.waitedFor(key.text, waitedMs);
-    const { slowWaits } = this.parts;
+    const { slowWaits } = this.deps;
     // Candidates of an election, for example, wait for as long as it takes.
     if (settings.internal || settings.expectsToWait || !slowWaits.isSlow(waitedMs)) return;
     slowWaits.log({ key: key.text, template, waitedMs, outcome, holder: waitsFor?.holder });
@@ -165,9 +165,9 @@ export class Monitor {
 
   private tell(what: (everybody: ClientTelemetry) => void): void {
     try {
-      what(this.parts.audience.everybody);
+      what(this.deps.audience.everybody);
     } catch (error) {
-      this.parts.complain(error);
+      this.deps.complain(error);
     }
   }
 }

@@ -19,7 +19,7 @@ export interface Observers {
   readonly telemetry: LockTelemetry | undefined;
 }
 
-interface Parts {
+interface Deps {
   readonly store: LockStore;
   readonly deadlines: Deadlines;
   readonly settings: ClientSettings;
@@ -31,7 +31,7 @@ interface Parts {
 /** Creates the monitor of a client, and connects it to everyone who listens. */
 export function observe(
   { name, telemetry }: Observers,
-  { store, deadlines, settings, warnings, client }: Parts,
+  { store, deadlines, settings, warnings, client }: Deps,
 ): Monitor {
   const complain = (error: unknown): void =>
     warnings.warn('TELEMETRY_FAILED', `Lock telemetry threw: ${inspect(error)}`, { once: 'client' });

@@ -12,14 +12,14 @@ import { KEPT_AFTER_MS, type HolderTrace, type HolderTraces, type TracedLease } 
 // Every lock passes here while there is telemetry, so there are no closures and no lists.
 
 /** What reports need from the client. */
-export interface ReportParts {
+export interface ReportDeps {
   readonly traces: HolderTraces;
   /** Logs what a telemetry threw. It must not reach the lock. */
   readonly complain: (error: unknown) => void;
 }
 
 /** A method may be async, although nobody waits for it. */
-function heard(answer: unknown, { complain }: ReportParts): void {
+function heard(answer: unknown, { complain }: ReportDeps): void {
   if (answer instanceof Promise) answer.catch(complain);
 }
 
@@ -39,16 +39,16 @@ export class AcquireReport {
   private constructor(
     private readonly key: string,
     private readonly telemetry: AcquireTelemetry,
-    private readonly parts: ReportParts,
+    private readonly deps: ReportDeps,
   ) {}
 
   /** Returns undefined if the telemetry doesn't want to know. */
-  static begin(telemetry: ClientTelemetry, lock: ObservedLock, parts: ReportParts): AcquireReport | undefined {
+  static begin(telemetry: ClientTelemetry, lock: ObservedLock, deps: ReportDeps): AcquireReport | undefined {
     try {
       const acquiring = telemetry.acquiring?.(lock);
-      return acquiring && new AcquireReport(lock.key, acquiring, parts);
+      return acquiring && new AcquireReport(lock.key, acquiring, deps);
     } catch (error) {
-      parts.complain(error);
+      deps.complain(error);
       return undefined;
     }
   }
@@ -56,9 +56,9 @@ export class AcquireReport {
   waiting(holderToken: number): void {
     this.foundToken = holderToken;
     try {
-      heard(this.telemetry.waiting?.(), this.parts);
+      heard(this.telemetry.waiting?.(), this.deps);
     } catch (error) {
-      this.parts.complain(error);
+      this.deps.complain(error);
     }
   }
 
@@ -69,9 +69,9 @@ export class AcquireReport {
         ? this.withHolder(how)
         : { path, waitedMs, fencingToken, behind: undefined };
       const holding = this.telemetry.acquired?.(told);
-      return holding && new HoldReport(holding, lease, this.parts);
+      return holding && new HoldReport(holding, lease, this.deps);
     } catch (error) {
-      this.parts.complain(error);
+      this.deps.complain(error);
       return undefined;
     }
   }
@@ -80,17 +80,17 @@ export class AcquireReport {
     try {
       const how = { error, waitedMs, isExpected };
       const told = this.hasHolder(waitedMs) ? this.withHolder(how) : { ...how, behind: undefined };
-      heard(this.telemetry.refused?.(told), this.parts);
+      heard(this.telemetry.refused?.(told), this.deps);
     } catch (failure) {
-      this.parts.complain(failure);
+      this.deps.complain(failure);
     }
   }
 
   dropped(): void {
     try {
-      heard(this.telemetry.dropped?.(), this.parts);
+      heard(this.telemetry.dropped?.(), this.deps);
     } catch (error) {
-      this.parts.complain(error);
+      this.deps.complain(error);
     }
   }
 
@@ -102,7 +102,7 @@ export class AcquireReport {
   /** Adds who the caller waited for. The store is asked for it only if the telemetry wants to know. */
   private withHolder<How extends object>(how: How): How & Pick<Acquired, 'behind'> {
     const { foundToken = 0, key } = this;
-    const { traces } = this.parts;
+    const { traces } = this.deps;
     let found: Promise<string | undefined> | undefined;
     return {
       ...how,
@@ -120,10 +120,10 @@ export class HoldReport {
   constructor(
     private readonly telemetry: HoldTelemetry,
     lease: TracedLease,
-    private readonly parts: ReportParts,
+    private readonly deps: ReportDeps,
   ) {
     const { trace } = telemetry;
-    this.trace = trace === undefined ? undefined : parts.traces.of(lease, trace);
+    this.trace = trace === undefined ? undefined : deps.traces.of(lease, trace);
   }
 
   /** Whatever the telemetry does, and whenever, the work runs once, and its result or error reaches the caller. */
@@ -142,7 +142,7 @@ export class HoldReport {
         answer.catch(() => undefined);
       }
     } catch (error) {
-      this.parts.complain(error);
+      this.deps.complain(error);
     }
     outcome ??= attempt(work);
     if ('error' in outcome) throw outcome.error;
@@ -155,18 +155,18 @@ export class HoldReport {
 
   renewalFailed(cause: unknown): void {
     try {
-      heard(this.telemetry.renewalFailed?.(cause), this.parts);
+      heard(this.telemetry.renewalFailed?.(cause), this.deps);
     } catch (error) {
-      this.parts.complain(error);
+      this.deps.complain(error);
     }
   }
 
   ended(how: HoldEnd): void {
     this.trace?.ended();
     try {
-      heard(this.telemetry.ended?.(how), this.parts);
+      heard(this.telemetry.ended?.(how), this.deps);
     } catch (error) {
-      this.parts.complain(error);
+      this.deps.complain(error);
     }
   }
 }

@@ -1,6 +1,6 @@
 import { driftOf, now } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
-import type { EngineParts } from '../commands/engine-deps.js';
+import type { EngineDeps } from '../commands/engine-deps.js';
 import type { Lease } from '../holding/hold.js';
 import type { Demand } from './member.js';
 import type { Member } from './member.js';
@@ -22,7 +22,7 @@ export function canStartWork({ confirmed, leaseMs }: Lease, { shortestAskedMs }:
  * @throws LockUnavailableError
  */
 export async function confirm(
-  { store, settings, inTime }: EngineParts,
+  { store, settings, inTime }: EngineDeps,
   lease: Lease,
   { leaseMs, replicas }: Demand,
 ): Promise<boolean> {

@@ -13,10 +13,10 @@ import {
   type Share,
 } from '../../store/lock-store.js';
 import type { QueuedSuccessor } from '../commands/releases.js';
-import { mayPass } from '../commands/retries.js';
+import { isRetryable } from '../commands/retries.js';
 import { Lease } from '../holding/hold.js';
 import { notAnswered, UNREACHABLE } from '../commands/command-timeout.js';
-import type { EngineParts } from '../commands/engine-deps.js';
+import type { EngineDeps } from '../commands/engine-deps.js';
 import { confirm, canStartWork } from './confirmation.js';
 import type { GrantReceiver, Inbox } from './inbox.js';
 import { Member, Attempt, type Demand } from './member.js';
@@ -29,7 +29,7 @@ import { time } from '../../shared/time.js';
 const WOKEN_MS = { min: 1, max: 5 };
 
 /** What all contenders of a client share. */
-export interface ContenderParts extends EngineParts {
+export interface ContenderDeps extends EngineDeps {
   readonly inbox: Inbox;
 }
 
@@ -86,12 +86,12 @@ export class Contender implements GrantReceiver {
 
   /** @param queues false for a single attempt. */
   constructor(
-    protected readonly parts: ContenderParts,
+    protected readonly deps: ContenderDeps,
     private readonly owner: ContenderOwner,
     private readonly key: string,
     protected readonly queues: boolean,
   ) {
-    this.member = this.expected(new Member(parts.newMember()));
+    this.member = this.expected(new Member(deps.newMember()));
   }
 
   /** The store's last answer, unless it couldn't be asked. */
@@ -115,14 +115,14 @@ export class Contender implements GrantReceiver {
   /** Set if the store is unreachable, with the cause: it couldn't be asked, or hasn't answered for a long time. */
   get unreachable(): { readonly cause: unknown } | undefined {
     const unansweredMs = this.attempt ? elapsedSince(this.attempt.sentAt) : 0;
-    const isOverdue = unansweredMs > UNREACHABLE * this.parts.settings.commandTimeoutMs;
+    const isOverdue = unansweredMs > UNREACHABLE * this.deps.settings.commandTimeoutMs;
     return isOverdue || this.seen instanceof LockUnavailableError ? { cause: this.seen } : undefined;
   }
 
   /** Asks the store, unless an answer is already on its way. `at` is the time now. */
   ask(at = now()): void {
     if (this.state !== 'waiting' || this.attempt) return;
-    const { store, settings, deadlines, inbox } = this.parts;
+    const { store, settings, deadlines, inbox } = this.deps;
     const queues = this.queues && (inbox.usable || inbox.wakes);
     // A member that can't be told about a grant must not stay in the queue.
     if (this.member.queued && !queues) this.changeMember(true);
@@ -155,7 +155,7 @@ export class Contender implements GrantReceiver {
 
   /** If the command couldn't even be sent, the store says so by then, and why. */
   private late(attempt: Attempt): void {
-    const { commandTimeoutMs } = this.parts.settings;
+    const { commandTimeoutMs } = this.deps.settings;
     setTimeoutAfterIo(() => this.overdue(attempt, notAnswered(this.key, commandTimeoutMs)), 1);
   }
 
@@ -215,7 +215,7 @@ export class Contender implements GrantReceiver {
     const at = now();
     const lease = Lease.ofGrant(this.key, member.name, token, lastHeld?.sentAt ?? at, at, this.share);
     const isFresh = lease.remainingAt(at) > GRANT_CONFIRM_MS / 3;
-    this.take(lease, isFresh && lastHeld?.generation === this.parts.inbox.generation, at);
+    this.take(lease, isFresh && lastHeld?.generation === this.deps.inbox.generation, at);
   }
 
   freed(): void {
@@ -251,23 +251,23 @@ export class Contender implements GrantReceiver {
   end(): void {
     this.state = 'over';
     time.clearTimeout(this.retry);
-    if (this.queues) this.parts.inbox.forget(this.member.name);
+    if (this.queues) this.deps.inbox.forget(this.member.name);
   }
 
   private begin(at: Moment): Attempt {
-    this.attempt = new Attempt(this.member, this.parts.inbox.generation, at);
+    this.attempt = new Attempt(this.member, this.deps.inbox.generation, at);
     return this.attempt;
   }
 
   /** Called just before an attempt is sent. Returns false if it's no longer wanted. */
   private markSentIfWanted(attempt: Attempt): boolean {
     if (this.state !== 'waiting' || attempt.member !== this.member) return false;
-    attempt.markSent(this.parts.inbox.generation);
+    attempt.markSent(this.deps.inbox.generation);
     return true;
   }
 
   private wasHeld(attempt: Attempt, reply: HeldReply): void {
-    const { inbox } = this.parts;
+    const { inbox } = this.deps;
     if (!(this.lastHeld && attempt.sentAt.monotonic < this.lastHeld.sentAt.monotonic)) this.lastHeld = attempt;
     this.highest = Math.max(this.highest, reply.token, reply.lastToken ?? 0);
     // A single attempt must not take its own leftover for somebody else. An answer about permits names only one holder.
@@ -297,9 +297,9 @@ export class Contender implements GrantReceiver {
 
   private wasAcquired(attempt: Attempt, reply: AcquiredReply): void {
     const { granted = false } = reply;
-    if (granted) this.parts.inbox.foundByAsking();
+    if (granted) this.deps.inbox.foundByAsking();
     // A queued member hears about its grant. If it gets the lock by asking instead, Redis may have lost the queue.
-    else if (attempt.member.queued && this.parts.inbox.usable) this.owner.rejoined(this);
+    else if (attempt.member.queued && this.deps.inbox.usable) this.owner.rejoined(this);
     const at = now();
     const lease = attempt.leaseBy(this.key, reply, at, this.share);
     this.take(lease, lease.remainingAt(at) > (granted ? GRANT_CONFIRM_MS / 3 : 0), at);
@@ -318,7 +318,7 @@ export class Contender implements GrantReceiver {
     this.lease = lease;
     this.member.asksFor(demand.leaseMs);
     try {
-      const isOurs = await confirm(this.parts, lease, demand);
+      const isOurs = await confirm(this.deps, lease, demand);
       if (this.state !== 'confirming') return;
       if (isOurs && !this.wasUngranted) return this.hold(lease, now());
       this.highest = Math.max(this.highest, lease.token);
@@ -351,12 +351,12 @@ export class Contender implements GrantReceiver {
 
   private changeMember(leaves: boolean): void {
     if (leaves) this.releaseMember(this.member);
-    this.parts.inbox.forget(this.member.name);
-    this.member = this.expected(new Member(this.parts.newMember()));
+    this.deps.inbox.forget(this.member.name);
+    this.member = this.expected(new Member(this.deps.newMember()));
   }
 
   private expected(member: Member): Member {
-    if (this.queues) this.parts.inbox.expect(member.name, this);
+    if (this.queues) this.deps.inbox.expect(member.name, this);
     return member;
   }
 
@@ -374,12 +374,12 @@ export class Contender implements GrantReceiver {
 
   /** How long it waits after a failure, in ms. Undefined if it gives up. */
   protected pauseAfter(reason: LockUnavailableError): number | undefined {
-    return mayPass(reason) ? this.pauseMs() : undefined;
+    return isRetryable(reason) ? this.pauseMs() : undefined;
   }
 
   /** How long it waits before it asks again by itself. */
   private pauseMs(): number {
-    if (!this.woken) return backoffDelay(this.failures++, this.parts.settings.backoff);
+    if (!this.woken) return backoffDelay(this.failures++, this.deps.settings.backoff);
     this.woken = false;
     return WOKEN_MS.min + (WOKEN_MS.max - WOKEN_MS.min) * time.random();
   }
@@ -416,6 +416,6 @@ export class Contender implements GrantReceiver {
   private releaseMember(member: Member): void {
     // A place in the queue doesn't expire while others are waiting.
     const leaseMs = this.queues ? Infinity : member.leaseMs;
-    this.parts.releases.inBackground({ key: this.key, member: member.name, share: this.share, minHoldMs: 0, leaseMs });
+    this.deps.releases.inBackground({ key: this.key, member: member.name, share: this.share, minHoldMs: 0, leaseMs });
   }
 }

@@ -10,7 +10,7 @@ import type { QueuedSuccessor } from '../commands/releases.js';
 import { isQueuing } from '../model/settings.js';
 import { isReader } from '../model/shares.js';
 import { admitReaders, type Admission } from './admission.js';
-import { Contender, type ContenderOwner, type ContenderParts } from './contender.js';
+import { Contender, type ContenderOwner, type ContenderDeps } from './contender.js';
 import { needsOwnContender, onlyFor, OwnContender, standsFor } from './own-contender.js';
 import { demandOf, NO_DEMAND, type Demand } from './member.js';
 import { PollTimer, type PollTimerOwner } from './poll-timer.js';
@@ -36,7 +36,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   /** @param whenIdle called when nobody here holds or wants the lock any more. */
   constructor(
     readonly key: string,
-    private readonly parts: ContenderParts,
+    private readonly deps: ContenderDeps,
     private readonly requests: LinkedList<LockRequest>,
     private readonly admission: Admission,
     private readonly whenIdle: (queue: KeyQueue) => void,
@@ -84,7 +84,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   /** Queues a request. Its `outcome` hears the result. */
   add(request: LockRequest): void {
     if (needsOwnContender(request.settings)) {
-      const contender = new OwnContender(this.parts, this, request);
+      const contender = new OwnContender(this.deps, this, request);
       contender.place = this.own.add(contender);
       request.contender = contender;
       runOutsideContext(() => contender.ask(request.started));
@@ -121,7 +121,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   behind(lease: Lease): (() => QueuedSuccessor | undefined) | undefined {
     const queues = this.requests.size > 0 && this.canBeTold;
     if (lease !== this.admission.exclusive || !queues || this.contenders.size > 0) return undefined;
-    const contender = new Contender(this.parts, this, this.key, true);
+    const contender = new Contender(this.deps, this, this.key, true);
     contender.place = this.contenders.add(contender);
     return () => contender.asSuccessor();
   }
@@ -162,7 +162,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
         admitReaders(this.requests, lease, next.settings, this.admission, at);
     } else {
       // A caller that has since left requested this lease, for longer than the next one wants or with fewer replicas.
-      void this.parts.releases.release(lease, 0, this.behind(lease), (outcome) => {
+      void this.deps.releases.release(lease, 0, this.behind(lease), (outcome) => {
         lease.whenEnded?.();
         this.freed(lease);
         return outcome;
@@ -192,12 +192,12 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
 
   waits(ms: number): void {
     this.admission.full();
-    this.pollTimer ??= new PollTimer(this, this.parts.settings.commandTimeoutMs);
+    this.pollTimer ??= new PollTimer(this, this.deps.settings.commandTimeoutMs);
     this.pollTimer.waits(ms);
   }
 
   get canBeTold(): boolean {
-    return this.parts.inbox.usable;
+    return this.deps.inbox.usable;
   }
 
   ask(): void {
@@ -218,7 +218,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     if (this.asksAround) return;
     this.asksAround = true;
     const others = [...this.contenders, ...this.own].filter((other) => other !== less);
-    this.parts.inbox.spread(others, () => (this.asksAround = false));
+    this.deps.inbox.spread(others, () => (this.asksAround = false));
   }
 
   private get oldest(): Contender | undefined {
@@ -236,8 +236,8 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     const { first } = requests;
     while (first && contenders.size < Math.min(requests.size, this.admission.room)) {
       const contender = isQueuing(first.settings)
-        ? new Contender(this.parts, this, this.key, true)
-        : new OwnContender(this.parts, this, first);
+        ? new Contender(this.deps, this, this.key, true)
+        : new OwnContender(this.deps, this, first);
       contender.place = contenders.add(contender);
       runOutsideContext(() => contender.ask(at));
     }

@@ -2,7 +2,7 @@ import { LeanMap } from '../../shared/lean-map.js';
 import { LinkedList } from '../../shared/linked-list.js';
 import type { Share } from '../../store/lock-store.js';
 import { Exclusive, Shared } from './admission.js';
-import type { ContenderParts } from './contender.js';
+import type { ContenderDeps } from './contender.js';
 import { KeyQueue } from './key-queue.js';
 import type { LockRequest } from './request.js';
 
@@ -14,7 +14,7 @@ export class KeyQueues {
 
   /** @param meet false gives each caller its own queue, so that nobody waits for anybody. */
   constructor(
-    private readonly parts: ContenderParts,
+    private readonly deps: ContenderDeps,
     private readonly meet: boolean,
   ) {}
 
@@ -30,7 +30,7 @@ export class KeyQueues {
   private ofWhole(key: string): KeyQueue {
     const known = this.exclusive.get(key);
     if (known) return known;
-    const queue = new KeyQueue(key, this.parts, new LinkedList(), new Exclusive(), this.forget);
+    const queue = new KeyQueue(key, this.deps, new LinkedList(), new Exclusive(), this.forget);
     if (this.meet) this.exclusive.set(key, queue);
     return queue;
   }
@@ -49,7 +49,7 @@ export class KeyQueues {
       for (const other of queues.values()) if (other !== queue && other.waiting > 0) return true;
       return false;
     };
-    const queue: KeyQueue = new KeyQueue(key, this.parts, requests, new Shared(requests, share, othersWait), () => {
+    const queue: KeyQueue = new KeyQueue(key, this.deps, requests, new Shared(requests, share, othersWait), () => {
       if (queues.get(permits) === queue) queues.delete(permits);
       if (queues.size === 0 && this.shared.get(key) === queues) this.shared.delete(key);
     });

@@ -1,7 +1,7 @@
 import type { LockUnavailableError } from '../../shared/lock.errors.js';
 import { Retries } from '../commands/retries.js';
 import { isQueuing, type LockSettings } from '../model/settings.js';
-import { Contender, type ContenderOwner, type ContenderParts } from './contender.js';
+import { Contender, type ContenderOwner, type ContenderDeps } from './contender.js';
 import type { LockRequest } from './request.js';
 
 /** Stands for a single request, which is fair or asks only once. */
@@ -9,11 +9,11 @@ export class OwnContender extends Contender {
   private retries: Retries | undefined;
 
   constructor(
-    parts: ContenderParts,
+    deps: ContenderDeps,
     owner: ContenderOwner,
     readonly request: LockRequest,
   ) {
-    super(parts, owner, request.key.text, isQueuing(request.settings));
+    super(deps, owner, request.key.text, isQueuing(request.settings));
   }
 
   /** A single attempt is repeated under the same member, so it finds a lock whose answer was lost to be its own. */
@@ -21,7 +21,7 @@ export class OwnContender extends Contender {
     if (this.queues) return super.pauseAfter(reason);
     const { settings } = this.request;
     const started = settings.firstAsked ?? this.request.started;
-    this.retries ??= new Retries(this.parts.settings.commandTimeoutMs, started, settings.retryMs);
+    this.retries ??= new Retries(this.deps.settings.commandTimeoutMs, started, settings.retryMs);
     return this.retries.pauseAfter(reason);
   }
 }

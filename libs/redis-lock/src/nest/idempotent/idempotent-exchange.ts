@@ -24,7 +24,7 @@ import { findScope, runningScopes } from '../../engine/holding/scope.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 
 /** What one request to an idempotent handler needs. */
-export interface ExchangeParts {
+export interface ExchangeDeps {
   readonly locks: LockService;
   /** `Orders.create`, for warnings. */
   readonly name: string;
@@ -56,12 +56,12 @@ export class IdempotentExchange {
   private isAbandoned = false;
   /** Logs each of its warnings once, and not for every request. */
   private readonly notices: Notices = {
-    warn: (code, message) => this.parts.locks.warnings.warn(code, message, { once: message }),
+    warn: (code, message) => this.deps.locks.warnings.warn(code, message, { once: message }),
   };
 
-  constructor(private readonly parts: ExchangeParts) {
-    this.response = parts.context.switchToHttp().getResponse<HttpResponse>();
-    this.raw = rawResponse(parts.context);
+  constructor(private readonly deps: ExchangeDeps) {
+    this.response = deps.context.switchToHttp().getResponse<HttpResponse>();
+    this.raw = rawResponse(deps.context);
     this.routeStatus = this.raw.statusCode;
   }
 
@@ -78,7 +78,7 @@ export class IdempotentExchange {
         if (!isPassedOn) reject(error);
         // A misuse is in the log already, and has kept nothing from being stored.
         else if (!(error instanceof LockWarningError)) {
-          this.parts.warn(
+          this.deps.warn(
             'RESULT_NOT_RECORDED',
             `the response was sent, but a retry may run the handler again. ${String(error)}`,
           );
@@ -100,7 +100,7 @@ export class IdempotentExchange {
   }
 
   private async answer(passOn: () => void): Promise<unknown> {
-    const { locks, name, keys, options, context } = this.parts;
+    const { locks, name, keys, options, context } = this.deps;
     const identity = await identify(context.switchToHttp().getRequest<IdempotentRequest>(), this.notices);
     const once = async ([key, ...others]: readonly LockKey[], signal: AbortSignal): Promise<StoredResponse> =>
       locks.idempotent(
@@ -126,7 +126,7 @@ export class IdempotentExchange {
   }
 
   private async work(lock: LockHandle, identity: RequestIdentity, passOn: () => void): Promise<StoredResponse> {
-    const { next, options, outside, warn } = this.parts;
+    const { next, options, outside, warn } = this.deps;
     const { response, raw } = this;
     const { maxBytes = DEFAULT_MAX_BYTES } = options;
     const before = response.getHeaders();
@@ -170,7 +170,7 @@ export class IdempotentExchange {
   }
 
   private async repeat(stored: StoredResponse, identity: RequestIdentity): Promise<unknown> {
-    const { keys, outside, warn } = this.parts;
+    const { keys, outside, warn } = this.deps;
     const content = await identity.content();
     const isKnown = typeof stored.content === 'string' && content !== undefined;
     if (stored.fingerprint !== identity.fingerprint || (isKnown && stored.content !== content)) {

@@ -35,7 +35,7 @@ export class LockInstances {
   warnOfDuplicate(locks: LockService): void {
     if (!this.names.has(locks)) return;
     const name = this.names.get(locks);
-    const prefixOf = (service: LockService): string => service.parts.settings.prefix;
+    const prefixOf = (service: LockService): string => service.deps.settings.prefix;
     const [first] =
       [...this.names].find(
         ([other, its]) => its === name && (other === locks || prefixOf(other) === prefixOf(locks)),

@@ -17,7 +17,7 @@ import type { MemoryQueues } from './memory-queue.js';
 import type { MemoryShares } from './memory-shares.js';
 import { leaseNow } from './lease-clock.js';
 
-interface MemoryAdminParts {
+interface MemoryAdminDeps {
   readonly holds: MemoryHolds;
   readonly queues: MemoryQueues;
   readonly shares: MemoryShares;
@@ -29,24 +29,24 @@ interface MemoryAdminParts {
 
 /** Shows who holds what in memory, and takes locks away. */
 export class MemoryAdmin implements LockAdmin {
-  constructor(private readonly parts: MemoryAdminParts) {}
+  constructor(private readonly deps: MemoryAdminDeps) {}
 
   async describe(key: string): Promise<LockDescription> {
     return this.look(key);
   }
 
   async list(command: ListCommand): Promise<ListReply> {
-    const { keys, cursor } = pageOf([...this.parts.holds.keys(), ...this.parts.shares.keys()], command);
+    const { keys, cursor } = pageOf([...this.deps.holds.keys(), ...this.deps.shares.keys()], command);
     return { locks: keys.map((key) => this.look(key)), cursor };
   }
 
   async listStored(command: ListCommand): Promise<Page> {
-    return pageOf(this.parts.storedKeys(), command);
+    return pageOf(this.deps.storedKeys(), command);
   }
 
   async force(command: ForceCommand): Promise<ForceReply> {
     const { key, member, by } = command;
-    const { holds, queues, shares, inboxes, grantNext } = this.parts;
+    const { holds, queues, shares, inboxes, grantNext } = this.deps;
     const { holders, restMs, handedOff, limit } = this.look(key);
     const taken = holders.filter((holder) => member === undefined || holder.member === member);
     const isQueued = [...queues.waitersOf(key), ...shares.queues.waitersOf(key)].some(
@@ -69,7 +69,7 @@ export class MemoryAdmin implements LockAdmin {
   }
 
   private look(key: string): LockDescription {
-    const { holds, queues, shares, inboxes } = this.parts;
+    const { holds, queues, shares, inboxes } = this.deps;
     const hold = holds.find(key);
     const isShared = !hold && shares.has(key);
     const queue = isShared ? shares.queues : queues;

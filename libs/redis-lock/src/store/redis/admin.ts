@@ -15,7 +15,7 @@ export const ADMIN_SCRIPTS = [describeScript, describeAllScript, forceScript, sh
 /** How many locks are described at once. With 100 waiters each, that takes Redis a few ms. */
 const TOGETHER = 50;
 
-export interface RedisAdminParts {
+export interface RedisAdminDeps {
   readonly servers: Servers;
   readonly prefix: string;
   readonly commandTimeoutMs: number;
@@ -29,16 +29,16 @@ export interface RedisAdminParts {
 
 /** Shows who holds what in one Redis or Cluster, and takes locks away. */
 export class RedisAdmin implements LockAdmin {
-  constructor(private readonly parts: RedisAdminParts) {}
+  constructor(private readonly deps: RedisAdminDeps) {}
 
   async describe(key: string): Promise<LockDescription> {
-    const found = { key, ...(await this.parts.run(describeScript, key, [])) };
+    const found = { key, ...(await this.deps.run(describeScript, key, [])) };
     const [description = found] = await withListeners(this.inboxes, [found]);
     return description;
   }
 
   async list(command: ListCommand): Promise<ListReply> {
-    const { servers, prefix } = this.parts;
+    const { servers, prefix } = this.deps;
     const { keys, cursor, scans } = await nextLocks(await this.serversByName(command), prefix, command);
     const found = await Promise.all(batchesOf(keys).map(async (batch) => this.describeAll(batch)));
     const described = servers.isOne ? batchesOf(keys).length : keys.length;
@@ -51,11 +51,11 @@ export class RedisAdmin implements LockAdmin {
   }
 
   async listStored(command: ListCommand): Promise<Pick<NamedLocks, 'keys' | 'cursor'>> {
-    return nextLocks(await this.serversByName(command), this.parts.prefix, command, ['answer', 'trace']);
+    return nextLocks(await this.serversByName(command), this.deps.prefix, command, ['answer', 'trace']);
   }
 
   async force({ key, member = '', by }: ForceCommand): Promise<ForceReply> {
-    const { run } = this.parts;
+    const { run } = this.deps;
     const args = [member, encodeURIComponent(by)] as const;
     const taken = (await run(forceScript, key, args)) ?? (await run(shareForceScript, key, args));
     const tell = async (who: string, wasQueued: boolean): Promise<boolean> =>
@@ -67,21 +67,21 @@ export class RedisAdmin implements LockAdmin {
   }
 
   private async serversByName({ match = '*' }: ListCommand): Promise<Map<string, Keeper['server']>> {
-    const { servers, prefix, commandTimeoutMs } = this.parts;
+    const { servers, prefix, commandTimeoutMs } = this.deps;
     if (this.keepers.length === 0) await servers.untilReady(match, commandTimeoutMs, physicalKey(prefix, match));
     return new Map(this.keepers.map(({ name, server }) => [name, server]));
   }
 
   private get inboxes(): Inboxes {
-    return { servers: this.keepers.map(({ server }) => server), prefix: this.parts.prefix };
+    return { servers: this.keepers.map(({ server }) => server), prefix: this.deps.prefix };
   }
 
   private get keepers(): readonly Keeper[] {
-    return this.parts.servers.keepers(this.parts.prefix);
+    return this.deps.servers.keepers(this.deps.prefix);
   }
 
   private async describeAll(keys: readonly string[]): Promise<LockDescription[]> {
-    const { servers, prefix } = this.parts;
+    const { servers, prefix } = this.deps;
     const [first] = keys;
     if (first === undefined) return [];
     const together = servers.isOne ? servers.run(describeAllScript, first, namesOfAll(prefix, keys), []) : undefined;
@@ -101,7 +101,7 @@ export class RedisAdmin implements LockAdmin {
   /** Nothing if the lock has ended in the meantime, or if it's something that only has the name of a lock. */
   private async describeOurs(key: string): Promise<LockDescription[]> {
     try {
-      const found = await this.parts.run(describeScript, key, []);
+      const found = await this.deps.run(describeScript, key, []);
       return isClosed(found) ? [{ key, ...found }] : [];
     } catch (error) {
       if (isAboutForeign(error)) return [];

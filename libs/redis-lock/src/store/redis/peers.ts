@@ -3,7 +3,7 @@ import type { Servers } from './connection/servers.js';
 import { Subscription } from './connection/subscription.js';
 import { inboxPrefix, scratchKey } from './physical-key.js';
 
-export interface RedisPeersParts {
+export interface RedisPeersDeps {
   /** One for each independent server. */
   readonly servers: readonly Servers[];
   readonly prefix: string;
@@ -14,15 +14,15 @@ export interface RedisPeersParts {
 export class RedisPeers implements LockPeers {
   private readonly opened = new Set<Subscription>();
 
-  constructor(private readonly parts: RedisPeersParts) {}
+  constructor(private readonly deps: RedisPeersDeps) {}
 
   listen(channels: readonly [string, ...string[]], listener: PeerListener): PeerSubscription {
     const [first, ...others] = channels;
     const names = [this.nameOf(first), ...others.map((name) => this.nameOf(name))] as const;
-    let allowing = this.parts.servers.length;
-    const mine = this.parts.servers.map((servers) => {
+    let allowing = this.deps.servers.length;
+    const mine = this.deps.servers.map((servers) => {
       const subscription = new Subscription({
-        ...this.parts,
+        ...this.deps,
         servers,
         channels: names,
         hear: (message) => listener.heard(message),
@@ -38,7 +38,7 @@ export class RedisPeers implements LockPeers {
   }
 
   async say(channel: string, message: string): Promise<void> {
-    const { servers, prefix } = this.parts;
+    const { servers, prefix } = this.deps;
     const publish = ['PUBLISH', this.nameOf(channel), message] as const;
     const ready = servers.flatMap((each) => each.nodeOf(scratchKey(prefix)) ?? []).filter(({ isReady }) => isReady);
     await Promise.all(ready.map(async (server) => server.call(channel, publish, 'Redis refuses PUBLISH')));
@@ -55,6 +55,6 @@ export class RedisPeers implements LockPeers {
 
   /** Under the names of inboxes, which every user of the locks may subscribe to. No client's name begins with `@`. */
   private nameOf(channel: string): string {
-    return `${inboxPrefix(this.parts.prefix)}@${channel}`;
+    return `${inboxPrefix(this.deps.prefix)}@${channel}`;
   }
 }

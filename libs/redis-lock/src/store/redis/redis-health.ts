@@ -13,7 +13,7 @@ import { PATIENCE } from './server/server-link.js';
 
 const UNKNOWN = new LockUnavailableError('ping', 'no server is known');
 
-export interface RedisHealthParts {
+export interface RedisHealthDeps {
   readonly prefix: string;
   readonly servers: Servers;
   /** The inboxes of the clients. */
@@ -25,12 +25,12 @@ export interface RedisHealthParts {
 export class RedisHealth implements Required<HealthStore> {
   readonly replicas: ConnectedReplicas;
 
-  constructor(private readonly parts: RedisHealthParts) {
-    this.replicas = new ConnectedReplicas(parts.acks ?? []);
+  constructor(private readonly deps: RedisHealthDeps) {
+    this.replicas = new ConnectedReplicas(deps.acks ?? []);
   }
 
   async ping(withinMs: number): Promise<PingReply> {
-    const { servers, prefix } = this.parts;
+    const { servers, prefix } = this.deps;
     // A Cluster has to name its servers first.
     const left = await untilKnown(
       PATIENCE * withinMs,
@@ -48,18 +48,18 @@ export class RedisHealth implements Required<HealthStore> {
 
   problems(): readonly LockProblem[] {
     const keepers = this.keepers();
-    const { trouble } = this.parts.servers;
+    const { trouble } = this.deps.servers;
     const troubles = keepers.length > 0 ? keepers.map(({ server }) => server.trouble) : [trouble];
     return [...problems(troubles), ...this.others(keepers)];
   }
 
   private keepers(): readonly Keeper[] {
-    return this.parts.servers.keepers(this.parts.prefix);
+    return this.deps.servers.keepers(this.deps.prefix);
   }
 
   /** Problems that don't keep anybody from getting a lock. */
   private others(keepers: readonly Keeper[]): readonly LockProblem[] {
-    const isPolling = [...this.parts.inboxes].some(({ usable }) => !usable);
+    const isPolling = [...this.deps.inboxes].some(({ usable }) => !usable);
     const reachable = keepers.flatMap(({ server }) => (server.trouble ? [] : [server]));
     return [...(isPolling ? [POLLING] : []), ...this.replicas.problems(reachable)];
   }

@@ -7,7 +7,7 @@ import { physicalKey } from './physical-key.js';
 import { renewScript } from './scripts/renew.js';
 import { shareRenewScript } from './scripts/shares/renew.js';
 
-export interface ReplicatedRenewalsParts {
+export interface ReplicatedRenewalsDeps {
   readonly prefix: string;
   readonly commandTimeoutMs: number;
   readonly servers: Servers;
@@ -18,12 +18,12 @@ export interface ReplicatedRenewalsParts {
 
 /** Renews locks that wait for replicas. */
 export class ReplicatedRenewals {
-  constructor(private readonly parts: ReplicatedRenewalsParts) {}
+  constructor(private readonly deps: ReplicatedRenewalsDeps) {}
 
   /** Waits for replicas on a connection that nobody else is using, and releases the lock if they are too few. */
   async renew(command: RenewCommand, { ack, timeoutMs }: ReplicaDemand): Promise<RenewReply> {
     const { key, member, token, share, leaseMs } = command;
-    const { prefix, commandTimeoutMs, servers, replicas, release } = this.parts;
+    const { prefix, commandTimeoutMs, servers, replicas, release } = this.deps;
     const lock = physicalKey(prefix, key);
     await servers.untilReady(key, commandTimeoutMs, lock);
     const node = servers.nodeOf(lock);

@@ -9,7 +9,7 @@ import { NodeCount } from './node-count.js';
 import { Vote } from './vote.js';
 import { acquireScript, type NodeAnswer } from './scripts/acquire.js';
 import { undoScript } from './scripts/undo.js';
-import type { RedlockParts } from './redlock-deps.js';
+import type { RedlockDeps } from './redlock-deps.js';
 import type { Cancellation } from './cancellations.js';
 import { TokenWriting } from './token-writing.js';
 import { time } from '../../shared/time.js';
@@ -42,13 +42,13 @@ export class Acquisition extends Vote<NodeAnswer, AcquireReply> {
   private cancellation: Cancellation | undefined;
 
   constructor(
-    private readonly parts: RedlockParts,
+    private readonly deps: RedlockDeps,
     private readonly command: AcquireCommand,
     private readonly keys: readonly [lock: string, queue: string, fence: string],
     private readonly called: number,
     private readonly wasLate = false,
   ) {
-    super(parts.nodes, command.key);
+    super(deps.nodes, command.key);
   }
 
   start(): Promise<AcquireReply> {
@@ -57,11 +57,11 @@ export class Acquisition extends Vote<NodeAnswer, AcquireReply> {
     this.sent = now();
     this.resentBefore = this.nodes.resent;
     const left = withinMs - (this.sent.monotonic - this.called);
-    const token = this.parts.tokens.propose();
+    const token = this.deps.tokens.propose();
     this.proposal = this.token = token;
     // Formatted once, not for each connection.
     const [tokenText, leaseText] = [String(token), String(leaseMs)];
-    const keys = this.parts.fencing ? this.keys : this.keys.slice(0, 2);
+    const keys = this.deps.fencing ? this.keys : this.keys.slice(0, 2);
     return this.ask(acquireScript, keys, ({ clock }) => {
       const notAfter = clock.in(left);
       return queue
@@ -110,7 +110,7 @@ export class Acquisition extends Vote<NodeAnswer, AcquireReply> {
   protected override unanswered(error: LockUnavailableError): void {
     this.undo();
     if (this.lateNodes === 0 || this.wasLate) return this.fail(error);
-    const { parts, command, keys, called } = this;
+    const { deps: parts, command, keys, called } = this;
     const left = command.withinMs - (time.now() - called);
     if (left <= 0) return this.fail(error);
     this.postpone();
@@ -121,12 +121,12 @@ export class Acquisition extends Vote<NodeAnswer, AcquireReply> {
   }
 
   protected override ended(): void {
-    if (this.cancellation) this.parts.cancellations.unwatch(this.command.member, this.cancellation);
+    if (this.cancellation) this.deps.cancellations.unwatch(this.command.member, this.cancellation);
     this.cancellation = undefined;
   }
 
   private granted(): void {
-    const { parts, nodes, accepted, owned } = this;
+    const { deps: parts, nodes, accepted, owned } = this;
     if (this.pending > 0) this.cancellation = parts.cancellations.watch(this.command.member);
     const isSettled = !this.again && (accepted >= nodes.majority || !parts.fencing);
     if (isSettled) {

@@ -3,7 +3,7 @@ import type { Cancellations } from './cancellations.js';
 import type { Tokens } from './tokens.js';
 
 /** What the votes of a store share. */
-export interface RedlockParts {
+export interface RedlockDeps {
   readonly nodes: Nodes;
   readonly tokens: Tokens;
   readonly cancellations: Cancellations;

@@ -31,7 +31,7 @@ import { Release } from './release.js';
 import { Inspection } from './inspection.js';
 import { Nodes } from './nodes.js';
 import { RedlockHealth } from './redlock-health.js';
-import type { RedlockParts } from './redlock-deps.js';
+import type { RedlockDeps } from './redlock-deps.js';
 import { Renewal } from './renewal.js';
 import { ObservedCommands } from '../redis/server/observed-commands.js';
 import { keepTraceScript, readTraceScript } from '../redis/scripts/trace.js';
@@ -89,7 +89,7 @@ const SCRIPTS = [
  */
 export class RedlockLockStore implements LockStore, Required<AdminStore & HealthStore> {
   readonly unsupported: readonly LockFeature[];
-  private readonly parts: RedlockParts;
+  private readonly deps: RedlockDeps;
   private readonly commands = new ObservedCommands();
   readonly admin: LockAdmin;
   readonly peers: RedisPeers;
@@ -116,7 +116,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       },
       commands: this.commands,
     });
-    this.parts = { nodes, tokens: new Tokens(nodes), cancellations: new Cancellations(), fencing };
+    this.deps = { nodes, tokens: new Tokens(nodes), cancellations: new Cancellations(), fencing };
     this.admin = new RedlockAdmin(nodes, prefix, commandTimeoutMs);
     this.peers = new RedisPeers({ prefix, commandTimeoutMs, servers: nodes.all });
     this.health = new RedlockHealth(nodes, prefix, this.opened, fencing);
@@ -124,7 +124,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   }
 
   acquire(command: AcquireCommand): Promise<AcquireReply> {
-    const { parts } = this;
+    const { deps: parts } = this;
     const keys = this.keysOf(command.key);
     const called = time.now();
     const start = (): Promise<AcquireReply> => new Acquisition(parts, command, keys, called).start();
@@ -132,7 +132,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   }
 
   release(command: ReleaseCommand): Promise<ReleaseReply> {
-    const { nodes, cancellations } = this.parts;
+    const { nodes, cancellations } = this.deps;
     const { key, member } = command;
     const [lock, queue] = this.keysOf(key);
     cancellations.cancel(member);
@@ -142,16 +142,16 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   renew(commands: readonly RenewCommand[]): Promise<RenewReply>[] {
     const replies = commands.map((command) => {
       const keys = this.keysOf(command.key);
-      const start = (): Promise<RenewReply> => new Renewal(this.parts, command, keys).start();
+      const start = (): Promise<RenewReply> => new Renewal(this.deps, command, keys).start();
       return this.whenReady(command.key, this.options.commandTimeoutMs, start);
     });
     // The next callback may block the event loop.
-    for (const node of this.parts.nodes.all) node.flush();
+    for (const node of this.deps.nodes.all) node.flush();
     return replies;
   }
 
   inspect(key: string): Promise<LockState> {
-    const { nodes } = this.parts;
+    const { nodes } = this.deps;
     const [lock, queue] = this.keysOf(key);
     const start = (): Promise<LockState> => new Inspection(nodes, key).start([lock, queue]);
     return this.whenReady(key, this.options.commandTimeoutMs, start);
@@ -172,7 +172,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
 
   grants(instance: string, listener: GrantListener): GrantInbox {
     const { prefix, commandTimeoutMs, warnings } = this.options;
-    const { nodes } = this.parts;
+    const { nodes } = this.deps;
     const inbox = new WakeInbox({ prefix, instance, commandTimeoutMs, warnings, nodes, listener });
     this.opened.add(inbox);
     return inbox;
@@ -188,14 +188,14 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
 
   async close(): Promise<void> {
     await Promise.all([
-      this.parts.nodes.close(),
+      this.deps.nodes.close(),
       this.peers.close(),
       ...[...this.opened].map(async (inbox) => inbox.close()),
     ]);
   }
 
   private get firstReady(): RedisConnection | undefined {
-    return this.parts.nodes.all.find(({ isReady }) => isReady);
+    return this.deps.nodes.all.find(({ isReady }) => isReady);
   }
 
   private traceOf(key: string): string {
@@ -203,7 +203,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   }
 
   private whenReady<T>(key: string, withinMs: number, start: () => Promise<T>): Promise<T> {
-    const { nodes } = this.parts;
+    const { nodes } = this.deps;
     return nodes.areReady ? start() : nodes.untilReady(key, withinMs).then(start);
   }
 

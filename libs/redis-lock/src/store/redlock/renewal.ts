@@ -4,7 +4,7 @@ import type { RenewCommand, RenewReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { NodeCount } from './node-count.js';
 import { Vote } from './vote.js';
-import type { RedlockParts } from './redlock-deps.js';
+import type { RedlockDeps } from './redlock-deps.js';
 import { acquireScript } from './scripts/acquire.js';
 import { releaseScript } from './scripts/release.js';
 import { renewScript } from './scripts/renew.js';
@@ -24,12 +24,12 @@ export class Renewal extends Vote<number, RenewReply> {
   private repairs = 0;
 
   constructor(
-    private readonly parts: RedlockParts,
+    private readonly deps: RedlockDeps,
     private readonly command: RenewCommand,
     private readonly keys: readonly [lock: string, queue: string, fence: string],
   ) {
-    super(parts.nodes, command.key);
-    this.cancellation = parts.cancellations.watch(command.member);
+    super(deps.nodes, command.key);
+    this.cancellation = deps.cancellations.watch(command.member);
   }
 
   start(): Promise<RenewReply> {
@@ -68,7 +68,7 @@ export class Renewal extends Vote<number, RenewReply> {
   }
 
   protected override ended(): void {
-    if (this.repairs === 0) this.parts.cancellations.unwatch(this.command.member, this.cancellation);
+    if (this.repairs === 0) this.deps.cancellations.unwatch(this.command.member, this.cancellation);
   }
 
   private repair(node: RedisConnection): void {

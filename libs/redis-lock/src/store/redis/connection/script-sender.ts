@@ -44,7 +44,7 @@ export interface ScriptCall extends Command {
 }
 
 /** What a {@link ScriptSender} needs of its connection. */
-export interface ScriptSenderParts {
+export interface ScriptSenderDeps {
   readonly link: ServerLink;
   readonly commandTimeoutMs: number;
   readonly warnings: Notices;
@@ -73,10 +73,10 @@ export class ScriptSender {
   private readonly socket: () => RedisSocket | undefined;
   private readonly silence: SilenceWatch;
 
-  constructor(private readonly parts: ScriptSenderParts) {
-    this.batching = parts.batching;
-    this.socket = socketOf(parts.link.redis, parts.warnings);
-    this.silence = new SilenceWatch(parts.link.redis, this.socket, 2 * parts.commandTimeoutMs);
+  constructor(private readonly deps: ScriptSenderDeps) {
+    this.batching = deps.batching;
+    this.socket = socketOf(deps.link.redis, deps.warnings);
+    this.silence = new SilenceWatch(deps.link.redis, this.socket, 2 * deps.commandTimeoutMs);
   }
 
   add(call: ScriptCall): void {
@@ -108,7 +108,7 @@ export class ScriptSender {
   }
 
   private get batchingNow(): Batching | undefined {
-    return this.parts.link.adapter.capabilities.batches ? this.batching : undefined;
+    return this.deps.link.adapter.capabilities.batches ? this.batching : undefined;
   }
 
   /** @param inFull sends the script's text, because the server doesn't know its digest. */
@@ -118,7 +118,7 @@ export class ScriptSender {
     const calls = all.filter(this.keepIfWanted);
     const first = calls[0];
     if (!first) return;
-    const { redis, adapter } = this.parts.link;
+    const { redis, adapter } = this.deps.link;
     const { capabilities } = adapter;
     const { script, keys, args } = batching && calls.length > 1 ? batchOf(calls, batching) : first;
     const { lua, sha, read } = adapter.script(script);
@@ -145,7 +145,7 @@ export class ScriptSender {
 
   private readonly keepIfWanted = (call: ScriptCall): boolean => {
     if (call.stillWanted?.() !== false) return true;
-    this.fail(call, notWanted(call.name), this.parts.link.adapter.capabilities);
+    this.fail(call, notWanted(call.name), this.deps.link.adapter.capabilities);
     return false;
   };
 
@@ -178,7 +178,7 @@ export class ScriptSender {
   private settle(call: ScriptCall, read: Command['script']['read'], answer: unknown, used: Capabilities): void {
     if (answer instanceof Error) {
       // ioredis doesn't see an error inside a batch, such as the READONLY of a demoted master.
-      const { redis } = this.parts.link;
+      const { redis } = this.deps.link;
       if (redis.options.reconnectOnError?.(answer)) redis.disconnect(true);
       return this.fail(call, answer, used);
     }
@@ -206,7 +206,7 @@ export class ScriptSender {
     // A Redlock node is never probed, so only an error shows that it's sharded.
     if (spansSlots(error)) this.batching = undefined;
     call.observed?.(error);
-    call.resolve(this.parts.recover(call, error, used));
+    call.resolve(this.deps.recover(call, error, used));
   }
 }
 
