@@ -4,8 +4,8 @@ import { describe, expect, test } from '@jest/globals';
 import { VersioningType } from '@nestjs/common';
 import { DocumentBuilder, SwaggerModule } from '@nestjs/swagger';
 import { map, type Observable } from 'rxjs';
-import { NestFixture, PLATFORMS, type ServerParts } from '../nest/support/nest-fixture.js';
-import type { Answer, TestServer } from '../nest/support/test-server.js';
+import { NestFixture, PLATFORMS, type ServerSetup } from '../nest/support/nest-fixture.js';
+import type { TestResponse, TestServer } from '../nest/support/test-server.js';
 import { describeWithRedis } from '../support/redis.js';
 import { ADMIN, AdminGuard, dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
@@ -23,7 +23,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
   }
 
   describe.each(PLATFORMS)('on %s', (platform) => {
-    const places: [what: string, path: string, parts: Pick<ServerParts, 'configure'>][] = [
+    const places: [what: string, path: string, parts: Pick<ServerSetup, 'configure'>][] = [
       ['at its path', '/locks', {}],
       ['with a slash behind it', '/locks/', {}],
       ['under a global prefix', '/api/locks', { configure: (app) => void app.setGlobalPrefix('api') }],
@@ -62,7 +62,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
     test('lets nobody in whom its guards refuse', async () => {
       const server = await fixture.server({ platform, imports: [dashboard({ guards: [AdminGuard], actions: true })] });
       await fixture.lockElsewhere('order:7');
-      const answers: Answer[] = [
+      const answers: TestResponse[] = [
         await server.get('/locks'),
         await server.get('/locks?file=page.js'),
         await server.get('/locks?stream'),
@@ -116,7 +116,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
         intercept: (_: unknown, next: { handle(): Observable<unknown> }) =>
           next.handle().pipe(map((data) => ({ data }))),
       };
-      const configure: ServerParts['configure'] = (app) => void app.useGlobalInterceptors(wrap);
+      const configure: ServerSetup['configure'] = (app) => void app.useGlobalInterceptors(wrap);
       const server = await fixture.server({ platform, imports: [dashboard()], configure });
       expect((await server.get('/locks')).text).toMatch(/^<!doctype html>/);
     });
@@ -125,7 +125,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
   test('writes nothing to a page that is slow to hear the end of its stream', async () => {
     const responses: ServerResponse[] = [];
     const errors: unknown[] = [];
-    const configure: ServerParts['configure'] = (app) =>
+    const configure: ServerSetup['configure'] = (app) =>
       void app.use((_: unknown, response: ServerResponse, next: () => void) => {
         responses.push(response.on('error', (error) => errors.push(error)));
         next();

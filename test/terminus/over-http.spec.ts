@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { RedisLockModule } from 'nestjs-redis-lock';
 import { startNodes } from '../../scripts/lib/topologies/index.mjs';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import type { Answer, TestServer } from '../nest/support/test-server.js';
+import type { TestResponse, TestServer } from '../nest/support/test-server.js';
 import { timed } from '../support/outcomes.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
@@ -12,8 +12,8 @@ describeWithRedisServer('A health check over HTTP', () => {
   const fixture = NestFixture.use();
 
   /** Asks until the whole check is like this, as an orchestrator does. */
-  async function untilReady(server: TestServer, status: string): Promise<Answer> {
-    const isSo = async (): Promise<Answer | undefined> => {
+  async function untilReady(server: TestServer, status: string): Promise<TestResponse> {
+    const isSo = async (): Promise<TestResponse | undefined> => {
       const answer = await server.get('/ready');
       return (answer.json as { status: string }).status === status ? answer : undefined;
     };

@@ -3,7 +3,7 @@ import type { INestMicroservice } from '@nestjs/common';
 import { ClientProxyFactory, Transport, type ClientProxy, type MicroserviceOptions } from '@nestjs/microservices';
 import { Test } from '@nestjs/testing';
 import { sharedRedisUrl } from '../../support/redis.js';
-import type { ModuleParts, NestFixture } from '../support/nest-fixture.js';
+import type { ModuleSetup, NestFixture } from '../support/nest-fixture.js';
 
 export type TransportName = 'TCP' | 'Redis';
 export const TRANSPORTS: readonly TransportName[] = ['TCP', 'Redis'];
@@ -12,7 +12,7 @@ export const TRANSPORTS: readonly TransportName[] = ['TCP', 'Redis'];
 export async function microservice(
   fixture: NestFixture,
   name: TransportName,
-  { lock, imports = [], ...parts }: ModuleParts,
+  { lock, imports = [], ...parts }: ModuleSetup,
 ): Promise<{ app: INestMicroservice; client: ClientProxy }> {
   const module = await Test.createTestingModule({ ...parts, imports: [fixture.lockModule(lock), ...imports] })
     .setLogger(fixture.logs)

@@ -4,7 +4,7 @@ import { IoAdapter } from '@nestjs/platform-socket.io';
 import { WsAdapter } from '@nestjs/platform-ws';
 import { io } from 'socket.io-client';
 import { WebSocket } from 'ws';
-import type { ModuleParts, NestFixture } from '../support/nest-fixture.js';
+import type { ModuleSetup, NestFixture } from '../support/nest-fixture.js';
 import type { TestServer } from '../support/test-server.js';
 
 export type SocketLibrary = 'socket.io' | 'ws';
@@ -28,7 +28,7 @@ export interface SocketClient {
 export async function gateway(
   fixture: NestFixture,
   library: SocketLibrary,
-  parts: ModuleParts,
+  parts: ModuleSetup,
 ): Promise<{ server: TestServer; connect: () => Promise<SocketClient> }> {
   const adapter = (app: INestApplication) => (library === 'ws' ? new WsAdapter(app) : new IoAdapter(app));
   const server = await fixture.server({ ...parts, configure: (app) => void app.useWebSocketAdapter(adapter(app)) });

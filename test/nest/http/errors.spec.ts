@@ -25,7 +25,7 @@ import { freePort } from '../../../scripts/lib/servers.mjs';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
-import { locksOf, NestFixture, PLATFORMS, type ServerParts } from '../support/nest-fixture.js';
+import { locksOf, NestFixture, PLATFORMS, type ServerSetup } from '../support/nest-fixture.js';
 import { ApplicationConfig } from '@nestjs/core';
 
 const notFound = new NotFoundException('no such voucher');
@@ -103,7 +103,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
   const fixture = NestFixture.use();
 
   for (const platform of PLATFORMS) {
-    const start = async (parts: Partial<ServerParts> = {}) =>
+    const start = async (parts: Partial<ServerSetup> = {}) =>
       fixture.server({ controllers: [VoucherController], providers: [Vouchers], platform, ...parts });
 
     test(`busy and timed out on ${platform} → 429, Retry-After on a timeout, and never the key`, async () => {

@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { BadRequestException, HttpException, Res } from '@nestjs/common';
 import { IdempotentHandler, LockArgumentError } from 'nestjs-redis-lock';
 import { NestFixture, PLATFORMS, type Platform } from '../support/nest-fixture.js';
-import type { Answer, TestServer } from '../support/test-server.js';
+import type { TestResponse, TestServer } from '../support/test-server.js';
 import { thrownBy } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
@@ -44,7 +44,7 @@ describeWithRedis('@IdempotentHandler', () => {
       `what /%s answers on ${platform} is answered again`,
       async (route) => {
         const { server, bank } = await start(platform);
-        const send = async (): Promise<Answer> =>
+        const send = async (): Promise<TestResponse> =>
           server.get(`/${route}`, { method: 'POST', headers: KEY, redirect: 'manual' });
         const first = await send();
         expect(first.status).toBeLessThan(400);

@@ -21,7 +21,7 @@ import {
 import { currentLock, IdempotentHandler, LockService } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
 import { map, of, type Observable } from 'rxjs';
-import type { Answer } from '../support/test-server.js';
+import type { TestResponse } from '../support/test-server.js';
 import type { Deferred } from '../../support/wait-for.js';
 
 /** What both frameworks have of a response. */
@@ -205,7 +205,7 @@ class PaymentController {
 export const KEY = { 'idempotency-key': '8e03978e', 'x-user-id': '1' };
 
 /** The fields of an answer that must be the same when it is given again. */
-export function seen({ status, text, headers }: Answer): object {
+export function seen({ status, text, headers }: TestResponse): object {
   const names = ['content-type', 'location', 'x-charge', 'etag', 'content-length'];
   return { status, text, headers: names.map((name) => headers.get(name)) };
 }

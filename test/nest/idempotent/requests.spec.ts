@@ -11,8 +11,8 @@ import * as express from '@nestjs/platform-express';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import * as fastify from '@nestjs/platform-fastify/multipart';
 import { describeWithRedis } from '../../support/redis.js';
-import { NestFixture, PLATFORMS, type ModuleParts } from '../support/nest-fixture.js';
-import type { Answer, TestServer } from '../support/test-server.js';
+import { NestFixture, PLATFORMS, type ModuleSetup } from '../support/nest-fixture.js';
+import type { TestResponse, TestServer } from '../support/test-server.js';
 import { oneRoute } from './one-route.js';
 
 type Body = string | FormData | URLSearchParams | Blob;
@@ -24,7 +24,7 @@ function form(content: string, note = 'a'): FormData {
   return data;
 }
 
-async function send(server: TestServer, body: Body): Promise<Answer> {
+async function send(server: TestServer, body: Body): Promise<TestResponse> {
   return server.get('/', { method: 'POST', body, headers: { 'idempotency-key': 'k' } });
 }
 
@@ -34,7 +34,7 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
 
   /** The same body is replayed, and another one is rejected. Returns the first response. */
   async function expectCompared(server: TestServer, bodyOf: (content: string) => Body): Promise<string> {
-    const answers: Answer[] = [];
+    const answers: TestResponse[] = [];
     for (const content of ['1', '1', '2']) answers.push(await send(server, bodyOf(content)));
     expect(answers.map(({ status }) => status)).toEqual([201, 201, 422]);
     expect([answers[1]?.headers.get('idempotency-replayed'), warnings()]).toEqual(['true', []]);
@@ -92,7 +92,7 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
     test('reads the key with or without quotes', async () => {
       const route = oneRoute((): number => route.runs);
       const server = await fixture.server({ platform, controllers: [route] });
-      const post = async (key: string): Promise<Answer> => server.post('/', {}, { 'idempotency-key': key });
+      const post = async (key: string): Promise<TestResponse> => server.post('/', {}, { 'idempotency-key': key });
       const long = 'x'.repeat(255);
       const runs: unknown[] = [];
       for (const key of ['"a"', 'a', '"a";v=1;w="x;y"', 'b"\\', '"b\\"\\\\"', '"a', long, `"${long}"`])
@@ -145,7 +145,7 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
   });
 
   /** An app whose middleware reads the body. */
-  async function parsing(parse: (body: string) => unknown, lock: ModuleParts['lock'] = {}): Promise<TestServer> {
+  async function parsing(parse: (body: string) => unknown, lock: ModuleSetup['lock'] = {}): Promise<TestServer> {
     const parser = async (request: Readable, _: unknown, next: () => void): Promise<void> => {
       Object.assign(request, { body: parse(await text(request)) });
       next();

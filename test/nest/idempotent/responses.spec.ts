@@ -16,7 +16,7 @@ import { from, map, Subject, takeUntil } from 'rxjs';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
-import type { Answer, TestServer } from '../support/test-server.js';
+import type { TestResponse, TestServer } from '../support/test-server.js';
 import { oneRoute, piped, type Handler, type Reply } from './one-route.js';
 
 class User {
@@ -63,7 +63,7 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
   const fixture = NestFixture.use();
   const released = async (): Promise<unknown> => waitFor(async () => !(await fixture.isLocked('route:k')));
   const stored = async (): Promise<string | null> => fixture.redis.get(`${fixture.redisKey('route:k')}:answer`);
-  const send = async (server: TestServer, headers: object = {}): Promise<Answer> =>
+  const send = async (server: TestServer, headers: object = {}): Promise<TestResponse> =>
     server.get('/', { ...REQUEST, headers: { ...REQUEST.headers, ...headers } });
 
   describe.each(PLATFORMS)('on %s', (platform) => {

@@ -7,7 +7,7 @@ import { concat, concatWith, defaultIfEmpty, defer, map, pipe, Subject, takeUnti
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
-import type { Answer } from '../support/test-server.js';
+import type { TestResponse } from '../support/test-server.js';
 import { oneRoute, piped, type Handler } from './one-route.js';
 
 const MAX_BYTES = 65_536;
@@ -48,7 +48,7 @@ describeWithRedis('What @IdempotentHandler stores', () => {
   const released = async (): Promise<unknown> => waitFor(async () => !(await fixture.isLocked('route:k')));
 
   describe.each(PLATFORMS)('on %s', (platform) => {
-    const start = async (route: Type): Promise<() => Promise<Answer>> => {
+    const start = async (route: Type): Promise<() => Promise<TestResponse>> => {
       const server = await fixture.server({ controllers: [route], platform });
       return async () => {
         await released();
@@ -165,7 +165,8 @@ describeWithRedis('What @IdempotentHandler stores', () => {
           return body(reply, request);
         }),
       );
-      const present = ({ headers }: Answer): string[] => [...OWN, ...CREDENTIALS].filter((name) => headers.has(name));
+      const present = ({ headers }: TestResponse): string[] =>
+        [...OWN, ...CREDENTIALS].filter((name) => headers.has(name));
       expect([present(await send()), present(await send())]).toEqual([[...OWN, ...CREDENTIALS], OWN]);
       expect(await stored()).not.toContain('hidden');
       expect(fixture.logs.of('warn')).toEqual([]);

@@ -21,11 +21,11 @@ export type Platform = 'express' | 'fastify';
 export const PLATFORMS: readonly Platform[] = ['express', 'fastify'];
 
 /** A module of the test, and the options of the locks in it. */
-export interface ModuleParts extends ModuleMetadata {
+export interface ModuleSetup extends ModuleMetadata {
   lock?: Partial<RedisLockModuleOptions>;
 }
 
-export interface ServerParts extends ModuleParts {
+export interface ServerSetup extends ModuleSetup {
   platform?: Platform;
   /** What `main.ts` does between the creation of the application and `listen`. */
   configure?: (app: INestApplication) => void;
@@ -66,7 +66,7 @@ export class NestFixture extends ClientFixture {
   }
 
   /** An initialised Nest context. */
-  async module({ lock, imports = [], ...parts }: ModuleParts): Promise<TestingModule> {
+  async module({ lock, imports = [], ...parts }: ModuleSetup): Promise<TestingModule> {
     return this.compile({ ...parts, imports: [this.lockModule(lock), ...imports] });
   }
 
@@ -78,7 +78,7 @@ export class NestFixture extends ClientFixture {
   }
 
   /** An HTTP application that listens. */
-  async server(given: ServerParts): Promise<TestServer> {
+  async server(given: ServerSetup): Promise<TestServer> {
     const { lock, imports = [], platform = 'express', configure, port = 0, ...parts } = given;
     const module = await Test.createTestingModule({ ...parts, imports: [this.lockModule(lock), ...imports] })
       .setLogger(this.logs)

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { waitFor } from '../../support/wait-for.js';
 
 /** What a route answered, read to its end. */
-export interface Answer {
+export interface TestResponse {
   status: number;
   headers: Headers;
   text: string;
@@ -34,11 +34,11 @@ export class TestServer {
     });
   }
 
-  async get(path: string, init: RequestInit = {}): Promise<Answer> {
+  async get(path: string, init: RequestInit = {}): Promise<TestResponse> {
     return read(await fetch(this.url + path, init));
   }
 
-  async post(path: string, body: unknown = {}, headers: Record<string, string> = {}): Promise<Answer> {
+  async post(path: string, body: unknown = {}, headers: Record<string, string> = {}): Promise<TestResponse> {
     return this.get(path, {
       method: 'POST',
       headers: { 'content-type': 'application/json', ...headers },
@@ -114,7 +114,7 @@ export class OpenStream {
   }
 }
 
-async function read(response: Response): Promise<Answer> {
+async function read(response: Response): Promise<TestResponse> {
   const { status, headers } = response;
   const text = await response.text();
   return { status, headers, text, json: parse(text) };

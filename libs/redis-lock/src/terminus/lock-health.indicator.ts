@@ -3,7 +3,7 @@ import { ModuleRef } from '@nestjs/core';
 import * as terminus from '@nestjs/terminus';
 import type { HealthIndicatorResult } from '@nestjs/terminus';
 import type { HealthOptions } from '../client/options/health-options.js';
-import { forRootOf, getLockServiceToken } from '../nest/service/lock-service-token.js';
+import { formatForRoot, getLockServiceToken } from '../nest/service/lock-service-token.js';
 import type { LockService } from '../nest/service/lock.service.js';
 import type { LockHealth, LockProblem } from '../shared/health.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
@@ -80,7 +80,7 @@ export class LockHealthIndicator {
     try {
       return this.modules.get<LockService>(token, { strict: false });
     } catch (cause) {
-      const message = `LockHealthIndicator: lock instance not found; import ${forRootOf(instance)}.`;
+      const message = `LockHealthIndicator: lock instance not found; import ${formatForRoot(instance)}.`;
       throw new LockArgumentError(message, 'isHealthy', { cause });
     }
   }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { adaptStore } from '../compat/adapt-store.js';
 import type { LockStore } from '../store/lock-store.js';
-import { Bench } from './contract/bench.js';
+import { StoreHarness } from './contract/bench.js';
 import { GROUPS, type Group } from './contract/groups.js';
-import { missingParts, WITHOUT, type StorePart } from './contract/parts.js';
+import { findMissingCapabilities, SKIP_REASONS, type StorePart } from './contract/parts.js';
 
 export type { StorePart };
 
@@ -48,11 +48,11 @@ export interface StoreContractOptions {
  * ```
  */
 export function storeContract(open: () => Promise<StoreUnderTest>, { lacks }: StoreContractOptions = {}): StoreCheck[] {
-  const check = (name: string, body: (bench: Bench) => Promise<void>): StoreCheck => ({
+  const check = (name: string, body: (bench: StoreHarness) => Promise<void>): StoreCheck => ({
     name,
     run: async () => {
       const opened = await open();
-      const bench = new Bench(adaptStore(opened.store));
+      const bench = new StoreHarness(adaptStore(opened.store));
       try {
         await body(bench);
       } finally {
@@ -65,9 +65,9 @@ export function storeContract(open: () => Promise<StoreUnderTest>, { lacks }: St
     const missing = needs.find((part) => lacks?.includes(part));
     return Object.entries(checks).map(([name, body]) =>
       missing
-        ? toSkip(name, WITHOUT[missing])
+        ? toSkip(name, SKIP_REASONS[missing])
         : check(name, async (bench) => {
-            if (!lacks && (await missingParts(bench.store, needs)).length > 0) return;
+            if (!lacks && (await findMissingCapabilities(bench.store, needs)).length > 0) return;
             await body(bench, needs.includes('queue') ? await bench.client() : bench.closedClient());
           }),
     );
@@ -75,7 +75,7 @@ export function storeContract(open: () => Promise<StoreUnderTest>, { lacks }: St
   if (!lacks) return GROUPS.filter(({ strict }) => !strict).flatMap(checksOf);
   return [
     check('has every capability not listed in "lacks"', async (bench) => {
-      const missing = await missingParts(bench.store);
+      const missing = await findMissingCapabilities(bench.store);
       compare(missing, lacks);
       if (missing.includes('queue')) refusesFair(bench.store);
     }),

@@ -7,7 +7,7 @@ import {
 } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
 import type { LockClient } from '../../client/lock-client.js';
-import { forRootOf, getLockServiceToken } from '../../nest/service/lock-service-token.js';
+import { formatForRoot, getLockServiceToken } from '../../nest/service/lock-service-token.js';
 import type { LockService } from '../../nest/service/lock.service.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { Reporter } from '../reporting/reporter.js';
@@ -57,7 +57,7 @@ export class LockDashboard implements OnModuleInit, OnApplicationBootstrap, Befo
     try {
       return this.modules.get<LockService>(getLockServiceToken(instance), { strict: false });
     } catch (cause) {
-      const message = `LockDashboardModule: lock instance not found; import ${forRootOf(instance)}.`;
+      const message = `LockDashboardModule: lock instance not found; import ${formatForRoot(instance)}.`;
       throw new LockArgumentError(message, 'LockDashboardModule', { cause });
     }
   }

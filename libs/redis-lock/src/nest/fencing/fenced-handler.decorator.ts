@@ -3,7 +3,7 @@ import { fencedHandlerInterceptor } from './fenced-handler.interceptor.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { resolveFenceOptions, type FenceOptions } from '../../client/options/fence-options.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
-import { requestTemplate } from '../handlers/locked-handler.decorator.js';
+import { parseRequestTemplate } from '../handlers/locked-handler.decorator.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { addWrittenTemplates } from '../locked/written-templates.js';
 
@@ -45,7 +45,7 @@ export function FencedHandler(key: string, options: FencedHandlerOptions = {}): 
       throw new LockArgumentError(`${where}: option "required" must be true or false.`, where);
     }
     if (instance !== undefined) checkInstanceName(instance, where);
-    const template = requestTemplate(key, where);
+    const template = parseRequestTemplate(key, where);
     resolveFenceOptions(fence, where);
     addWrittenTemplates(method, key, instance);
     UseInterceptors(fencedHandlerInterceptor(template, required, fence, instance))(target, name, descriptor);

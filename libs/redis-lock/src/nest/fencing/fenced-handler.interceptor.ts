@@ -34,14 +34,14 @@ export function fencedHandlerInterceptor(
       const header = (request['headers'] as Record<string, string | undefined>)[FENCING_TOKEN_HEADER];
       if (header === undefined && !required) return next.handle();
       const key = fillFromRequest(template, request);
-      const token = tokenFrom(header, key.text);
+      const token = parseToken(header, key.text);
       return defer(() => from(this.locks.fence(key, token, options))).pipe(switchMap(() => next.handle()));
     }
   }
   return mixin(FencedHandlerInterceptor);
 }
 
-function tokenFrom(header: string | undefined, key: string): number {
+function parseToken(header: string | undefined, key: string): number {
   const token = Number(header);
   if (header !== undefined && /^[1-9]\d{0,15}$/.test(header) && Number.isSafeInteger(token)) return token;
   const what = header === undefined ? 'is missing' : 'is not a valid fencing token';

@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { passFor, type Method } from '../locked/decorated-method.js';
+import { copyIdentity, type Method } from '../locked/decorated-method.js';
 import { LockAbortedError } from '../../shared/lock.errors.js';
 import type { LockHandle } from '../../engine/model/lock-handle.js';
 
-const works = new AsyncLocalStorage<HandlerWork>();
+const currentWork = new AsyncLocalStorage<HandlerWork>();
 
 /**
  * What a handler does under its lock. Whoever waits for the response may give up, as an interceptor with a timeout
@@ -11,53 +11,56 @@ const works = new AsyncLocalStorage<HandlerWork>();
  */
 export class HandlerWork {
   /** The work of another lock around the same handler. */
-  private readonly outer = works.getStore();
+  private readonly outer = currentWork.getStore();
   private isCalled = false;
   /**
    * How many promises of the handler haven't settled. There are several if an interceptor calls it again, or if it
    * calls other locked handlers.
    */
   private running = 0;
-  private left: LockAbortedError | undefined;
-  private whenEnded: (() => unknown) | undefined;
+  private abortError: LockAbortedError | undefined;
+  private onEnd: (() => unknown) | undefined;
 
   run<T>(next: () => T): T {
-    return works.run(this, next);
+    return currentWork.run(this, next);
   }
 
   /**
    * Nobody is waiting for the response any more. The lock ends with the handler. If the handler hasn't been called yet,
    * it won't be.
    */
-  leave(lock: LockHandle): void {
-    this.left = new LockAbortedError(lock.key, new Error("The caller is no longer waiting for the handler's result."));
-    this.whenEnded = () => lock.release();
-    if (this.running === 0) this.whenEnded();
+  abandon(lock: LockHandle): void {
+    this.abortError = new LockAbortedError(
+      lock.key,
+      new Error("The caller is no longer waiting for the handler's result."),
+    );
+    this.onEnd = () => lock.release();
+    if (this.running === 0) this.onEnd();
   }
 
   /** Calls the handler, or a method with the same decorator that the handler calls. */
   call(handler: () => unknown): unknown {
-    if (this.left && !this.isCalled) throw this.left;
+    if (this.abortError && !this.isCalled) throw this.abortError;
     const result = handler();
-    this.follow(result instanceof Promise ? result : Promise.resolve());
+    this.track(result instanceof Promise ? result : Promise.resolve());
     return result;
   }
 
-  private follow(work: Promise<unknown>): void {
+  private track(work: Promise<unknown>): void {
     this.isCalled = true;
     this.running++;
-    const end = (): unknown => --this.running === 0 && this.whenEnded?.();
+    const end = (): unknown => --this.running === 0 && this.onEnd?.();
     work.then(end, end);
-    this.outer?.follow(work);
+    this.outer?.track(work);
   }
 }
 
 /** Tells the work around a handler when the handler has finished. */
-export function followHandler(descriptor: PropertyDescriptor): void {
+export function trackHandler(descriptor: PropertyDescriptor): void {
   const original = descriptor.value as Method;
-  descriptor.value = passFor(function (this: object, ...args: never[]): unknown {
+  descriptor.value = copyIdentity(function (this: object, ...args: never[]): unknown {
     const call = (): unknown => original.apply(this, args);
-    const work = works.getStore();
+    const work = currentWork.getStore();
     return work ? work.call(call) : call();
   }, original);
 }

@@ -1,9 +1,9 @@
 import type { LockHandle } from '../../engine/model/lock-handle.js';
 
 /** Wraps a stream that a handler has returned, as GraphQL subscriptions do, so that it can hold a lock. */
-export function heldIfStream(answer: unknown): unknown {
-  const isStream = typeof answer === 'object' && answer !== null && Symbol.asyncIterator in answer;
-  return isStream ? new HeldIterator(answer as AsyncIterable<unknown, unknown, unknown>) : answer;
+export function wrapIfAsyncIterable(result: unknown): unknown {
+  const isStream = typeof result === 'object' && result !== null && Symbol.asyncIterator in result;
+  return isStream ? new HeldIterator(result as AsyncIterable<unknown, unknown, unknown>) : result;
 }
 
 /**

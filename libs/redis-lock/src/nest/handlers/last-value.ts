@@ -11,28 +11,28 @@ export class LastValue {
  */
 export function markLastValue(source: Observable<unknown>): Observable<unknown> {
   return new Observable((subscriber) => {
-    let kept: { readonly value: unknown } | undefined;
-    const passOn = (): void => {
-      const passed = kept;
-      kept = undefined;
-      if (passed) subscriber.next(passed.value);
+    let buffered: { readonly value: unknown } | undefined;
+    const flush = (): void => {
+      const item = buffered;
+      buffered = undefined;
+      if (item) subscriber.next(item.value);
     };
     return source.subscribe({
       next: (value) => {
-        passOn();
+        flush();
         const current = { value };
-        kept = current;
+        buffered = current;
         queueMicrotask(() => {
-          if (kept === current) passOn();
+          if (buffered === current) flush();
         });
       },
       error: (error: unknown) => {
-        passOn();
+        flush();
         subscriber.error(error);
       },
       complete: () => {
-        if (kept) subscriber.next(new LastValue(kept.value));
-        kept = undefined;
+        if (buffered) subscriber.next(new LastValue(buffered.value));
+        buffered = undefined;
         subscriber.complete();
       },
     });

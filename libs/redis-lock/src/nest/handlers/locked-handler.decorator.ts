@@ -2,8 +2,8 @@ import { UseInterceptors } from '@nestjs/common';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { lockedHandlerInterceptor } from './locked-handler.interceptor.js';
-import { belongTogether, HANDLER_ROOTS, REQUEST_ROOTS } from './request-key.js';
-import { followHandler } from './handler-work.js';
+import { hasHandlerKindWith, HANDLER_ROOTS, REQUEST_ROOTS } from './request-key.js';
+import { trackHandler } from './handler-work.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { checkOptions, type LockedOptions } from '../locked/locked.decorator.js';
 import { addMethodLock } from '../locked/method-locks.js';
@@ -45,11 +45,11 @@ export function LockedHandler(key: string | readonly string[], options: LockedHa
     if (Array.isArray(key) && key.length === 0)
       throw new LockArgumentError(`${where}: the list of keys is empty. Pass at least one key.`, where);
     const templates = Array.isArray(key)
-      ? (key as readonly string[]).map((each) => handlerTemplate(each, where))
-      : handlerTemplate(key as string, where);
+      ? (key as readonly string[]).map((each) => parseHandlerTemplate(each, where))
+      : parseHandlerTemplate(key as string, where);
     const { instance, ...checked } = checkOptions(options, where, ['instance']);
     addMethodLock(method, { key, options: checked, instance, hasClassDefaults: true });
-    followHandler(descriptor);
+    trackHandler(descriptor);
     UseInterceptors(lockedHandlerInterceptor(templates, checked, instance))(target, name, descriptor);
   };
 }
@@ -58,22 +58,22 @@ export function LockedHandler(key: string | readonly string[], options: LockedHa
  * Parses a template of the parts of an HTTP request.
  * @throws LockArgumentError
  */
-export function requestTemplate(key: string, where: string): KeyTemplate {
-  return templateOf(key, where, REQUEST_ROOTS);
+export function parseRequestTemplate(key: string, where: string): KeyTemplate {
+  return parseTemplate(key, where, REQUEST_ROOTS);
 }
 
 /** Parses a template of the parts of a request of any kind. */
-function handlerTemplate(key: string, where: string): KeyTemplate {
-  const template = templateOf(key, where, HANDLER_ROOTS);
+function parseHandlerTemplate(key: string, where: string): KeyTemplate {
+  const template = parseTemplate(key, where, HANDLER_ROOTS);
   const roots = template.placeholders.map(({ root }) => root);
-  if (belongTogether(roots)) return template;
+  if (hasHandlerKindWith(roots)) return template;
   throw new LockArgumentError(
     `${where}: no handler type provides everything that "${key}" uses: ${[...new Set(roots)].join(', ')}.`,
     key,
   );
 }
 
-function templateOf(key: string, where: string, roots: readonly string[]): KeyTemplate {
+function parseTemplate(key: string, where: string, roots: readonly string[]): KeyTemplate {
   const template = KeyTemplate.parse(key, where);
   for (const { root, source } of template.placeholders) {
     if (roots.includes(root)) continue;

@@ -1,4 +1,4 @@
-import { placeOf } from '../locked/decorated-method.js';
+import { formatLocation } from '../locked/decorated-method.js';
 import type { ExecutionContext } from '@nestjs/common';
 import type { KeyTemplate } from '../../client/key/key-template.js';
 import type { LockKey } from '../../client/key/lock-key.js';
@@ -9,37 +9,37 @@ export type KeyedRequest = Readonly<Record<string, unknown>>;
 /** The parts of a request that a key can use in one kind of handler. */
 interface HandlerKind {
   /** What messages call such a request. */
-  readonly what: string;
+  readonly description: string;
   readonly roots: readonly string[];
   /** The parts that the client chooses. */
-  readonly sent: readonly string[];
+  readonly clientRoots: readonly string[];
   readonly read: (context: ExecutionContext) => KeyedRequest;
 }
 
 /** By the result of `ExecutionContext.getType`. */
 const KINDS: Readonly<Record<string, HandlerKind>> = {
   http: {
-    what: 'an HTTP request',
+    description: 'an HTTP request',
     roots: ['user', 'params', 'query', 'body', 'headers'],
-    sent: ['params', 'query', 'body', 'headers'],
+    clientRoots: ['params', 'query', 'body', 'headers'],
     read: (context) => context.switchToHttp().getRequest<KeyedRequest>(),
   },
   rpc: {
-    what: 'a microservice message',
+    description: 'a microservice message',
     roots: ['data', 'context'],
-    sent: ['data'],
+    clientRoots: ['data'],
     read: (context) => ({ data: context.switchToRpc().getData(), context: context.switchToRpc().getContext() }),
   },
   ws: {
-    what: 'a WebSocket message',
+    description: 'a WebSocket message',
     roots: ['data', 'client'],
-    sent: ['data'],
+    clientRoots: ['data'],
     read: (context) => ({ data: context.switchToWs().getData(), client: context.switchToWs().getClient() }),
   },
   graphql: {
-    what: 'a GraphQL field',
+    description: 'a GraphQL field',
     roots: ['args', 'parent', 'context', 'user'],
-    sent: ['args'],
+    clientRoots: ['args'],
     read: (handler) => {
       const [parent, args, context] = handler.getArgs<[unknown, unknown, { req?: KeyedRequest } | undefined]>();
       return { parent, args, context, user: context?.req?.['user'] };
@@ -54,7 +54,7 @@ export const REQUEST_ROOTS: readonly string[] = (KINDS['http'] as HandlerKind).r
 export const HANDLER_ROOTS: readonly string[] = [...new Set(Object.values(KINDS).flatMap(({ roots }) => roots))];
 
 /** Whether some kind of handler has all of these parts. */
-export function belongTogether(roots: readonly string[]): boolean {
+export function hasHandlerKindWith(roots: readonly string[]): boolean {
   return Object.values(KINDS).some((kind) => roots.every((root) => kind.roots.includes(root)));
 }
 
@@ -78,18 +78,18 @@ export function fillFromHandler(template: KeyTemplate, context: ExecutionContext
   const type = context.getType<string>();
   // Handlers that another library calls can at least be locked by a key without placeholders.
   const kind: HandlerKind = KINDS[type] ?? {
-    what: `a handler of type "${type}"`,
+    description: `a handler of type "${type}"`,
     roots: [],
-    sent: [],
+    clientRoots: [],
     read: () => ({}),
   };
   for (const { root, source } of template.placeholders) {
     if (kind.roots.includes(root)) continue;
-    const where = placeOf('@LockedHandler', context.getClass(), context.getHandler().name);
+    const where = formatLocation('@LockedHandler', context.getClass(), context.getHandler().name);
     const remedy =
       kind.roots.length > 0 ? `which has ${kind.roots.join(', ')}` : 'which has nothing to build a key from';
     throw new LockArgumentError(
-      `${where}: <${source}> of "${template.source}" is not available in ${kind.what}, ${remedy}. Change the ` +
+      `${where}: <${source}> of "${template.source}" is not available in ${kind.description}, ${remedy}. Change the ` +
         'placeholder, or use @Locked.',
       template.source,
     );
@@ -97,6 +97,6 @@ export function fillFromHandler(template: KeyTemplate, context: ExecutionContext
   const parts = kind.read(context);
   return template.fill(
     (root) => parts[root],
-    (root) => kind.sent.includes(root),
+    (root) => kind.clientRoots.includes(root),
   );
 }

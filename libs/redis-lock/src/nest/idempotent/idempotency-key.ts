@@ -29,23 +29,28 @@ export interface ClientKey {
  * repeats it. Earlier releases look for the header as it is, which makes that the key's second name.
  * @throws HttpException 400 if the key is missing or too long.
  */
-export function readKey(given: string | readonly string[] = ''): ClientKey {
+export function parseKeyHeader(given: string | readonly string[] = ''): ClientKey {
   const header = [given].flat().join(', ');
   const members = header.length > MAX_HEADER_LENGTH ? undefined : (header.match(MEMBER) ?? []);
   const keys = members ? new Set(members.map(unquote).filter((each) => !isBlank(each))) : [header];
   const [key, another] = keys;
-  if (key === undefined) throw refusal(400, 'IDEMPOTENCY_KEY_MISSING', 'This request needs an Idempotency-Key header');
-  const isName = header.length <= MAX_KEY_LENGTH;
+  if (key === undefined)
+    throw createKeyError(400, 'IDEMPOTENCY_KEY_MISSING', 'This request needs an Idempotency-Key header');
+  const fitsAsName = header.length <= MAX_KEY_LENGTH;
   if (another !== undefined) {
     const message = 'The Idempotency-Key must be one value: send the header once, and quote a key that has a comma';
-    const error = refusal(400, 'IDEMPOTENCY_KEY_INVALID', message);
-    if (!isName) throw error;
+    const error = createKeyError(400, 'IDEMPOTENCY_KEY_INVALID', message);
+    if (!fitsAsName) throw error;
     return { names: [header], error };
   }
   if (key.length > MAX_KEY_LENGTH) {
-    throw refusal(400, 'IDEMPOTENCY_KEY_TOO_LONG', `The Idempotency-Key is longer than ${MAX_KEY_LENGTH} characters`);
+    throw createKeyError(
+      400,
+      'IDEMPOTENCY_KEY_TOO_LONG',
+      `The Idempotency-Key is longer than ${MAX_KEY_LENGTH} characters`,
+    );
   }
-  return { names: key !== header && isName ? [key, header] : [key] };
+  return { names: key !== header && fitsAsName ? [key, header] : [key] };
 }
 
 function unquote(member: string): string {
@@ -54,6 +59,6 @@ function unquote(member: string): string {
 }
 
 /** Rejects a request because of its key. */
-export function refusal(statusCode: number, error: string, message: string, cause?: unknown): HttpException {
+export function createKeyError(statusCode: number, error: string, message: string, cause?: unknown): HttpException {
   return new HttpException({ statusCode, error, message }, statusCode, { cause });
 }

@@ -10,11 +10,11 @@ import { LockBusyError, LockTimeoutError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
 import { LockWarningError, type Notices } from '../../shared/warnings.js';
-import { rawResponse, whileConnected } from '../handlers/locked-handler.interceptor.js';
+import { rawResponse, acquireWhileConnected } from '../handlers/locked-handler.interceptor.js';
 import type { LockService } from '../service/lock.service.js';
-import { refusal } from './idempotency-key.js';
+import { createKeyError } from './idempotency-key.js';
 import { replay } from './replay.js';
-import { identify, type IdempotentRequest, type RequestIdentity } from './request-identity.js';
+import { identifyRequest, type IdempotentRequest, type RequestIdentity } from './request-identity.js';
 import { GRACE_MS, ResponseRecorder } from './response-recorder.js';
 import { checkHeldBack, type HttpResponse } from './response-writes.js';
 import { ownHeaders } from './stored-headers.js';
@@ -34,13 +34,13 @@ export interface ExchangeDeps {
   readonly context: ExecutionContext;
   readonly next: CallHandler;
   /** The interceptors around the handler. They close it when they stop waiting, as after a timeout. */
-  readonly outside: Pick<Subscriber<unknown>, 'closed'>;
+  readonly subscriber: Pick<Subscriber<unknown>, 'closed'>;
   /** @throws LockWarningError */
   readonly warn: (code: LockWarningCode, message: string) => void;
 }
 
 /** Leaves the idempotent call without storing anything. */
-class NotToBeKept extends Error {}
+class SkipStoring extends Error {}
 
 /** One request to an idempotent handler: runs it and stores its response, or replays the stored one. */
 export class IdempotentExchange {
@@ -51,7 +51,7 @@ export class IdempotentExchange {
   private recorder: ResponseRecorder | undefined;
   /** The locks of its keys, outermost first. */
   private readonly scopes: LockScope[] = [];
-  private answered: Promise<unknown> | undefined;
+  private completion: Promise<unknown> | undefined;
   private value: unknown;
   private isAbandoned = false;
   /** Logs each of its warnings once, and not for every request. */
@@ -68,14 +68,14 @@ export class IdempotentExchange {
   /** Resolves with the value that Nest makes a response of. The lock stays held until that response is stored. */
   async run(): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      let isPassedOn = false;
-      const passOn = (): void => {
-        isPassedOn = true;
+      let isEmitted = false;
+      const emitResult = (): void => {
+        isEmitted = true;
         resolve(this.value);
       };
-      this.answered = this.answer(passOn);
-      this.answered.then(resolve, (error: Error) => {
-        if (!isPassedOn) reject(error);
+      this.completion = this.runOrReplay(emitResult);
+      this.completion.then(resolve, (error: Error) => {
+        if (!isEmitted) reject(error);
         // A misuse is in the log already, and has kept nothing from being stored.
         else if (!(error instanceof LockWarningError)) {
           this.deps.warn(
@@ -96,37 +96,46 @@ export class IdempotentExchange {
   async abandon(): Promise<void> {
     this.isAbandoned = true;
     this.recorder?.finish('unfinished');
-    await Promise.allSettled([this.answered]);
+    await Promise.allSettled([this.completion]);
   }
 
-  private async answer(passOn: () => void): Promise<unknown> {
+  private async runOrReplay(emitResult: () => void): Promise<unknown> {
     const { locks, name, keys, options, context } = this.deps;
-    const identity = await identify(context.switchToHttp().getRequest<IdempotentRequest>(), this.notices);
+    const identity = await identifyRequest(context.switchToHttp().getRequest<IdempotentRequest>(), this.notices);
     const once = async ([key, ...others]: readonly LockKey[], signal: AbortSignal): Promise<StoredResponse> =>
       locks.idempotent(
         key as LockKey,
         async (lock) => {
           asCall(lock, { name });
           this.scopes.push(...runningScopes().filter(({ handle }) => handle === lock));
-          return others.length > 0 ? once(others, signal) : this.work(lock, identity, passOn);
+          return others.length > 0 ? once(others, signal) : this.runHandler(lock, identity, emitResult);
         },
         { ...options, signal },
       );
     try {
-      const stored = await whileConnected(this.raw, undefined, async (signal) => once(keys, signal));
-      return this.recorder ? this.value : await this.repeat(stored, identity);
+      const stored = await acquireWhileConnected(this.raw, undefined, async (signal) => once(keys, signal));
+      return this.recorder ? this.value : await this.replayStored(stored, identity);
     } catch (error) {
-      if (error instanceof NotToBeKept) return this.value;
+      if (error instanceof SkipStoring) return this.value;
       if (this.recorder || !(error instanceof LockBusyError || error instanceof LockTimeoutError)) throw error;
       this.response.header('Retry-After', '1');
-      throw refusal(409, 'IDEMPOTENCY_KEY_IN_FLIGHT', 'A request with this Idempotency-Key is in progress', error);
+      throw createKeyError(
+        409,
+        'IDEMPOTENCY_KEY_IN_FLIGHT',
+        'A request with this Idempotency-Key is in progress',
+        error,
+      );
     } finally {
       this.recorder?.stop();
     }
   }
 
-  private async work(lock: LockHandle, identity: RequestIdentity, passOn: () => void): Promise<StoredResponse> {
-    const { next, options, outside, warn } = this.deps;
+  private async runHandler(
+    lock: LockHandle,
+    identity: RequestIdentity,
+    emitResult: () => void,
+  ): Promise<StoredResponse> {
+    const { next, options, subscriber, warn } = this.deps;
     const { response, raw } = this;
     const { maxBytes = DEFAULT_MAX_BYTES } = options;
     const before = response.getHeaders();
@@ -136,22 +145,22 @@ export class IdempotentExchange {
     this.recorder.isHandled = true;
     // After a timeout, the status and the headers are those of its error. The work is done all the same.
     const { sentStatus = response.statusCode, isForeign } = this.recorder;
-    const isTimeout = (outside.closed || isForeign) && (sentStatus === 408 || sentStatus >= 500);
-    const isOvertaken = isTimeout || (outside.closed && raw.headersSent);
-    const status = isOvertaken && response.statusCode === sentStatus ? this.routeStatus : response.statusCode;
-    if (status >= 400 || (body instanceof Response && body.status >= 400)) throw new NotToBeKept();
+    const isTimeout = (subscriber.closed || isForeign) && (sentStatus === 408 || sentStatus >= 500);
+    const isPreempted = isTimeout || (subscriber.closed && raw.headersSent);
+    const status = isPreempted && response.statusCode === sentStatus ? this.routeStatus : response.statusCode;
+    if (status >= 400 || (body instanceof Response && body.status >= 400)) throw new SkipStoring();
     for (const scope of this.scopes) workReturned(scope);
-    const headers = isOvertaken ? {} : ownHeaders(response.getHeaders(), before);
-    const snapshot = raw.headersSent && !isOvertaken ? undefined : snapshotOf({ status, headers, body }, maxBytes);
+    const headers = isPreempted ? {} : ownHeaders(response.getHeaders(), before);
+    const snapshot = raw.headersSent && !isPreempted ? undefined : snapshotOf({ status, headers, body }, maxBytes);
 
     // The last chance to report a lost lock to the client. This asks the store, and leaves the lease as it is.
     await lock.extend(1).catch(() => undefined);
     // An interceptor that has stopped waiting may still be preparing a fallback.
-    if (lock.lost || this.isAbandoned || (outside.closed && raw.headersSent)) this.recorder.finish('unfinished');
-    else passOn();
+    if (lock.lost || this.isAbandoned || (subscriber.closed && raw.headersSent)) this.recorder.finish('unfinished');
+    else emitResult();
     // A fixed lease must not end before anything is stored.
     const limitMs = ownScope()?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
-    const recording = await this.recorder.recorded(limitMs);
+    const recording = await this.recorder.waitForRecording(limitMs);
     checkHeldBack(response, raw, this.notices);
     const outcome: Outcome = { snapshot, recording, sentStatus: this.recorder.sentStatus, before };
     // The handler may have stopped reading the body halfway, and its response mustn't wait for the rest forever.
@@ -169,16 +178,20 @@ export class IdempotentExchange {
     return exemptFromMaxBytes(stored);
   }
 
-  private async repeat(stored: StoredResponse, identity: RequestIdentity): Promise<unknown> {
-    const { keys, outside, warn } = this.deps;
+  private async replayStored(stored: StoredResponse, identity: RequestIdentity): Promise<unknown> {
+    const { keys, subscriber, warn } = this.deps;
     const content = await identity.content();
-    const isKnown = typeof stored.content === 'string' && content !== undefined;
-    if (stored.fingerprint !== identity.fingerprint || (isKnown && stored.content !== content)) {
-      throw refusal(422, 'IDEMPOTENCY_KEY_REUSED', 'This Idempotency-Key was already used for a different request');
+    const isComparable = typeof stored.content === 'string' && content !== undefined;
+    if (stored.fingerprint !== identity.fingerprint || (isComparable && stored.content !== content)) {
+      throw createKeyError(
+        422,
+        'IDEMPOTENCY_KEY_REUSED',
+        'This Idempotency-Key was already used for a different request',
+      );
     }
     if (stored.noResult && !stored.sent) throw new LockAnswerNotKeptError(String(keys[0]), stored.noResult);
-    if (outside.closed || this.raw.headersSent) return undefined;
-    if (identity.isPartial || (!isKnown && (content !== '' || stored.content === null))) {
+    if (subscriber.closed || this.raw.headersSent) return undefined;
+    if (identity.isPartial || (!isComparable && (content !== '' || stored.content === null))) {
       warn(
         'BODY_NOT_COMPARED',
         "replayed a response although the request bodies couldn't be fully compared. If an interceptor reads the " +

@@ -2,12 +2,12 @@ import { UseInterceptors, type Type } from '@nestjs/common';
 import { idempotentHandlerInterceptor } from './idempotent-handler.interceptor.js';
 import { KEY_HEADER } from './idempotency-key.js';
 import type { IdempotentRequest } from './request-identity.js';
-import { writesItself } from '../handlers/locked-handler.interceptor.js';
+import { writesOwnResponse } from '../handlers/locked-handler.interceptor.js';
 import { fillFromRequest } from '../handlers/request-key.js';
 import { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { checkIdempotentOptions, type IdempotentMethodOptions } from './idempotent.decorator.js';
-import { requestTemplate } from '../handlers/locked-handler.decorator.js';
+import { parseRequestTemplate } from '../handlers/locked-handler.decorator.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { addMethodLock } from '../locked/method-locks.js';
 import { callKeyFunction } from '../locked/method-key.js';
@@ -64,7 +64,7 @@ export function IdempotentHandler(scope: IdempotencyScope, options: IdempotentHa
     if (typeof required !== 'boolean') {
       throw new LockArgumentError(`${where}: option "required" must be true or false.`, where);
     }
-    if (writesItself(target.constructor as Type, name)) {
+    if (writesOwnResponse(target.constructor as Type, name)) {
       const what = 'the handler writes the response itself, so it cannot be stored; use @Res({ passthrough: true })';
       throw new LockArgumentError(`${where}: ${what}.`, where);
     }
@@ -93,7 +93,7 @@ function compileScope(scope: IdempotencyScope, where: string): (request: Idempot
       'request';
     throw new LockArgumentError(`${where}: ${what}.`, where);
   }
-  const template = requestTemplate(`${scope}:<headers.${KEY_HEADER}>`, where);
+  const template = parseRequestTemplate(`${scope}:<headers.${KEY_HEADER}>`, where);
   return ({ user, params, query, body, headers }, key) =>
     fillFromRequest(template, { user, params, query, body, headers: { ...headers, [KEY_HEADER]: key } });
 }

@@ -13,12 +13,12 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
 import { InjectLockService } from '../service/lock-service-token.js';
-import { methodName, placeOf } from '../locked/decorated-method.js';
+import { methodName, formatLocation } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
-import { KEY_HEADER, readKey } from './idempotency-key.js';
+import { KEY_HEADER, parseKeyHeader } from './idempotency-key.js';
 import { IdempotentExchange } from './idempotent-exchange.js';
 import type { IdempotentRequest } from './request-identity.js';
-import { refuseEmptyMock } from '../service/mocked-service.js';
+import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 
 /** The interceptor of one `@IdempotentHandler`. */
 export function idempotentHandlerInterceptor(
@@ -27,7 +27,7 @@ export function idempotentHandlerInterceptor(
   options: Omit<IdempotentOptions, 'signal'>,
   instance: string | undefined,
 ): Type<NestInterceptor> {
-  const inClass = withClassDefaults(options);
+  const configFor = withClassDefaults(options);
   // An interceptor that retries must not meet the lock of its own request.
   const attempts = new WeakMap<object, { readonly exchange: IdempotentExchange; readonly value?: unknown }>();
 
@@ -36,29 +36,38 @@ export function idempotentHandlerInterceptor(
     constructor(@InjectLockService(instance) private readonly locks: LockService) {}
 
     intercept(context: ExecutionContext, handler: CallHandler): Observable<unknown> {
-      const where = placeOf('@IdempotentHandler', context.getClass(), context.getHandler().name);
+      const where = formatLocation('@IdempotentHandler', context.getClass(), context.getHandler().name);
       if (context.getType() !== 'http') {
         throw new LockArgumentError(`${where}: it needs an HTTP request; use @Idempotent for other handlers.`, where);
       }
       const request = context.switchToHttp().getRequest<IdempotentRequest>();
-      const given = request.headers[KEY_HEADER];
-      if (given === undefined && !isRequired) return handler.handle();
-      const { options: asked, inNamespace } = inClass(context.getClass());
-      const { names, error } = readKey(given);
+      const header = request.headers[KEY_HEADER];
+      if (header === undefined && !isRequired) return handler.handle();
+      const { options: lockOptions, inNamespace } = configFor(context.getClass());
+      const { names, error } = parseKeyHeader(header);
       const next: CallHandler = error ? { handle: () => throwError(() => error) } : handler;
       const keys = names.map((each) => inNamespace(keyOf(request, each)) as LockKey);
       const name = methodName(context.getClass(), context.getHandler().name);
-      const locks = refuseEmptyMock(this.locks, where);
+      const locks = guardAgainstEmptyMock(this.locks, where);
       const warn = (code: LockWarningCode, message: string): void => locks.warnings.warn(code, `${where}: ${message}`);
-      return new Observable((outside) => {
+      return new Observable((subscriber) => {
         const earlier = attempts.get(request);
         if (earlier && 'value' in earlier && !earlier.exchange.isRolledBack)
-          return of(earlier.value).subscribe(outside);
-        const exchange = new IdempotentExchange({ locks, name, keys, options: asked, context, next, outside, warn });
+          return of(earlier.value).subscribe(subscriber);
+        const exchange = new IdempotentExchange({
+          locks,
+          name,
+          keys,
+          options: lockOptions,
+          context,
+          next,
+          subscriber,
+          warn,
+        });
         attempts.set(request, { exchange });
         return from(earlier ? earlier.exchange.abandon().then(async () => exchange.run()) : exchange.run())
           .pipe(tap((value) => attempts.set(request, { exchange, value })))
-          .subscribe(outside);
+          .subscribe(subscriber);
       });
     }
   }

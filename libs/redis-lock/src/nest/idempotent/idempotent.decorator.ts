@@ -8,7 +8,7 @@ import {
 import type { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { isPlain } from './json-digest.js';
-import { promiseOf, returnKindOf } from '../locked/locked-kinds.js';
+import { invokeAsync, returnKindOf } from '../locked/locked-kinds.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/locked-method.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
@@ -47,7 +47,7 @@ export function Idempotent<Args extends unknown[] = never>(
 ): IdempotentDecorator<[Args] extends [never] ? [] : Args> {
   return (target, name, descriptor) => {
     const method = decoratedMethod('@Idempotent', target, name, descriptor);
-    const { original, called, where } = method;
+    const { original, qualifiedName, where } = method;
     refuseSeveral(key, where);
     // As the decorator of the same name in `@nestjs/idempotency` is written.
     if (key === undefined || isPlain(key)) {
@@ -64,22 +64,22 @@ export function Idempotent<Args extends unknown[] = never>(
         where,
       );
     }
-    const doubts: string[] = [];
-    const keyOf = compileMethodKey(key as MethodKey, original, where, doubts);
-    const inClass = withClassDefaults(checked);
+    const keyWarnings: string[] = [];
+    const keyOf = compileMethodKey(key as MethodKey, original, where, keyWarnings);
+    const configFor = withClassDefaults(checked);
     lockMethod(method, {
       key,
-      doubts,
+      keyWarnings,
       options: checked,
       instance,
       hasClassDefaults: true,
       call: async (locks, call, args, self) => {
-        const { options: asked, inNamespace: named } = inClass(self.constructor);
+        const { options: lockOptions, inNamespace: inNamespace } = configFor(self.constructor);
         const work = (lock: LockHandle): PromiseLike<unknown> => {
-          asCall(lock, callerOf(method, self, asked.reentrant));
-          return promiseOf(call, called);
+          asCall(lock, callerOf(method, self, lockOptions.reentrant));
+          return invokeAsync(call, qualifiedName);
         };
-        return locks.idempotent(named(keyOf(args)) as LockKey, work, asked);
+        return locks.idempotent(inNamespace(keyOf(args)) as LockKey, work, lockOptions);
       },
     });
   };

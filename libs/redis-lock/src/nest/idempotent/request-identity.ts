@@ -27,19 +27,19 @@ export interface RequestIdentity {
 type Upload = Partial<Record<'fieldname' | 'originalname' | 'mimetype' | 'size' | 'buffer' | 'path', unknown>>;
 
 /** Looks at a request before its handler can change the body or move the files. */
-export async function identify(request: IdempotentRequest, warnings: Notices): Promise<RequestIdentity> {
+export async function identifyRequest(request: IdempotentRequest, warnings: Notices): Promise<RequestIdentity> {
   const { method, originalUrl, headers, body } = request;
   const raw = (request['raw'] ?? request) as IncomingMessage;
   const rest: unknown[] = [];
   let isPartial = false;
-  const miss = (): string => {
+  const markPartial = (): string => {
     isPartial = true;
     return '';
   };
   const fingerprint =
     jsonDigest([method, originalUrl, await withoutStreams(body)], (value) =>
-      Symbol.iterator in value ? rest.push(elementsOf(value as Iterable<unknown>)) : miss(),
-    ) ?? miss() + jsonDigest([method, originalUrl], miss);
+      Symbol.iterator in value ? rest.push(elementsOf(value as Iterable<unknown>)) : markPartial(),
+    ) ?? markPartial() + jsonDigest([method, originalUrl], markPartial);
 
   const length = headers['content-length'];
   const hasBody = length === undefined ? 'transfer-encoding' in headers || raw.httpVersionMajor > 1 : length !== '0';
@@ -47,11 +47,11 @@ export async function identify(request: IdempotentRequest, warnings: Notices): P
     const unread = new UnreadBody(raw, warnings);
     return { fingerprint, isPartial: false, content: async () => unread.digest() };
   }
-  if (hasBody && body === undefined) rest.push(request['rawBody'] ?? miss());
+  if (hasBody && body === undefined) rest.push(request['rawBody'] ?? markPartial());
   for (const file of uploadsOf(request)) {
-    rest.push([file.fieldname, file.originalname, file.mimetype, file.size, await fileDigest(file).catch(miss)]);
+    rest.push([file.fieldname, file.originalname, file.mimetype, file.size, await fileDigest(file).catch(markPartial)]);
   }
-  const content = rest.length === 0 ? '' : jsonDigest(rest, miss);
+  const content = rest.length === 0 ? '' : jsonDigest(rest, markPartial);
   return { fingerprint, isPartial, content: async () => content };
 }
 
@@ -70,7 +70,7 @@ async function withoutStreams(body: unknown): Promise<unknown> {
   }
   const described: unknown[] = [];
   for (const field of fields.flat() as MultipartField[]) {
-    const bytes = await keptBytes(field);
+    const bytes = await bufferedBytes(field);
     if (!bytes && !('value' in field)) return body;
     const content = bytes ? createHash('sha256').update(bytes).digest('base64url') : field['value'];
     described.push([field['fieldname'], field['filename'], field['mimetype'], content]);
@@ -79,7 +79,7 @@ async function withoutStreams(body: unknown): Promise<unknown> {
 }
 
 /** Undefined if an `onFile` callback has streamed the file elsewhere. */
-async function keptBytes(field: MultipartField): Promise<Buffer | undefined> {
+async function bufferedBytes(field: MultipartField): Promise<Buffer | undefined> {
   if (!field.file?.readableEnded) return undefined;
   // On a copy, because `toBuffer` keeps what it has read. Bytes that it kept before are the same Buffer each time.
   const read = async (): Promise<Buffer | undefined> => ({ ...field }).toBuffer?.().catch(() => undefined);

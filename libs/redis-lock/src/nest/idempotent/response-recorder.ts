@@ -33,7 +33,7 @@ export class ResponseRecorder {
   private source: Readable | undefined;
   private recording: Recording | undefined;
   private onRecorded: ((recording: Recording) => void) | undefined;
-  private held: (() => unknown)[] | undefined;
+  private heldWrites: (() => unknown)[] | undefined;
 
   constructor(
     private readonly response: ServerResponse,
@@ -52,18 +52,18 @@ export class ResponseRecorder {
   }
 
   /** Waits for the response, for `limitMs` at most. */
-  async recorded(limitMs?: number): Promise<Recording> {
+  async waitForRecording(limitMs?: number): Promise<Recording> {
     if (this.recording) return this.recording;
     // A pipelined response has no socket yet, and isn't told when the connection closes.
     const connection = this.response.socket === null ? this.response.req.socket : this.response;
     let timer: NodeJS.Timeout | undefined;
-    const giveUp = (): void => void (timer ??= time.setTimeout(() => this.finish('unfinished'), GRACE_MS));
-    connection.once('close', giveUp);
+    const startGracePeriod = (): void => void (timer ??= time.setTimeout(() => this.finish('unfinished'), GRACE_MS));
+    connection.once('close', startGracePeriod);
     // HTTP/2 has no `destroyed`, and drops the socket instead.
-    if (connection.destroyed || this.response.socket === undefined) giveUp();
+    if (connection.destroyed || this.response.socket === undefined) startGracePeriod();
     const limit = limitMs === undefined ? undefined : time.setTimeout(() => this.finish('late'), limitMs);
     const recording = await new Promise<Recording>((resolve) => (this.onRecorded = resolve));
-    connection.off('close', giveUp);
+    connection.off('close', startGracePeriod);
     time.clearTimeout(timer);
     time.clearTimeout(limit);
     return recording;
@@ -72,9 +72,9 @@ export class ResponseRecorder {
   /** Stops recording, and sends what was held back. */
   stop(): void {
     this.unhook();
-    if (!this.held) return;
+    if (!this.heldWrites) return;
     Reflect.deleteProperty(this.response, 'writableEnded');
-    for (const proceed of this.held.splice(0)) proceed();
+    for (const proceed of this.heldWrites.splice(0)) proceed();
   }
 
   private onWrite(method: WriteMethod, args: unknown[], proceed: () => unknown): unknown {
@@ -87,8 +87,8 @@ export class ResponseRecorder {
       return result;
     }
     if (!this.recording) this.record(method === 'end', args);
-    if (!this.held) return proceed();
-    if (!response.writableEnded) this.held.push(proceed);
+    if (!this.heldWrites) return proceed();
+    if (!response.writableEnded) this.heldWrites.push(proceed);
     if (method === 'write') return true;
     // Frameworks ask this before they send a second response.
     return Object.defineProperty(response, 'writableEnded', { value: true, configurable: true });
@@ -106,7 +106,7 @@ export class ResponseRecorder {
     const isLast = isEnd || missing === 0;
     if (!isLast && this.size <= this.maxBytes) return;
     if (isLast) {
-      this.held = response.headersSent ? [] : [deferHead(response)];
+      this.heldWrites = response.headersSent ? [] : [deferHead(response)];
       if (!this.isHandled) time.setImmediate(() => this.isHandled || this.stop());
     }
     if (this.size > this.maxBytes) this.finish('tooLarge');

@@ -9,14 +9,14 @@ interface Method {
 }
 
 /** A warning for each key template that several `@Idempotent` methods of one module instance share. */
-export function sharedResultWarnings(classes: Iterable<Type>, instance: string | undefined): string[] {
+export function duplicateKeyWarnings(classes: Iterable<Type>, instance: string | undefined): string[] {
   const byTemplate = new Map<string, Method[]>();
   for (const type of classes) {
     for (const [name, locks] of methodLocksOf(type)) {
       const own = locks.filter((lock) => lock.decorator === '@Idempotent' && lock.instance === instance);
       for (const template of own.flatMap((lock) => templatesOf(lock, lockDefaultsOf(type)))) {
         const methods = byTemplate.get(template) ?? [];
-        const isKnown = methods.some((other) => other.name === name && isSameLine(other.type, type));
+        const isKnown = methods.some((other) => other.name === name && isSameHierarchy(other.type, type));
         if (!isKnown) byTemplate.set(template, [...methods, { type, name }]);
       }
     }
@@ -32,6 +32,6 @@ export function sharedResultWarnings(classes: Iterable<Type>, instance: string |
 }
 
 /** A method and its override are one operation. */
-function isSameLine(one: Type, other: Type): boolean {
+function isSameHierarchy(one: Type, other: Type): boolean {
   return one === other || one.prototype instanceof other || other.prototype instanceof one;
 }

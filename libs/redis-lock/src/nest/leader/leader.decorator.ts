@@ -4,8 +4,8 @@ import type { ElectionOptions } from '../../client/election/election.js';
 import type { ElectionCallbacks } from '../../client/election/leader-term.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../../client/options/lock-settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { placeOf } from '../locked/decorated-method.js';
-import { receiveService } from '../locked/locked-method.js';
+import { formatLocation } from '../locked/decorated-method.js';
+import { requireLockService } from '../locked/locked-method.js';
 import type { LockedOptions } from '../locked/locked.decorator.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
 
@@ -43,15 +43,15 @@ export function Leader(
   options: LeaderOptions = {},
 ): (type: abstract new (...args: never[]) => ElectionCallbacks) => void {
   return (type, member?: PropertyKey) => {
-    const where = member === undefined ? `@Leader on ${type.name}` : placeOf('@Leader', type, member);
-    const refusal = (what: string): LockArgumentError => new LockArgumentError(`${where}: ${what}`, where);
-    if (member !== undefined) throw refusal('this is a class decorator. Move it to the provider.');
-    if (Reflect.hasOwnMetadata(LEADER, type)) throw refusal('a class can have only one. Use locks.elect() for more.');
+    const where = member === undefined ? `@Leader on ${type.name}` : formatLocation('@Leader', type, member);
+    const invalid = (what: string): LockArgumentError => new LockArgumentError(`${where}: ${what}`, where);
+    if (member !== undefined) throw invalid('this is a class decorator. Move it to the provider.');
+    if (Reflect.hasOwnMetadata(LEADER, type)) throw invalid('a class can have only one. Use locks.elect() for more.');
     resolveLockSettings(options, DEFAULT_SETTINGS, where, { at: 'election', where, extra: ['instance'] });
     const { instance, ...own } = options;
     if (instance !== undefined) checkInstanceName(instance, where);
     // Nest then refuses to start without the module, instead of never electing anyone.
-    receiveService(type.prototype as object, instance);
+    requireLockService(type.prototype as object, instance);
     Reflect.defineMetadata(LEADER, { key: LockKey.of(key), instance, options: own } satisfies Candidacy, type);
   };
 }

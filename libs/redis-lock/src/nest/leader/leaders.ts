@@ -4,7 +4,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import { injectedService } from '../locked/locked-method.js';
 import { providersIn } from '../service/classes-in.js';
 import type { LockService } from '../service/lock.service.js';
-import { refuseEmptyMock } from '../service/mocked-service.js';
+import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 import { candidacyOf, type Candidacy } from './leader.decorator.js';
 
 /** Starts the elections of an instance's `@Leader` providers. The service ends them when it shuts down. */
@@ -19,7 +19,7 @@ export class Leaders {
   start(): void {
     // A provider with an alias is listed twice.
     for (const [provider, { key, options }] of new Map(this.candidates())) {
-      refuseEmptyMock(this.locks, `${provider.constructor.name}.onElected`).elect(key, {
+      guardAgainstEmptyMock(this.locks, `${provider.constructor.name}.onElected`).elect(key, {
         ...options,
         onElected: (leadership) => provider.onElected(leadership),
         onRevoked: (reason, leadership) => provider.onRevoked?.(reason, leadership),

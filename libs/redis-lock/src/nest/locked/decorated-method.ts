@@ -14,7 +14,7 @@ export interface DecoratedMethod {
   /** The method as written, without this library's wrappers. */
   readonly original: Method;
   /** `OrderService.buy` */
-  readonly called: string;
+  readonly qualifiedName: string;
   /** `@Locked on OrderService.buy`, for messages. */
   readonly where: string;
 }
@@ -29,8 +29,8 @@ export function decoratedMethod(
   name: PropertyKey,
   descriptor: PropertyDescriptor | undefined,
 ): DecoratedMethod {
-  const called = methodName(target, name);
-  const where = placeOf(decorator, target, name);
+  const qualifiedName = methodName(target, name);
+  const where = formatLocation(decorator, target, name);
   if (typeof target === 'function') {
     throw new LockArgumentError(
       `${where}: static methods are not supported, because Nest cannot inject into them; use LockService.`,
@@ -40,11 +40,11 @@ export function decoratedMethod(
   if (typeof descriptor?.value !== 'function' || name === 'constructor') {
     throw new LockArgumentError(`${where}: it can only decorate a method.`, where);
   }
-  return { decorator, target, name, descriptor, original: unwrapped(descriptor.value as Method), called, where };
+  return { decorator, target, name, descriptor, original: unwrapped(descriptor.value as Method), qualifiedName, where };
 }
 
 /** `@Locked on OrderService.buy`, for messages. */
-export function placeOf(decorator: string, owner: object, name: PropertyKey): string {
+export function formatLocation(decorator: string, owner: object, name: PropertyKey): string {
   return `${decorator} on ${methodName(owner, name)}`;
 }
 
@@ -66,7 +66,7 @@ function unwrapped(method: Method): Method {
 }
 
 /** Makes a wrapper pass for the method that it wraps, with the same name, length and metadata. */
-export function passFor(wrapper: Method, original: Method): Method {
+export function copyIdentity(wrapper: Method, original: Method): Method {
   for (const key of Reflect.ownKeys(original)) {
     if (key === 'prototype' || key === 'arguments' || key === 'caller') continue;
     const property = Object.getOwnPropertyDescriptor(original, key);

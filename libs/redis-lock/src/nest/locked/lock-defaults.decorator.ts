@@ -52,24 +52,24 @@ export function lockDefaultsOf(type: object): LockDefaultsOptions {
 }
 
 /** The options of a method combined with the defaults of a class, and its keys in the namespace of that class. */
-export interface InClass<Options> {
+export interface ClassConfig<Options> {
   readonly options: Options;
   readonly inNamespace: <Keys extends LockKeys>(keys: Keys) => Keys | LockKey | readonly LockKey[];
 }
 
 /** Combines the options of a method with the defaults of an instance's class, which may be a subclass. */
-export function withClassDefaults<Options extends object>(options: Options): (type: object) => InClass<Options> {
-  const known = new WeakMap<object, InClass<Options>>();
+export function withClassDefaults<Options extends object>(options: Options): (type: object) => ClassConfig<Options> {
+  const cache = new WeakMap<object, ClassConfig<Options>>();
   return (type) => {
-    const before = known.get(type);
-    if (before) return before;
+    const cached = cache.get(type);
+    if (cached) return cached;
     const { namespace, ...defaults } = lockDefaultsOf(type);
-    const found: InClass<Options> = {
+    const config: ClassConfig<Options> = {
       options: { ...defaults, ...options },
       inNamespace: (keys) => (namespace === undefined ? keys : within(namespace, keys)),
     };
-    known.set(type, found);
-    return found;
+    cache.set(type, config);
+    return config;
   };
 }
 

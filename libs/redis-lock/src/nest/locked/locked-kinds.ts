@@ -17,7 +17,7 @@ export class WithoutLock {
 export interface LockedInvocation {
   readonly locks: LockService;
   /** Acquires the lock, or returns what the call returns without it. */
-  readonly enter: (signal?: AbortSignal) => Promise<LockHandle | WithoutLock>;
+  readonly acquire: (signal?: AbortSignal) => Promise<LockHandle | WithoutLock>;
   readonly onLost: LockOptions['onLost'];
   readonly call: () => unknown;
   /** `OrderService.buy`, for messages. */
@@ -33,13 +33,13 @@ export function returnKindOf(method: Method, designType: unknown, option: Return
   return designType === Observable ? 'observable' : (option ?? 'promise');
 }
 
-export function invoke(kind: ReturnKind, invocation: LockedInvocation): unknown {
+export function invokeLocked(kind: ReturnKind, invocation: LockedInvocation): unknown {
   if (kind === 'observable') return lockedObservable(invocation);
   return kind === 'iterable' ? lockedIterable(invocation) : lockedPromise(invocation);
 }
 
-async function lockedPromise({ locks, enter, onLost, call, method }: LockedInvocation): Promise<unknown> {
-  const lock = await enter();
+async function lockedPromise({ locks, acquire, onLost, call, method }: LockedInvocation): Promise<unknown> {
+  const lock = await acquire();
   return lock instanceof WithoutLock ? lock.value : locks.complete(lock, () => promiseFrom(call, method), onLost);
 }
 
@@ -47,7 +47,7 @@ async function lockedPromise({ locks, enter, onLost, call, method }: LockedInvoc
  * Calls a method without a lock.
  * @throws LockArgumentError if it returns another kind of value.
  */
-export function resultOf(kind: ReturnKind, call: () => unknown, method: string): unknown {
+export function invokeUnlocked(kind: ReturnKind, call: () => unknown, method: string): unknown {
   if (kind === 'observable') return observableFrom(call, method);
   return kind === 'iterable' ? iterableFrom(call, method) : promiseFrom(call, method);
 }
@@ -56,7 +56,7 @@ export function resultOf(kind: ReturnKind, call: () => unknown, method: string):
  * Calls the method of a decorator that doesn't have the option `returns`.
  * @throws LockArgumentError if it doesn't return a promise.
  */
-export function promiseOf(call: () => unknown, method: string): PromiseLike<unknown> {
+export function invokeAsync(call: () => unknown, method: string): PromiseLike<unknown> {
   return promiseFrom(
     call,
     method,
@@ -66,47 +66,47 @@ export function promiseOf(call: () => unknown, method: string): PromiseLike<unkn
 
 function promiseFrom(call: () => unknown, method: string, remedy?: string): PromiseLike<unknown> {
   const result = call();
-  if (isObservable(result) || !isThenable(result)) throw wrongKind(method, 'a promise', result, remedy);
+  if (isObservable(result) || !isThenable(result)) throw wrongKindError(method, 'a promise', result, remedy);
   return result;
 }
 
 /** Cold: each subscription acquires the lock, calls the method and releases the lock. */
-function lockedObservable({ locks, enter, onLost, call, method }: LockedInvocation): Observable<unknown> {
-  return lockObservable({
-    enter,
+function lockedObservable({ locks, acquire, onLost, call, method }: LockedInvocation): Observable<unknown> {
+  return holdWhileSubscribed({
+    acquire,
     source: () => observableFrom(call, method),
-    end: async (lock, last) => locks.settle(lock, last, onLost),
-    leave: (lock) => void lock.release(),
+    onComplete: async (lock, last) => locks.settle(lock, last, onLost),
+    onUnsubscribe: (lock) => void lock.release(),
   });
 }
 
 /** An Observable under a lock. */
 interface LockedSource {
-  readonly enter: LockedInvocation['enter'];
+  readonly acquire: LockedInvocation['acquire'];
   readonly source: () => Observable<unknown>;
   /** Called when the source has completed. */
-  readonly end: (lock: LockHandle, last: unknown) => Promise<void>;
+  readonly onComplete: (lock: LockHandle, last: unknown) => Promise<void>;
   /** Called when the subscriber leaves before that. */
-  readonly leave: (lock: LockHandle) => void;
+  readonly onUnsubscribe: (lock: LockHandle) => void;
 }
 
 /** Holds a lock from the subscription until the source completes, fails or is unsubscribed from. */
-export function lockObservable({ enter, source, end, leave }: LockedSource): Observable<unknown> {
+export function holdWhileSubscribed({ acquire, source, onComplete, onUnsubscribe }: LockedSource): Observable<unknown> {
   return new Observable((subscriber) => {
-    const leaving = new AbortController();
-    subscriber.add(() => leaving.abort());
-    enter(leaving.signal).then(
+    const controller = new AbortController();
+    subscriber.add(() => controller.abort());
+    acquire(controller.signal).then(
       (lock) => {
         if (lock instanceof WithoutLock) {
-          if (!subscriber.closed) observableOf(lock.value).subscribe(subscriber);
+          if (!subscriber.closed) toObservable(lock.value).subscribe(subscriber);
           return;
         }
         let ended = false;
-        subscriber.add(() => (ended ? undefined : leave(lock)));
+        subscriber.add(() => (ended ? undefined : onUnsubscribe(lock)));
         if (subscriber.closed) return;
         subscribeUnder(lock, subscriber, source, async (held, last) => {
           ended = true;
-          await end(held, last);
+          await onComplete(held, last);
         });
       },
       (error: unknown) => subscriber.error(error),
@@ -118,17 +118,17 @@ function subscribeUnder(
   lock: LockHandle,
   subscriber: Subscriber<unknown>,
   source: () => Observable<unknown>,
-  end: (lock: LockHandle, last: unknown) => Promise<void>,
+  onComplete: (lock: LockHandle, last: unknown) => Promise<void>,
 ): void {
   const fail = (error: unknown): void => void lock.release().then(() => subscriber.error(error));
   // A synchronous source must notice that nobody is listening any more while `subscribe` is still running.
-  const left = new Subject<void>();
-  subscriber.add(() => left.next());
+  const unsubscribed = new Subject<void>();
+  subscriber.add(() => unsubscribed.next());
   let last: unknown;
   try {
     lock.run(() =>
       source()
-        .pipe(takeUntil(left))
+        .pipe(takeUntil(unsubscribed))
         .subscribe({
           next: (value) => {
             last = value;
@@ -137,7 +137,7 @@ function subscribeUnder(
           error: fail,
           complete: () => {
             if (subscriber.closed) return;
-            end(lock, last).then(
+            onComplete(lock, last).then(
               () => subscriber.complete(),
               (error: unknown) => subscriber.error(error),
             );
@@ -150,10 +150,10 @@ function subscribeUnder(
 }
 
 /** Each iteration acquires the lock on its first step, and releases it when it ends, fails or is exited early. */
-async function* lockedIterable({ locks, enter, onLost, call, method }: LockedInvocation): AsyncGenerator {
-  const lock = await enter();
+async function* lockedIterable({ locks, acquire, onLost, call, method }: LockedInvocation): AsyncGenerator {
+  const lock = await acquire();
   if (lock instanceof WithoutLock) {
-    yield* iterableOf(lock.value);
+    yield* toIterable(lock.value);
     return;
   }
   let done = false;
@@ -179,25 +179,25 @@ async function* lockedIterable({ locks, enter, onLost, call, method }: LockedInv
 }
 
 /** What replaces a stream: no items, a single item, or another stream. */
-function observableOf(value: unknown): Observable<unknown> {
+function toObservable(value: unknown): Observable<unknown> {
   if (value === undefined) return EMPTY;
   return isObservable(value) ? value : of(value);
 }
 
-async function* iterableOf(value: unknown): AsyncGenerator {
+async function* toIterable(value: unknown): AsyncGenerator {
   if (isAsyncIterable(value)) yield* value;
   else if (value !== undefined) yield value;
 }
 
 function observableFrom(call: () => unknown, method: string): Observable<unknown> {
   const result = call();
-  if (!isObservable(result)) throw wrongKind(method, 'an Observable', result);
+  if (!isObservable(result)) throw wrongKindError(method, 'an Observable', result);
   return result;
 }
 
 function iterableFrom(call: () => unknown, method: string): AsyncIterable<unknown, unknown, unknown> {
   const result = call();
-  if (!isAsyncIterable(result)) throw wrongKind(method, 'an async iterable', result);
+  if (!isAsyncIterable(result)) throw wrongKindError(method, 'an async iterable', result);
   return result;
 }
 
@@ -209,8 +209,8 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | null | undefined)?.then === 'function';
 }
 
-function wrongKind(method: string, expected: string, result: unknown, remedy?: string): LockArgumentError {
-  const [got, usually] = isObservable(result)
+function wrongKindError(method: string, expected: string, result: unknown, remedy?: string): LockArgumentError {
+  const [got, defaultRemedy] = isObservable(result)
     ? ['an Observable', "set the option returns: 'observable'"]
     : isAsyncIterable(result)
       ? ['an async iterable', "set the option returns: 'iterable'"]
@@ -218,7 +218,7 @@ function wrongKind(method: string, expected: string, result: unknown, remedy?: s
         ? ['a promise', "set the option returns: 'promise'"]
         : ['a plain value', 'make the method async, or set the option returns to match its return type'];
   return new LockArgumentError(
-    `${method} is locked as a method that returns ${expected}, but it returned ${got}; ${remedy ?? usually}.`,
+    `${method} is locked as a method that returns ${expected}, but it returned ${got}; ${remedy ?? defaultRemedy}.`,
     method,
   );
 }

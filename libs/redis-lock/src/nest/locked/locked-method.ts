@@ -1,9 +1,9 @@
 import { Inject } from '@nestjs/common';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { forRootOf, getLockServiceToken } from '../service/lock-service-token.js';
+import { formatForRoot, getLockServiceToken } from '../service/lock-service-token.js';
 import type { LockService } from '../service/lock.service.js';
-import { refuseEmptyMock } from '../service/mocked-service.js';
-import { className, methodName, passFor, type DecoratedMethod, type Method } from './decorated-method.js';
+import { guardAgainstEmptyMock } from '../service/mocked-service.js';
+import { className, methodName, copyIdentity, type DecoratedMethod, type Method } from './decorated-method.js';
 import { addMethodLock, ownMethodLocks, prototypesFrom, type LockedCall, type MethodLock } from './method-locks.js';
 
 /** The properties that Nest injects lock services into, by the name of the module's instance. */
@@ -12,17 +12,17 @@ const serviceProperties = new Map<string | undefined, symbol>();
 /** All wrappers that acquire a lock. */
 const lockWrappers = new WeakSet();
 
-type CallingLock = Omit<MethodLock, 'decorator'> & { readonly call: LockedCall };
+type WrappingLock = Omit<MethodLock, 'decorator'> & { readonly call: LockedCall };
 
 /**
  * Replaces a method when its class is defined, so that schedulers, routers and event buses that look it up later find
  * the locked one. The service is injected as a property, which keeps two applications in one process apart.
  */
-export function lockMethod(method: DecoratedMethod, lock: CallingLock): void {
-  const { target, descriptor, called } = method;
-  receiveService(target, lock.instance);
+export function lockMethod(method: DecoratedMethod, lock: WrappingLock): void {
+  const { target, descriptor, qualifiedName } = method;
+  requireLockService(target, lock.instance);
   addMethodLock(method, lock);
-  descriptor.value = wrap(target, called, descriptor.value as Method, lock);
+  descriptor.value = wrap(target, qualifiedName, descriptor.value as Method, lock);
 }
 
 /** Gives a lock service to an instance that Nest didn't create. */
@@ -46,13 +46,13 @@ export function injectedService(self: object, instance: string | undefined): unk
 function serviceProperty(instance: string | undefined): symbol {
   const known = serviceProperties.get(instance);
   if (known) return known;
-  const property = Symbol(`LockService (import ${forRootOf(instance)})`);
+  const property = Symbol(`LockService (import ${formatForRoot(instance)})`);
   serviceProperties.set(instance, property);
   return property;
 }
 
 /** Makes Nest inject a lock service into the instances of a class. */
-export function receiveService(target: object, instance: string | undefined): void {
+export function requireLockService(target: object, instance: string | undefined): void {
   const property = serviceProperty(instance);
   if (Object.hasOwn(target, property)) return;
   if (!(property in target)) Inject(getLockServiceToken(instance))(target, property);
@@ -71,42 +71,45 @@ function lockOverrides(instance: object): void {
   const derived: object[] = [];
   for (const prototype of prototypesFrom(Object.getPrototypeOf(instance) as object | null)) {
     for (const [name, locks] of ownMethodLocks(prototype)) {
-      const calling = locks.filter(replacesMethod);
-      if (calling.length > 0) for (const override of derived) lockOverride(override, name, calling);
+      const wrapping = locks.filter(replacesMethod);
+      if (wrapping.length > 0) for (const override of derived) lockOverride(override, name, wrapping);
     }
     derived.push(prototype);
   }
 }
 
-function lockOverride(override: object, name: PropertyKey, locks: readonly CallingLock[]): void {
+function lockOverride(override: object, name: PropertyKey, locks: readonly WrappingLock[]): void {
   const descriptor = Object.getOwnPropertyDescriptor(override, name);
   if (typeof descriptor?.value !== 'function' || lockWrappers.has(descriptor.value as Method)) return;
   if (ownMethodLocks(override).get(name)?.some(replacesMethod)) return;
-  const called = methodName(override, name);
-  const locked = locks.reduceRight((method, lock) => wrap(override, called, method, lock), descriptor.value as Method);
+  const qualifiedName = methodName(override, name);
+  const locked = locks.reduceRight(
+    (method, lock) => wrap(override, qualifiedName, method, lock),
+    descriptor.value as Method,
+  );
   Object.defineProperty(override, name, { ...descriptor, value: locked });
 }
 
-function replacesMethod(lock: MethodLock): lock is MethodLock & CallingLock {
+function replacesMethod(lock: MethodLock): lock is MethodLock & WrappingLock {
   return lock.call !== undefined;
 }
 
-function wrap(prototype: object, called: string, original: Method, { instance, call }: CallingLock): Method {
+function wrap(prototype: object, qualifiedName: string, original: Method, { instance, call }: WrappingLock): Method {
   const service = serviceProperty(instance);
   const wrapper = function (this: object, ...args: never[]): unknown {
     const locks = (this as Partial<Record<symbol, LockService>> | undefined)?.[service];
-    if (!locks) throw notBuiltByNest(called);
-    return call(refuseEmptyMock(locks, called), () => original.apply(this, args), args, this, prototype);
+    if (!locks) throw notBuiltByNest(qualifiedName);
+    return call(guardAgainstEmptyMock(locks, qualifiedName), () => original.apply(this, args), args, this, prototype);
   };
   lockWrappers.add(wrapper);
-  return passFor(wrapper, original);
+  return copyIdentity(wrapper, original);
 }
 
-function notBuiltByNest(called: string): LockArgumentError {
+function notBuiltByNest(qualifiedName: string): LockArgumentError {
   return new LockArgumentError(
-    `${called} is locked, but this instance has no LockService, because Nest did not build it (new, useFactory, ` +
+    `${qualifiedName} is locked, but this instance has no LockService, because Nest did not build it (new, useFactory, ` +
       'or called without its "this"). Let Nest build the class, or give it the service with attachLocks(instance, ' +
       "locks) from 'nestjs-redis-lock/testing'.",
-    called,
+    qualifiedName,
   );
 }

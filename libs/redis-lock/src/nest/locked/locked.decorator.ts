@@ -8,11 +8,18 @@ import type { Place } from '../../client/options/option-table.js';
 import { LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
 import { withClassDefaults } from './lock-defaults.decorator.js';
-import { WithoutLock, invoke, promiseOf, resultOf, returnKindOf, type ReturnKind } from './locked-kinds.js';
+import {
+  WithoutLock,
+  invokeLocked,
+  invokeAsync,
+  invokeUnlocked,
+  returnKindOf,
+  type ReturnKind,
+} from './locked-kinds.js';
 import { checkCoalescedMethod, methodIdentities } from './coalesced-method.js';
 import { decoratedMethod } from './decorated-method.js';
 import { lockMethod } from './locked-method.js';
-import { blameRequest, callCondition, compileMethodKey, isNotObtained, type MethodKey } from './method-key.js';
+import { withRouteHint, callCondition, compileMethodKey, isBusyOrTimeout, type MethodKey } from './method-key.js';
 import { callerOf } from './method-caller.js';
 import type { LockedCall } from './method-locks.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
@@ -139,7 +146,7 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
 ): LockedDecorator<[Args] extends [never] ? [] : Args, Options> {
   return (target, name, descriptor) => {
     const method = decoratedMethod('@Locked', target, name, descriptor);
-    const { original, called, where } = method;
+    const { original, qualifiedName, where } = method;
     const checked = checkOptions(options === undefined ? {} : options, where, [
       'onBusy',
       'returns',
@@ -148,34 +155,34 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
       'coalesce',
     ]);
     const { onBusy = 'throw', returns, instance, when, ...lockOptions } = checked;
-    const doubts: string[] = [];
-    const keyOf = blameRequest(
-      compileMethodKey(key as MethodKey, original, where, doubts),
+    const keyWarnings: string[] = [];
+    const keyOf = withRouteHint(
+      compileMethodKey(key as MethodKey, original, where, keyWarnings),
       () => descriptor.value as object,
     );
     const kind = returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), returns);
-    const inClass = withClassDefaults(lockOptions);
+    const configFor = withClassDefaults(lockOptions);
     const isUnlocked = (args: readonly unknown[]): boolean => when !== undefined && !callCondition(when, args, where);
     /** What a call returns in place of the method's result. Rethrows unless `onBusy` handles the error. */
     const fallback = async (error: unknown, args: readonly unknown[], self: object): Promise<unknown> => {
-      if (onBusy === 'throw' || !isNotObtained(error)) throw error;
+      if (onBusy === 'throw' || !isBusyOrTimeout(error)) throw error;
       return onBusy === 'skip' ? undefined : onBusy({ error, args, self });
     };
 
     const lockedCall: LockedCall = (locks, call, args, self) => {
-      const { options: asked, inNamespace: named } = inClass(self.constructor);
-      return invoke(kind, {
+      const { options: mergedOptions, inNamespace: inNamespace } = configFor(self.constructor);
+      return invokeLocked(kind, {
         locks,
-        onLost: asked.onLost,
+        onLost: mergedOptions.onLost,
         call,
-        method: called,
-        enter: async (signal) => {
-          if (isUnlocked(args)) return new WithoutLock(resultOf(kind, call, called));
-          const options = signal ? { ...asked, signal } : asked;
-          const caller = callerOf(method, self, asked.reentrant);
-          if (onBusy === 'throw') return asCall(await locks.acquire(named(keyOf(args)), options), caller);
+        method: qualifiedName,
+        acquire: async (signal) => {
+          if (isUnlocked(args)) return new WithoutLock(invokeUnlocked(kind, call, qualifiedName));
+          const options = signal ? { ...mergedOptions, signal } : mergedOptions;
+          const caller = callerOf(method, self, mergedOptions.reentrant);
+          if (onBusy === 'throw') return asCall(await locks.acquire(inNamespace(keyOf(args)), options), caller);
           try {
-            return asCall(await locks.acquireOptional(named(keyOf(args)), options), caller);
+            return asCall(await locks.acquireOptional(inNamespace(keyOf(args)), options), caller);
           } catch (error) {
             return new WithoutLock(await fallback(error, args, self));
           }
@@ -185,14 +192,14 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
 
     const identityOf = methodIdentities();
     const coalescedCall: LockedCall = async (locks, call, args, self, prototype) => {
-      if (isUnlocked(args)) return promiseOf(call, called);
-      const { options: asked, inNamespace: named } = inClass(self.constructor);
+      if (isUnlocked(args)) return invokeAsync(call, qualifiedName);
+      const { options: mergedOptions, inNamespace: inNamespace } = configFor(self.constructor);
       const work = (lock: LockHandle): PromiseLike<unknown> => {
-        asCall(lock, callerOf(method, self, asked.reentrant));
-        return promiseOf(call, called);
+        asCall(lock, callerOf(method, self, mergedOptions.reentrant));
+        return invokeAsync(call, qualifiedName);
       };
       return locks
-        .startCoalesced(identityOf(self, prototype), named(keyOf(args)), work, asked, onBusy !== 'throw')
+        .startCoalesced(identityOf(self, prototype), inNamespace(keyOf(args)), work, mergedOptions, onBusy !== 'throw')
         .then(
           async ({ outcome }) => outcome,
           async (error: unknown) => fallback(error, args, self),
@@ -202,7 +209,7 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
     const isCoalesced = lockOptions.coalesce !== undefined;
     if (isCoalesced) checkCoalescedMethod(key, lockOptions, kind, where);
     const call = isCoalesced ? coalescedCall : lockedCall;
-    lockMethod(method, { key, doubts, options: checked, instance, hasClassDefaults: true, call });
+    lockMethod(method, { key, keyWarnings, options: checked, instance, hasClassDefaults: true, call });
   };
 }
 

@@ -1,15 +1,18 @@
 import type { Type } from '@nestjs/common';
 import type { Caller } from '../../engine/model/caller.js';
 import type { DecoratedMethod } from './decorated-method.js';
-import { callerWithoutInterceptors } from './without-interceptors.js';
+import { findDirectCaller } from './without-interceptors.js';
 
 const LISTENERS = new Set<string | undefined>(['@OnEvent', '@EventsHandler']);
 
 /** Describes a locked method for warnings about re-entry. */
-export function callerOf({ called, name }: DecoratedMethod, self: object, reentrant: boolean | undefined): Caller {
+export function callerOf(
+  { qualifiedName, name }: DecoratedMethod,
+  self: object,
+  reentrant: boolean | undefined,
+): Caller {
   return {
-    name: called,
-    isListener: () =>
-      reentrant === undefined && LISTENERS.has(callerWithoutInterceptors(self.constructor as Type, name)),
+    name: qualifiedName,
+    isListener: () => reentrant === undefined && LISTENERS.has(findDirectCaller(self.constructor as Type, name)),
   };
 }

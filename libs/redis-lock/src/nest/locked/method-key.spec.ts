@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { lockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError, LockBusyError, LockLostError, LockTimeoutError } from '../../shared/lock.errors.js';
 import type { Method } from './decorated-method.js';
-import { compileMethodKey, isNotObtained, type MethodKey } from './method-key.js';
+import { compileMethodKey, isBusyOrTimeout, type MethodKey } from './method-key.js';
 
 const where = '@Locked on OrderService.buy';
 
@@ -238,10 +238,10 @@ test('a key that is neither is refused when the class is defined', () => {
 });
 
 test('isNotObtained: busy and timed out, nothing else', () => {
-  expect(isNotObtained(new LockBusyError('k', 'held', undefined))).toBe(true);
-  expect(isNotObtained(new LockTimeoutError('k', 1, undefined, 1))).toBe(true);
-  expect(isNotObtained(new LockLostError('k', 'taken', 1))).toBe(false);
-  expect(isNotObtained(new LockArgumentError('no', 'k'))).toBe(false);
-  expect(isNotObtained(new Error('no'))).toBe(false);
-  expect(isNotObtained(undefined)).toBe(false);
+  expect(isBusyOrTimeout(new LockBusyError('k', 'held', undefined))).toBe(true);
+  expect(isBusyOrTimeout(new LockTimeoutError('k', 1, undefined, 1))).toBe(true);
+  expect(isBusyOrTimeout(new LockLostError('k', 'taken', 1))).toBe(false);
+  expect(isBusyOrTimeout(new LockArgumentError('no', 'k'))).toBe(false);
+  expect(isBusyOrTimeout(new Error('no'))).toBe(false);
+  expect(isBusyOrTimeout(undefined)).toBe(false);
 });

@@ -6,7 +6,7 @@ import { KeyTemplate } from '../../client/key/key-template.js';
 import { isLockError, LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
 import type { Method } from './decorated-method.js';
 import { parametersOf, type Parameter } from './parameters.js';
-import { mayHaveMoved, positionalTemplate } from './positional-template.js';
+import { mayBeRenamed, positionalTemplate } from './positional-template.js';
 
 /**
  * The key of a method: a template, several templates, or a function of the method's arguments that returns one key or
@@ -18,17 +18,17 @@ export type MethodKey<Args extends unknown[] = never[]> =
 /**
  * Compiles the key of a method into a function that returns the key of each call. Templates are checked here, when the
  * class is defined; their values are checked at each call.
- * @param doubts collects warnings about renamed parameters, because no client exists yet to log them.
+ * @param keyWarnings collects warnings about renamed parameters, because no client exists yet to log them.
  * @throws LockArgumentError if a template is malformed, or names a parameter that doesn't exist.
  */
 export function compileMethodKey(
   key: MethodKey,
   method: Method,
   where: string,
-  doubts: string[] = [],
+  keyWarnings: string[] = [],
 ): (args: readonly unknown[]) => LockKeys {
   if (typeof key === 'function') return (args) => callKeyFunction(key, args, where);
-  if (typeof key === 'string') return compileTemplate(key, method, where, doubts);
+  if (typeof key === 'string') return compileTemplate(key, method, where, keyWarnings);
   if (!Array.isArray(key)) {
     throw new LockArgumentError(
       `${where}: the key must be a template, an array of templates or a function of the arguments.`,
@@ -36,7 +36,7 @@ export function compileMethodKey(
     );
   }
   const keys = (key as readonly (string | LockKey)[]).map((each) =>
-    each instanceof LockKey ? () => each : compileTemplate(each, method, where, doubts),
+    each instanceof LockKey ? () => each : compileTemplate(each, method, where, keyWarnings),
   );
   if (keys.length === 0)
     throw new LockArgumentError(`${where}: the array of keys is empty. Pass at least one key.`, where);
@@ -47,15 +47,15 @@ function compileTemplate(
   key: string,
   method: Method,
   where: string,
-  doubts: string[],
+  keyWarnings: string[],
 ): (args: readonly unknown[]) => LockKey {
   if (typeof key !== 'string')
     throw new LockArgumentError(`${where}: each key must be a template or a lockKey\`…\`.`, where);
   const template = KeyTemplate.parse(key, where);
   const parameters = parametersOf(method);
-  const isOpen = parameters?.at(-1)?.rest === true || readsArguments(method);
+  const isVariadic = parameters?.at(-1)?.rest === true || readsArguments(method);
   const roots = new Map(
-    template.placeholders.map(({ root }) => [root, rootReader(root, parameters, isOpen, key, where, doubts)]),
+    template.placeholders.map(({ root }) => [root, rootReader(root, parameters, isVariadic, key, where, keyWarnings)]),
   );
   return (args) => template.fill((root) => roots.get(root)?.(args));
 }
@@ -66,7 +66,7 @@ export function callKeyFunction(
   args: readonly unknown[],
   where: string,
 ): LockKey | readonly LockKey[] {
-  return blame(() => LockKey.any(given(key(...(args as never[])))), 'the key function', where);
+  return callUserFunction(() => LockKey.any(ignoreRejection(key(...(args as never[])))), 'the key function', where);
 }
 
 /**
@@ -74,9 +74,9 @@ export function callKeyFunction(
  * @throws LockArgumentError for anything the function throws, and if it returns neither true nor false.
  */
 export function callCondition(when: (...args: never[]) => boolean, args: readonly unknown[], where: string): boolean {
-  const answer: unknown = blame(() => given(when(...(args as never[]))), 'option "when"', where);
-  if (typeof answer === 'boolean') return answer;
-  const what = answer instanceof Promise ? 'a promise' : inspect(answer, { depth: 0 });
+  const result: unknown = callUserFunction(() => ignoreRejection(when(...(args as never[]))), 'option "when"', where);
+  if (typeof result === 'boolean') return result;
+  const what = result instanceof Promise ? 'a promise' : inspect(result, { depth: 0 });
   throw new LockArgumentError(`${where}: option "when" must return true or false synchronously (got ${what}).`, where);
 }
 
@@ -84,13 +84,13 @@ export function callCondition(when: (...args: never[]) => boolean, args: readonl
  * Returns what a user's function returned. If that's a promise, the caller refuses it, so nobody would handle its
  * rejection.
  */
-function given<T>(value: T): T {
+function ignoreRejection<T>(value: T): T {
   if (value instanceof Promise) value.catch(() => undefined);
   return value;
 }
 
 /** @throws LockArgumentError for anything a user's function throws. */
-function blame<T>(call: () => T, name: string, where: string): T {
+function callUserFunction<T>(call: () => T, name: string, where: string): T {
   try {
     return call();
   } catch (error) {
@@ -104,7 +104,7 @@ function blame<T>(call: () => T, name: string, where: string): T {
  * tell here whether the request or the program is at fault.
  * @param handler returns the method as the router finds it.
  */
-export function blameRequest<Key>(
+export function withRouteHint<Key>(
   keyOf: (args: readonly unknown[]) => Key,
   handler: () => object,
 ): (args: readonly unknown[]) => Key {
@@ -134,14 +134,14 @@ function isRoute(handler: object): boolean {
 function rootReader(
   root: string,
   parameters: readonly Parameter[] | undefined,
-  isOpen: boolean,
+  isVariadic: boolean,
   template: string,
   where: string,
-  doubts: string[],
+  keyWarnings: string[],
 ): (args: readonly unknown[]) => unknown {
   if (/^\d+$/.test(root)) {
     const index = Number(root);
-    if (parameters && index >= parameters.length && !isOpen) {
+    if (parameters && index >= parameters.length && !isVariadic) {
       throw new LockArgumentError(
         `${where}: <${root}> of "${template}" is out of range: the method has ${parameters.length} parameters.`,
         template,
@@ -163,8 +163,8 @@ function rootReader(
       template,
     );
   }
-  if (mayHaveMoved(root, parameters ?? [])) {
-    doubts.push(
+  if (mayBeRenamed(root, parameters ?? [])) {
+    keyWarnings.push(
       `${where}: <${root}> of "${template}" may name the wrong argument, because a bundler seems to have renamed ` +
         'the parameters. Use their positions, as <0>.',
     );
@@ -178,6 +178,6 @@ function readsArguments(method: Method): boolean {
 }
 
 /** Whether an error says that this call didn't get its lock. */
-export function isNotObtained(error: unknown): error is LockBusyError | LockTimeoutError {
+export function isBusyOrTimeout(error: unknown): error is LockBusyError | LockTimeoutError {
   return isLockError(error) && (error.code === 'LOCK_BUSY' || error.code === 'LOCK_TIMEOUT');
 }

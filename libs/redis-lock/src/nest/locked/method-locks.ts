@@ -13,7 +13,7 @@ export interface MethodLock {
   /** A template, several templates, or a function. */
   readonly key: unknown;
   /** Warnings about its key from when the class was defined. The module reports them at startup. */
-  readonly doubts?: readonly string[];
+  readonly keyWarnings?: readonly string[];
   readonly options: object;
   /** What follows the template of `key` in the template of its locks. */
   readonly suffix?: string;
@@ -73,19 +73,22 @@ export function overrides(self: object, name: PropertyKey, prototype: object): b
 }
 
 /** `@Locked 'shop:order:<id>' { wait: '2s' }`. */
-export function textOf({ decorator, key, options, hasClassDefaults }: MethodLock, defaults: ClassLock): string {
+export function formatMethodLock(
+  { decorator, key, options, hasClassDefaults }: MethodLock,
+  defaults: ClassDefaults,
+): string {
   const { namespace, ...shared } = hasClassDefaults ? defaults : {};
-  const named = namespace === undefined ? '' : `${namespace}:`;
-  const keys = [key].flat().map((each) => (typeof each === 'function' ? `${named}(function)` : named + String(each)));
+  const prefix = namespace === undefined ? '' : `${namespace}:`;
+  const keys = [key].flat().map((each) => (typeof each === 'function' ? `${prefix}(function)` : prefix + String(each)));
   const all = { ...shared, ...options };
-  const said = Object.keys(all).length === 0 ? '' : ` ${inspect(all, { breakLength: Infinity, depth: 2 })}`;
-  return `${decorator} ${keys.map((each) => `"${each}"`).join(' and ')}${said}`;
+  const optionsText = Object.keys(all).length === 0 ? '' : ` ${inspect(all, { breakLength: Infinity, depth: 2 })}`;
+  return `${decorator} ${keys.map((each) => `"${each}"`).join(' and ')}${optionsText}`;
 }
 
 /** The templates of a method's locks. Those of a key function aren't known before it's called. */
 export function templatesOf(
   { decorator, key, suffix = '', hasClassDefaults }: MethodLock,
-  defaults: ClassLock,
+  defaults: ClassDefaults,
 ): string[] {
   const { namespace } = hasClassDefaults ? defaults : {};
   const start = namespace === undefined ? '' : `${namespace}:`;
@@ -97,6 +100,6 @@ export function templatesOf(
 }
 
 /** The class defaults: options for its locks, and a namespace for their keys. */
-export interface ClassLock {
+export interface ClassDefaults {
   readonly namespace?: string;
 }

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals';
-import { mayHaveMoved, positionalTemplate } from './positional-template.js';
+import { mayBeRenamed, positionalTemplate } from './positional-template.js';
 
 it.each([
   ['order:<id>', ['id2'], 'order:<0>'],
@@ -20,7 +20,7 @@ it.each([
   ['line1', ['line1', 'line12'], false],
 ])('whether %s of %j may have moved: %s', (name, names, expected) => {
   expect(
-    mayHaveMoved(
+    mayBeRenamed(
       name,
       names.map((each) => ({ name: each, rest: false })),
     ),

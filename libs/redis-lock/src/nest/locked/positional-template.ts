@@ -8,21 +8,21 @@ const SUFFIX = /^[$_]?\d+$/;
  * undefined unless each name clearly belongs to one parameter.
  */
 export function positionalTemplate(template: string, parameters: readonly Parameter[]): string | undefined {
-  let isClear = true;
+  let isUnambiguous = true;
   const rewritten = template.replace(/<<|<([^.?:>]+)/g, (text, root: string | undefined) => {
     if (root === undefined || /^\d+$/.test(root)) return text;
     const [match, other] = parameters.filter(
       ({ name }) => name === root || (name?.startsWith(root) && SUFFIX.test(name.slice(root.length))),
     );
     if (match && !other && !match.rest) return `<${parameters.indexOf(match)}`;
-    isClear = false;
+    isUnambiguous = false;
     return text;
   });
-  return isClear ? rewritten : undefined;
+  return isUnambiguous ? rewritten : undefined;
 }
 
 /** Whether a parameter may have got the name of another: a bundler makes `(user2, user22)` of `(user, user2)`. */
-export function mayHaveMoved(name: string, parameters: readonly Parameter[]): boolean {
+export function mayBeRenamed(name: string, parameters: readonly Parameter[]): boolean {
   const isSuffixed = (other: string | undefined): boolean =>
     /\D[2-9]{2}$/.test(other ?? '') && other?.slice(0, -1) === name;
   return (

@@ -23,7 +23,7 @@ export const DIRECT_CALLERS: readonly DirectCaller[] = [
 ];
 
 /** The decorator that makes a package call the method without interceptors; undefined if we know of none. */
-export function callerWithoutInterceptors(type: Type, name: PropertyKey): string | undefined {
+export function findDirectCaller(type: Type, name: PropertyKey): string | undefined {
   const found = DIRECT_CALLERS.find((caller) => isCalledBy(caller, type, name));
   return found && `@${found.decorator}`;
 }

@@ -1,4 +1,4 @@
-import { forRootOf } from '../service/lock-service-token.js';
+import { formatForRoot } from '../service/lock-service-token.js';
 import { LockService } from '../service/lock.service.js';
 
 /** The lock services of one application. */
@@ -38,12 +38,12 @@ export class LockInstances {
     const prefixOf = (service: LockService): string => service.deps.settings.prefix;
     const [first] =
       [...this.names].find(
-        ([other, its]) => its === name && (other === locks || prefixOf(other) === prefixOf(locks)),
+        ([other, otherName]) => otherName === name && (other === locks || prefixOf(other) === prefixOf(locks)),
       ) ?? [];
     if (first === locks) return;
     locks.warnings.warn(
       'DUPLICATE_MODULE',
-      `${forRootOf(name)} is imported more than once. On the same Redis, a nested call from one module into another can wait for its own lock. ` +
+      `${formatForRoot(name)} is imported more than once. On the same Redis, a nested call from one module into another can wait for its own lock. ` +
         'Import it once, in the root module, or give each import its own "name".',
       { once: 'import' },
     );
@@ -57,7 +57,7 @@ export class LockInstances {
   }
 
   /** Runs a step for all services at once. */
-  async each(step: (locks: LockService) => Promise<void>): Promise<void> {
+  async forAll(step: (locks: LockService) => Promise<void>): Promise<void> {
     await Promise.all([...this.names.keys()].map(step));
   }
 }

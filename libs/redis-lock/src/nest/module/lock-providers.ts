@@ -2,7 +2,7 @@ import type { DynamicModule, Provider } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { lockHttpProvider } from '../http/lock-http.interceptor.js';
 import { HTTP_ANSWERS, resolveHttp } from '../http/http-answers.js';
-import { decoratedLocks } from './lock-report.js';
+import { decoratedLockOptions } from './lock-report.js';
 import { checkInstanceName, getLockServiceToken } from '../service/lock-service-token.js';
 import { LockService } from '../service/lock.service.js';
 import type { RedisLockModuleOptions } from '../service/module-options.js';
@@ -27,7 +27,7 @@ export function withLockProviders(
       // Injecting HTTP_ANSWERS validates it first: if it's invalid, the app must fail before anything connects.
       inject: [optionsToken, ModulesContainer, LockInstances, ...(name === undefined ? [HTTP_ANSWERS] : [])],
       useFactory: async (options: RedisLockModuleOptions, modules: ModulesContainer, instances: LockInstances) =>
-        instances.start(() => new LockService(options, name, decoratedLocks(modules, name))),
+        instances.start(() => new LockService(options, name, decoratedLockOptions(modules, name))),
     },
     {
       // A provider of its own, so that it also sees a service that a test has put in place of ours.

@@ -2,13 +2,13 @@ import { Logger } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { checkDirectCallers } from '../locked/direct-callers-check.js';
 import { lockDefaultsOf } from '../locked/lock-defaults.decorator.js';
-import { methodName, placeOf } from '../locked/decorated-method.js';
-import { methodLocksOf, templatesOf, textOf } from '../locked/method-locks.js';
+import { methodName, formatLocation } from '../locked/decorated-method.js';
+import { methodLocksOf, templatesOf, formatMethodLock } from '../locked/method-locks.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
 import { classesIn } from '../service/classes-in.js';
 import type { LockService } from '../service/lock.service.js';
-import { callerWithoutInterceptors } from '../locked/without-interceptors.js';
-import { sharedResultWarnings } from '../idempotent/shared-results.js';
+import { findDirectCaller } from '../locked/without-interceptors.js';
+import { duplicateKeyWarnings } from '../idempotent/shared-results.js';
 import { isMock } from '../service/mocked-service.js';
 import { warnOfForeignPlaceholders } from './placeholder-warnings.js';
 
@@ -19,7 +19,7 @@ const INTERCEPTORS = ['@LockedHandler', '@IdempotentHandler'];
  * Logs at startup, at debug level, which methods are locked, with their keys and options, and tells the telemetry. Logs a warning for methods
  * that Nest calls without the interceptor that would lock them.
  */
-export class LockReport {
+export class StartupReport {
   private readonly logger = new Logger('RedisLock');
 
   constructor(
@@ -35,27 +35,27 @@ export class LockReport {
     const { warnings } = this.locks;
     checkDirectCallers(this.modules, warnings);
     warnOfForeignPlaceholders(warnings, classesIn(this.modules), this.instance);
-    for (const warning of sharedResultWarnings(classesIn(this.modules), this.instance))
+    for (const warning of duplicateKeyWarnings(classesIn(this.modules), this.instance))
       warnings.warn('DUPLICATE_IDEMPOTENT_KEY', warning);
     for (const type of classesIn(this.modules)) {
       for (const [name, locks] of methodLocksOf(type)) {
         const own = locks.filter(({ instance }) => instance === this.instance);
         for (const lock of own) {
-          for (const doubt of lock.doubts ?? []) warnings.warn('PARAMETER_RENAMED', doubt, { once: doubt });
+          for (const message of lock.keyWarnings ?? []) warnings.warn('PARAMETER_RENAMED', message, { once: message });
           const isTask = lock.task !== undefined;
           const options: LockOptions = lock.options;
           const mode = options.mode ?? (options.permits === undefined ? 'lock' : 'semaphore');
           for (const template of templatesOf(lock, lockDefaultsOf(type)))
             this.locks.engine.monitor.expect({ template, mode, isTask });
         }
-        const texts = own.map((lock) => textOf(lock, lockDefaultsOf(type)));
+        const texts = own.map((lock) => formatMethodLock(lock, lockDefaultsOf(type)));
         if (texts.length > 0) this.logger.debug(`${methodName(type, name)}: ${texts.join(', ')}`);
-        const caller = callerWithoutInterceptors(type, name);
+        const caller = findDirectCaller(type, name);
         for (const { decorator } of caller === undefined ? [] : own) {
           if (!INTERCEPTORS.includes(decorator)) continue;
           warnings.warn(
             'HANDLER_NOT_INTERCEPTED',
-            `${placeOf(decorator, type, name)} does nothing: ${caller} calls it without interceptors. ` +
+            `${formatLocation(decorator, type, name)} does nothing: ${caller} calls it without interceptors. ` +
               `Use ${decorator.replace('Handler', '')}.`,
           );
         }
@@ -65,7 +65,7 @@ export class LockReport {
 }
 
 /** The options of an instance's decorated locks, including class defaults. */
-export function decoratedLocks(modules: ModulesContainer, instance: string | undefined): LockOptions[] {
+export function decoratedLockOptions(modules: ModulesContainer, instance: string | undefined): LockOptions[] {
   return [...classesIn(modules)].flatMap((type) =>
     [...methodLocksOf(type).values()]
       .flat()

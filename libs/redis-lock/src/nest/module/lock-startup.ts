@@ -4,7 +4,7 @@ import { Leaders } from '../leader/leaders.js';
 import { ScheduledTasks } from '../schedule/scheduled-tasks.js';
 import type { LockService } from '../service/lock.service.js';
 import type { LockInstances } from './lock-instances.js';
-import { LockReport } from './lock-report.js';
+import { StartupReport } from './lock-report.js';
 import { checkNestInternals } from './nest-internals.js';
 
 /** Checks and starts what the decorators of one instance declare. If that fails, so does the application's startup. */
@@ -28,7 +28,7 @@ export class LockStartup implements OnApplicationBootstrap {
     await instances.start(() => {
       instances.warnOfDuplicate(locks);
       checkNestInternals(modules, locks);
-      new LockReport(modules, name, locks).start();
+      new StartupReport(modules, name, locks).start();
       tasks.start();
       new Leaders(modules, locks, name).start();
     });

@@ -12,11 +12,11 @@ import { RouteParamtypes } from '@nestjs/common/enums/route-paramtypes.enum.js';
 
 /** What the placeholders of each decorator can name. */
 const RESOLVERS: Readonly<Record<string, (method: DecoratedMethod, type: Type) => ResolvePath>> = {
-  '@Locked': inArguments,
-  '@Idempotent': inArguments,
-  '@LockedHandler': inRequest,
-  '@IdempotentHandler': inRequest,
-  '@FencedHandler': inRequest,
+  '@Locked': argumentResolver,
+  '@Idempotent': argumentResolver,
+  '@LockedHandler': requestResolver,
+  '@IdempotentHandler': requestResolver,
+  '@FencedHandler': requestResolver,
 };
 
 /** The part of a request that each of Nest's parameter decorators reads. */
@@ -38,17 +38,17 @@ export function warnOfForeignPlaceholders(warnings: Warnings, classes: Iterable<
     )) {
       const resolverOf = RESOLVERS[method.decorator];
       if (!resolverOf || instance !== name) continue;
-      const ours = inOurSyntax(template, (path) => resolverOf(method, type)(path));
-      if (ours === template) continue;
+      const corrected = inOurSyntax(template, (path) => resolverOf(method, type)(path));
+      if (corrected === template) continue;
       const message =
         `${method.where}: "${template}" has a placeholder in another syntax, which is plain text here, so calls ` +
-        `with different values share one key. Write ${inspect(ours)}. If it's meant literally, give it another name.`;
+        `with different values share one key. Write ${inspect(corrected)}. If it's meant literally, give it another name.`;
       warnings.warn('PLACEHOLDER_SYNTAX', message, { once: message });
     }
   }
 }
 
-function inArguments({ original }: DecoratedMethod): ResolvePath {
+function argumentResolver({ original }: DecoratedMethod): ResolvePath {
   const parameters = parametersOf(original) ?? [];
   return ([first = '', ...rest]) => {
     const index = parameters.findIndex(({ name }, at) => first === name || first === String(at));
@@ -60,7 +60,7 @@ function inArguments({ original }: DecoratedMethod): ResolvePath {
 }
 
 /** Besides the parts of the request, a template may try the handler's parameters, and those of its route. */
-function inRequest({ original, target, name }: DecoratedMethod, type: Type): ResolvePath {
+function requestResolver({ original, target, name }: DecoratedMethod, type: Type): ResolvePath {
   const known = new Map<string | undefined, string>();
   const routes: unknown[] = [type, Reflect.get(target, name) as object].map((each): unknown =>
     Reflect.getMetadata(PATH_METADATA, each),

@@ -44,12 +44,12 @@ export class RedisLockFirstModule extends OutermostModule implements OnModuleDes
   }
 
   async onModuleDestroy(): Promise<void> {
-    await this.instances.each(async (locks) => locks.beginShutdown());
+    await this.instances.forAll(async (locks) => locks.beginShutdown());
   }
 
   /** Gateways and microservices don't wait for their handlers when they close. */
   async onApplicationShutdown(): Promise<void> {
-    await this.instances.each(async ({ engine }) => engine.shutdown.waitForCallers(now()));
+    await this.instances.forAll(async ({ engine }) => engine.shutdown.waitForCallers(now()));
   }
 }
 
@@ -67,15 +67,15 @@ export class RedisLockLastModule extends OutermostModule implements BeforeApplic
 
   /** Waits for what the first wait left out, while the servers can still send its results. */
   async beforeApplicationShutdown(): Promise<void> {
-    await this.instances.each(async ({ engine, shutdownBegan = now() }) =>
+    await this.instances.forAll(async ({ engine, shutdownBegan = now() }) =>
       engine.shutdown.waitForCallers(shutdownBegan),
     );
   }
 
   async onApplicationShutdown(): Promise<void> {
     // Work under a lock of one instance may still need another instance.
-    await this.instances.each(async ({ engine }) => engine.shutdown.waitForCallers(now()));
-    await this.instances.each(async (locks) => locks.close());
+    await this.instances.forAll(async ({ engine }) => engine.shutdown.waitForCallers(now()));
+    await this.instances.forAll(async (locks) => locks.close());
   }
 }
 

@@ -39,18 +39,18 @@ export class CronJobs {
   }
 
   /** The job that is registered under a name. */
-  named(name: string | undefined): CronJobLike | undefined {
+  findByName(name: string | undefined): CronJobLike | undefined {
     return name === undefined ? undefined : this.findRegistry()?.getCronJobs().get(name);
   }
 
   /** The job of a `@Cron` method; undefined until it's created, and once it's deleted. */
-  of(cron: CronMetadata): CronJobLike | undefined {
-    if (cron.name) return this.named(cron.name);
+  findByMetadata(cron: CronMetadata): CronJobLike | undefined {
+    if (cron.name) return this.findByName(cron.name);
     if (!this.names && this.anyJob()) {
       const jobs = Object.entries(this.orchestrator()?.cronJobs ?? {});
       this.names = new Map(jobs.reverse().map(([name, { options }]) => [options, name]));
     }
-    return this.named(this.names?.get(cron));
+    return this.findByName(this.names?.get(cron));
   }
 
   /**
@@ -100,9 +100,9 @@ export class CronJobs {
   private provider(methods: readonly [string, ...string[]]): unknown {
     for (const { providers } of this.modules.values()) {
       for (const { token, instance } of providers.values()) {
-        const isIt = typeof token === 'function' && methods.every((method) => method in Object(token.prototype));
+        const isMatch = typeof token === 'function' && methods.every((method) => method in Object(token.prototype));
         // A test's mock may have only the first of them.
-        if (isIt && methods[0] in Object(instance)) return instance;
+        if (isMatch && methods[0] in Object(instance)) return instance;
       }
     }
     return undefined;

@@ -1,6 +1,6 @@
 import { TaskDefinition } from '../../client/tasks/task-definition.js';
 import { findTask } from '../../client/tasks/current-task.js';
-import { promiseOf } from '../locked/locked-kinds.js';
+import { invokeAsync } from '../locked/locked-kinds.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/locked-method.js';
 import { overrides } from '../locked/method-locks.js';
@@ -42,7 +42,7 @@ export interface CronLockedOptions extends TaskOptions, Pick<LockedOptions, 'ins
 export function CronLocked(name: string, options: CronLockedOptions = {}): LockedDecorator<[], { onBusy: 'skip' }> {
   return (target, property, descriptor) => {
     const method = decoratedMethod('@CronLocked', target, property, descriptor);
-    const { called, where } = method;
+    const { qualifiedName, where } = method;
     const { instance, ...checked } = checkOptions(options, where, ['instance', ...RECOVERY_OPTIONS], 'task');
     const task = new TaskDefinition(name, checked, where);
     lockMethod(method, {
@@ -52,7 +52,7 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
       hasClassDefaults: false,
       task,
       call: async (locks, call, _args, self, prototype) => {
-        const work = async (): Promise<unknown> => promiseOf(call, called);
+        const work = async (): Promise<unknown> => invokeAsync(call, qualifiedName);
         // `super.method()` in an override is part of the run that the override has started.
         if (findTask()?.name === name && overrides(self, property, prototype)) return work();
         if (isMock(locks)) return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), work);

@@ -26,7 +26,7 @@ export class ScheduledTasks {
   ) {
     this.jobs = new CronJobs(modules);
     cronJobsOf.set(locks, this.jobs);
-    if (!isMock(locks)) locks.tasks.findJob = (name): CronJobLike | undefined => this.jobs.named(name);
+    if (!isMock(locks)) locks.tasks.findJob = (name): CronJobLike | undefined => this.jobs.findByName(name);
   }
 
   /** @throws LockArgumentError, LockWarningError */
@@ -61,11 +61,11 @@ export class ScheduledTasks {
     const { warnings } = locks;
     for (const method of methods) this.checkSchedule(method);
     jobs.checkMembers(warnings);
-    const waiting = methods.filter(({ schedule }) => schedule.decorator).map(({ called }) => called);
-    if (jobs.hasScheduler || waiting.length === 0) return;
+    const scheduled = methods.filter(({ schedule }) => schedule.decorator).map(({ called }) => called);
+    if (jobs.hasScheduler || scheduled.length === 0) return;
     warnings.warn(
       'TASK_NOT_SCHEDULED',
-      `${waiting.join(', ')} will never run here, because no module imports ScheduleModule.forRoot() from ` +
+      `${scheduled.join(', ')} will never run here, because no module imports ScheduleModule.forRoot() from ` +
         '@nestjs/schedule. To keep tasks off a node on purpose, import it with { cronJobs: false, intervals: false, timeouts: false }.',
     );
   }
@@ -97,7 +97,9 @@ export class ScheduledTasks {
 
   private singletonsOf(type: Type): object[] {
     return [...providersIn(this.modules)]
-      .filter(([its, wrapper]) => its === type && wrapper.isDependencyTreeStatic() && !wrapper.isTransient)
+      .filter(
+        ([providerType, wrapper]) => providerType === type && wrapper.isDependencyTreeStatic() && !wrapper.isTransient,
+      )
       .map(([, { instance }]) => instance as object);
   }
 }

@@ -12,7 +12,7 @@ import { cronJobsOf } from './cron-jobs.js';
 import { scheduleOf, type MethodSchedule } from './schedule.js';
 
 /** The runs that the library has started, each with the method's own result once the call has reached it. */
-const started = new WeakMap<CurrentTask, Promise<unknown> | undefined>();
+const startedRuns = new WeakMap<CurrentTask, Promise<unknown> | undefined>();
 
 /** A `@CronLocked` method of one class, with one lock service. */
 export class TaskMethod {
@@ -72,13 +72,15 @@ export class TaskMethod {
   job(): CronJobLike | undefined {
     const { cron, intervalMs } = this.schedule;
     const jobs = cronJobsOf.get(this.locks);
-    return intervalMs === undefined ? ((cron && jobs?.of(cron)) ?? jobs?.named(this.task.name)) : undefined;
+    return intervalMs === undefined
+      ? ((cron && jobs?.findByMetadata(cron)) ?? jobs?.findByName(this.task.name))
+      : undefined;
   }
 
   /** Handles a call of the method. One that the library has made already has the lock. */
   async call(work: () => Promise<unknown>): Promise<unknown> {
     const run = findTask();
-    if (run?.name !== this.task.name || !started.has(run) || started.get(run)) {
+    if (run?.name !== this.task.name || !startedRuns.has(run) || startedRuns.get(run)) {
       // A job can fire while it's being created. It's registered right after that.
       await Promise.resolve();
       const { cron } = this.schedule;
@@ -90,7 +92,7 @@ export class TaskMethod {
     const result = Promise.resolve()
       .then(work)
       .finally(() => scope && markReturn(scope));
-    started.set(run, result);
+    startedRuns.set(run, result);
     return result;
   }
 
@@ -111,9 +113,9 @@ export class TaskMethod {
       );
     }
     const run = currentTask();
-    started.set(run, undefined);
+    startedRuns.set(run, undefined);
     const result: unknown = await (Reflect.get(owner, name) as () => unknown).call(owner);
-    if (!started.get(run)) {
+    if (!startedRuns.get(run)) {
       throw new LockArgumentError(
         `${called} did not run, because a decorator above @CronLocked did not pass the call on. Move that decorator ` +
           'below @CronLocked. To keep the task off some nodes, use the "disabled" option of @Cron.',
@@ -121,7 +123,7 @@ export class TaskMethod {
       );
     }
     // One of those decorators may have swallowed the error.
-    await started.get(run);
+    await startedRuns.get(run);
     return result;
   }
 }

@@ -13,7 +13,7 @@ export type LockServiceToken = typeof LockService | string;
 export function getLockServiceToken(name?: string): LockServiceToken {
   return name === undefined
     ? LockService
-    : `LockService of ${forRootOf(checkInstanceName(name, 'getLockServiceToken'))}`;
+    : `LockService of ${formatForRoot(checkInstanceName(name, 'getLockServiceToken'))}`;
 }
 
 /**
@@ -31,7 +31,7 @@ export function InjectLockService(name?: string): ReturnType<typeof Inject> {
 }
 
 /** How to import the module of an instance, for messages. */
-export function forRootOf(name: string | undefined): string {
+export function formatForRoot(name: string | undefined): string {
   return name === undefined ? 'RedisLockModule.forRoot' : `RedisLockModule.forRoot({ name: '${name}' })`;
 }
 

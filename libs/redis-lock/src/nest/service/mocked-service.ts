@@ -5,7 +5,7 @@ import type { LockService } from './lock.service.js';
 import { Election } from '../../client/election/election.js';
 
 /** The methods that decorators rely on to acquire a lock and to run the work. All but `elect` return promises. */
-const NEEDED: readonly unknown[] = [
+const REQUIRED_METHODS: readonly unknown[] = [
   'acquire',
   'acquireOptional',
   'acquireTask',
@@ -24,21 +24,21 @@ export function isMock(locks: LockService): boolean {
 /**
  * Returns the service for a decorator to use. An automatic mock would skip the locked method without a word, so its
  * empty methods throw a LockArgumentError instead. What a test has stubbed, such as an `acquire` that rejects, works.
- * @param called names the locked method in the message.
+ * @param qualifiedName names the locked method in the message.
  */
-export function refuseEmptyMock(locks: LockService, called: string): LockService {
+export function guardAgainstEmptyMock(locks: LockService, qualifiedName: string): LockService {
   if (!isMock(locks)) return locks;
   return new Proxy(locks, {
     get(mock, name): unknown {
       const member: unknown = Reflect.get(mock, name);
-      if (!NEEDED.includes(name)) return member;
+      if (!REQUIRED_METHODS.includes(name)) return member;
       return (...args: unknown[]): unknown => {
         const result: unknown = typeof member === 'function' ? member.apply(mock, args) : undefined;
         if (isPromise(result) || result instanceof Election) return result;
         throw new LockArgumentError(
-          `${called} did not run, because its LockService is a mock. Import RedisLockModule.forRoot({ store: 'memory' }) ` +
+          `${qualifiedName} did not run, because its LockService is a mock. Import RedisLockModule.forRoot({ store: 'memory' }) ` +
             "in the testing module, or provide a RecordingLockService from 'nestjs-redis-lock/testing' instead of the mock.",
-          called,
+          qualifiedName,
         );
       };
     },

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ForceReply, LockDescription } from '../../store/lock-store.js';
-import { acquired, held, LEASE, type Bench } from './bench.js';
+import { expectAcquired, expectHeld, LEASE, type StoreHarness } from './bench.js';
 import type { Checks } from './checks.js';
 
 const LIMIT = 3;
@@ -10,7 +10,7 @@ export const adminChecks: Checks = {
   'describes a key that is free, held, or closed by minHold': async (bench) => {
     const free = await describe(bench);
     assert.deepEqual([free.key, free.holders, free.queued, free.restMs], [bench.key, [], 0, undefined]);
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     const [holder, ...others] = (await describe(bench)).holders;
     assert.deepEqual([holder?.member, holder?.token, holder?.confirmed, others], ['a#1', token, true, []]);
     assert.ok(isLease(holder?.remainingMs), 'it says what is left of the lease');
@@ -22,7 +22,7 @@ export const adminChecks: Checks = {
 
   'lists each lock that matches once, on pages that are no longer than asked for': async (bench) => {
     const keys = Array.from({ length: 7 }, (_, n) => `${bench.key}:{${n}}`);
-    for (const key of [...keys, `${bench.key}:10`, 'another']) acquired(await bench.acquire('a#1', { key }));
+    for (const key of [...keys, `${bench.key}:10`, 'another']) expectAcquired(await bench.acquire('a#1', { key }));
     const found: string[] = [];
     let cursor: string | undefined;
     do {
@@ -41,7 +41,7 @@ export const adminChecks: Checks = {
   },
 
   'takes a lock away from its holder, who can neither renew nor release it': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     const { released, removed, reopened } = await force(bench);
     assert.deepEqual(
       [released.map((each) => [each.member, each.token]), removed, reopened],
@@ -49,13 +49,13 @@ export const adminChecks: Checks = {
     );
     assert.ok(await bench.isFree());
     assert.deepEqual(await bench.renew('a#1', token), { status: 'gone' });
-    acquired(await bench.acquire('b#1'));
+    expectAcquired(await bench.acquire('b#1'));
     assert.deepEqual(await bench.release('a#1', { token }), { status: 'lost' });
     assert.equal((await bench.holder()).holder, 'b#1');
   },
 
   'takes a lock away from nobody but the member that is named': async (bench) => {
-    acquired(await bench.acquire('a#1'));
+    expectAcquired(await bench.acquire('a#1'));
     assert.deepEqual((await force(bench, 'b#1')).released, []);
     assert.equal((await bench.holder()).holder, 'a#1');
     assert.equal((await force(bench, 'a#1')).released.length, 1);
@@ -63,7 +63,7 @@ export const adminChecks: Checks = {
   },
 
   'opens a key that rests': async (bench) => {
-    acquired(await bench.acquire('a#1'));
+    expectAcquired(await bench.acquire('a#1'));
     await bench.release('a#1', { minHoldMs: LEASE });
     const { released, reopened } = await force(bench);
     assert.deepEqual([released, reopened], [[], true]);
@@ -74,10 +74,10 @@ export const adminChecks: Checks = {
 /** For stores with a queue. Each check gets a client whose inbox is open. */
 export const adminQueueChecks: Checks = {
   'describes who waits, in order': async (bench, client) => {
-    acquired(await bench.acquire('a#1'));
+    expectAcquired(await bench.acquire('a#1'));
     const members = [client.member(), client.member()];
     const arrivals: number[] = [];
-    for (const member of members) arrivals.push((await bench.wait(member)).place.arrival);
+    for (const member of members) arrivals.push((await bench.enqueue(member)).place.arrival);
     const { waiters, queued } = await describe(bench);
     assert.deepEqual([waiters.map(({ member }) => member), queued], [members, 2]);
     assert.deepEqual(
@@ -89,16 +89,16 @@ export const adminQueueChecks: Checks = {
 
   'grants a lock that is taken away to the next in the queue, and tells both': async (bench, client) => {
     const [first, next] = [client.member(), client.member()];
-    acquired(await bench.acquire(first));
-    await bench.wait(next);
+    expectAcquired(await bench.acquire(first));
+    await bench.enqueue(next);
     const { released } = await force(bench);
     assert.deepEqual(
       released.map(({ member, told }) => [member, told]),
       [[first, true]],
     );
-    assert.equal((await client.told()).member, next);
+    assert.equal((await client.waitForGrant()).member, next);
     assert.equal((await bench.holder()).holder, next);
-    assert.deepEqual(await client.forcedAway(), {
+    assert.deepEqual(await client.waitForForcedNotice(), {
       key: bench.key,
       member: first,
       by: 'the contract',
@@ -107,16 +107,16 @@ export const adminQueueChecks: Checks = {
   },
 
   'removes a waiting member that is named, and tells it': async (bench, client) => {
-    acquired(await bench.acquire('a#1'));
+    expectAcquired(await bench.acquire('a#1'));
     const [first, next] = [client.member(), client.member()];
-    for (const member of [first, next]) await bench.wait(member);
+    for (const member of [first, next]) await bench.enqueue(member);
     const { released, removed } = await force(bench, first);
     assert.deepEqual([released, removed], [[], [first]]);
-    const { member, wasQueued } = await client.forcedAway();
+    const { member, wasQueued } = await client.waitForForcedNotice();
     assert.deepEqual([member, wasQueued], [first, true]);
     assert.equal((await bench.holder()).holder, 'a#1');
     await bench.free('a#1');
-    assert.equal((await client.told()).member, next);
+    assert.equal((await client.waitForGrant()).member, next);
   },
 };
 
@@ -126,14 +126,14 @@ export const adminShareChecks: Checks = {
     const share = (permits: number): { share: { permits: number; limit: number } } => ({
       share: { permits, limit: LIMIT },
     });
-    acquired(await bench.acquire('a#1', share(1)));
-    acquired(await bench.acquire('b#1', share(2)));
+    expectAcquired(await bench.acquire('a#1', share(1)));
+    expectAcquired(await bench.acquire('b#1', share(2)));
     const { holders, limit } = await describe(bench);
     const permits = holders.map((holder) => `${holder.member}: ${holder.permits}`).sort();
     assert.deepEqual([permits, limit], [['a#1: 1', 'b#1: 2'], LIMIT]);
     assert.equal((await force(bench, 'b#1')).released[0]?.member, 'b#1');
-    held(await bench.acquire('c#1', share(3)));
-    acquired(await bench.acquire('c#1', share(2)));
+    expectHeld(await bench.acquire('c#1', share(3)));
+    expectAcquired(await bench.acquire('c#1', share(2)));
     assert.equal((await force(bench)).released.length, 2);
     assert.ok(await bench.isFree());
   },
@@ -142,7 +142,7 @@ export const adminShareChecks: Checks = {
 /** For stores whose locks can be joined. */
 export const adminJoinChecks: Checks = {
   'describes all who have joined a lock, and takes it away from one or from all': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     for (const member of ['b#1', 'c#1']) await bench.join(member, token);
     assert.deepEqual(membersOf(await describe(bench)), ['a#1', 'b#1', 'c#1']);
     assert.equal((await force(bench, 'b#1')).released.length, 1);
@@ -153,7 +153,7 @@ export const adminJoinChecks: Checks = {
   },
 
   'says that a lock was handed off, and opens it': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     await bench.handOff('a#1', token, LEASE);
     const { handedOff, holders } = await describe(bench);
     assert.deepEqual([handedOff, holders], [true, []]);
@@ -162,11 +162,11 @@ export const adminJoinChecks: Checks = {
   },
 };
 
-async function describe({ admin, key }: Bench): Promise<LockDescription> {
+async function describe({ admin, key }: StoreHarness): Promise<LockDescription> {
   return admin.describe(key);
 }
 
-async function force({ admin, key }: Bench, member?: string): Promise<ForceReply> {
+async function force({ admin, key }: StoreHarness, member?: string): Promise<ForceReply> {
   return admin.force({ key, member, by: 'the contract' });
 }
 

@@ -15,7 +15,7 @@ import type {
   Share,
 } from '../../store/lock-store.js';
 import { ContractClient } from './client.js';
-import { pause, until } from './until.js';
+import { sleep, until } from './until.js';
 
 export const LEASE = 30_000;
 /** Short enough to wait for, and long enough for a few commands on a busy machine. */
@@ -30,10 +30,10 @@ export interface Attempt {
   readonly share?: Share;
 }
 
-export type Waiting = HeldReply & { readonly place: QueuePlace };
+export type QueuedReply = HeldReply & { readonly place: QueuePlace };
 
 /** A store, and a key that no other check uses. */
-export class Bench {
+export class StoreHarness {
   readonly key = `contract-${randomUUID()}`;
   private readonly clients: ContractClient[] = [];
 
@@ -45,8 +45,8 @@ export class Bench {
   }
 
   /** The same store with another key. */
-  another(): Bench {
-    return new Bench(this.store);
+  withNewKey(): StoreHarness {
+    return new StoreHarness(this.store);
   }
 
   /** A client whose inbox is open. */
@@ -75,14 +75,14 @@ export class Bench {
     for (let attempt = 0; attempt < 1_000; attempt++) {
       const reply = await this.acquire(member);
       if (reply.status === 'acquired') return reply;
-      await pause(Math.max(1, Math.min(50, reply.remainingMs)));
+      await sleep(Math.max(1, Math.min(50, reply.remainingMs)));
     }
     return assert.fail('the key did not become free');
   }
 
   /** Queues a member behind the holder. */
-  async wait(member: string, queue: QueueRequest = {}): Promise<Waiting> {
-    return waiting(await this.acquire(member, { queue }));
+  async enqueue(member: string, queue: QueueRequest = {}): Promise<QueuedReply> {
+    return expectQueued(await this.acquire(member, { queue }));
   }
 
   release(member: string, command: Partial<ReleaseCommand> = {}): Promise<ReleaseReply> {
@@ -111,8 +111,8 @@ export class Bench {
 
   /** Makes the store grant the free key to a member, and returns the token. Nobody else may be queued before it. */
   async grantTo(member: string, ...behind: string[]): Promise<number> {
-    acquired(await this.acquire('former#1'));
-    for (const each of [member, ...behind]) await this.wait(each);
+    expectAcquired(await this.acquire('former#1'));
+    for (const each of [member, ...behind]) await this.enqueue(each);
     await this.free('former#1');
     const state = await this.holder();
     assert.equal(state.holder, member, 'the first in the queue is granted the lock');
@@ -141,24 +141,24 @@ export class Bench {
   }
 }
 
-export function acquired(reply: AcquireReply | undefined): AcquiredReply {
+export function expectAcquired(reply: AcquireReply | undefined): AcquiredReply {
   if (reply?.status === 'acquired') return reply;
   return assert.fail(reply ? `not acquired, but held by ${reply.holder}` : 'no answer');
 }
 
 /** Expects a lock that was acquired in the answer itself, with the full lease and nothing to confirm. */
-export function acquiredInFull(reply: AcquireReply | undefined): AcquiredReply {
-  const own = acquired(reply);
+export function expectFullLease(reply: AcquireReply | undefined): AcquiredReply {
+  const own = expectAcquired(reply);
   assert.ok(!own.granted, 'what is acquired in the answer is not a grant');
   assert.ok(own.remainingMs > LEASE - 5_000 && own.remainingMs <= LEASE, 'it has its full lease');
   return own;
 }
 
-export function held(reply: AcquireReply | undefined): HeldReply {
+export function expectHeld(reply: AcquireReply | undefined): HeldReply {
   return reply?.status === 'held' ? reply : assert.fail('acquired, although another member comes first');
 }
 
-export function waiting(reply: AcquireReply | undefined): Waiting {
-  const { place, ...rest } = held(reply);
+export function expectQueued(reply: AcquireReply | undefined): QueuedReply {
+  const { place, ...rest } = expectHeld(reply);
   return place ? { ...rest, place } : assert.fail('who waits is told its place');
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import type { ForcedNotice, Grant, GrantInbox, LockStore } from '../../store/lock-store.js';
-import { pause, until } from './until.js';
+import { sleep, until } from './until.js';
 
 /** A client of the store. It names its members, and records what its inbox receives. */
 export class ContractClient {
@@ -35,19 +35,19 @@ export class ContractClient {
   }
 
   /** Waits for the nth grant and returns it. */
-  async told(n = 1): Promise<Grant> {
+  async waitForGrant(n = 1): Promise<Grant> {
     await until('the grant is told', () => this.grants.length >= n);
     return this.grants[n - 1] ?? assert.fail(`grant ${n} was not told`);
   }
 
   /** Waits until a member hears that something was taken away from it. */
-  async forcedAway(): Promise<ForcedNotice> {
+  async waitForForcedNotice(): Promise<ForcedNotice> {
     return until('the member is told what was taken away', () => this.forced[0] ?? false);
   }
 
   /** Expects no more than the first n grants. */
-  async toldNoMoreThan(n: number): Promise<void> {
-    await pause(100);
+  async expectGrantCount(n: number): Promise<void> {
+    await sleep(100);
     assert.equal(this.grants.length, n, 'each grant is told once, to the client of the member, and nothing else');
   }
 }

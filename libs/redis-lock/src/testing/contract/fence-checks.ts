@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { SHORT, type Bench } from './bench.js';
+import { SHORT, type StoreHarness } from './bench.js';
 import type { Checks } from './checks.js';
 import { until } from './until.js';
 
@@ -10,7 +10,7 @@ export const fenceChecks: Checks = {
     assert.equal(await raise(bench, 9), 9);
     assert.equal(await raise(bench, 8), 9);
     assert.equal(await raise(bench, 9), 9, 'the same token may come again');
-    assert.equal(await raise(bench.another(), 8), 8);
+    assert.equal(await raise(bench.withNewKey(), 8), 8);
     assert.equal(await raise(bench, Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
     assert.equal(await raise(bench, Number.MAX_SAFE_INTEGER - 1), Number.MAX_SAFE_INTEGER);
     assert.ok(await bench.isFree(), 'it is no lock');
@@ -22,6 +22,6 @@ export const fenceChecks: Checks = {
   },
 };
 
-async function raise({ store, key }: Bench, token: number, keepMs = 60_000): Promise<number> {
+async function raise({ store, key }: StoreHarness, token: number, keepMs = 60_000): Promise<number> {
   return (await store.raiseFence?.({ key, token, keepMs })) ?? assert.fail('this store has no raiseFence');
 }

@@ -1,5 +1,5 @@
 import { adminChecks, adminJoinChecks, adminQueueChecks, adminShareChecks } from './admin-checks.js';
-import { answerChecks, grantedAnswerChecks } from './answer-checks.js';
+import { resultChecks, resultQueueChecks } from './answer-checks.js';
 import type { Checks } from './checks.js';
 import { fenceChecks } from './fence-checks.js';
 import { grantChecks } from './grant-checks.js';
@@ -25,8 +25,8 @@ export interface Group {
 
 export const GROUPS: readonly Group[] = [
   { needs: [], checks: { ...lockChecks, ...leaseChecks } },
-  { needs: ['answers'], checks: answerChecks },
-  { needs: ['answers', 'queue'], checks: grantedAnswerChecks },
+  { needs: ['answers'], checks: resultChecks },
+  { needs: ['answers', 'queue'], checks: resultQueueChecks },
   { needs: ['fences'], checks: fenceChecks },
   { needs: ['health'], checks: healthChecks },
   { needs: ['peers'], checks: peerChecks },

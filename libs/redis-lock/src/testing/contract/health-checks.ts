@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { PingReply } from '../../store/lock-store.js';
-import type { Bench } from './bench.js';
+import type { StoreHarness } from './bench.js';
 import type { Checks } from './checks.js';
 
 /** What the store says about itself while nothing is wrong. */
@@ -24,6 +24,6 @@ export const healthChecks: Checks = {
 
 const LIMIT_MS = 10_000;
 
-async function ping({ store }: Bench): Promise<PingReply> {
+async function ping({ store }: StoreHarness): Promise<PingReply> {
   return (await store.ping?.(LIMIT_MS)) ?? assert.fail('this store has no ping');
 }

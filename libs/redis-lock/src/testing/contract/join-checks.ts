@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { acquired, acquiredInFull, held, LEASE, SHORT, waiting } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, expectQueued } from './bench.js';
 import type { Checks } from './checks.js';
 
 const GONE = { status: 'gone' } as const;
@@ -7,21 +7,21 @@ const GONE = { status: 'gone' } as const;
 /** Locks that several members hold under one token. */
 export const joinChecks: Checks = {
   'lets a member join a lock, which is free when its last owner has left': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     assert.deepEqual(await bench.join('b#1', token), { status: 'renewed', remainingMs: LEASE });
     assert.equal((await bench.holder()).token, token);
     assert.deepEqual(await bench.release('a#1', { token }), { status: 'released' });
-    const state = held(await bench.acquire('c#1'));
+    const state = expectHeld(await bench.acquire('c#1'));
     assert.deepEqual([state.holder, state.token], ['b#1', token]);
     assert.deepEqual(await bench.release('a#1', { token }), { status: 'lost' });
     assert.deepEqual(await bench.release('c#1'), { status: 'lost' }, 'a stranger takes nothing away');
     assert.deepEqual(await bench.release('b#1', { token }), { status: 'released' });
     assert.ok(await bench.isFree());
-    assert.ok(acquiredInFull(await bench.acquire('c#1')).token > token);
+    assert.ok(expectFullLease(await bench.acquire('c#1')).token > token);
   },
 
   'frees a lock that was joined when a member that leaves without a token was the last one': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     await bench.join('b#1', token);
     await bench.free('b#1');
     assert.equal((await bench.holder()).holder, 'a#1');
@@ -31,7 +31,7 @@ export const joinChecks: Checks = {
   },
 
   'gives each owner a lease of its own': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1', { leaseMs: SHORT }));
+    const { token } = expectAcquired(await bench.acquire('a#1', { leaseMs: SHORT }));
     await bench.join('b#1', token, LEASE);
     await bench.join('c#1', token, SHORT);
     const reply = await bench.renew('b#1', token, SHORT);
@@ -47,23 +47,23 @@ export const joinChecks: Checks = {
   },
 
   'keeps a lock closed until the longest lease has ended, renewals counted': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1', { leaseMs: SHORT }));
+    const { token } = expectAcquired(await bench.acquire('a#1', { leaseMs: SHORT }));
     await bench.join('b#1', token, SHORT);
     assert.deepEqual(await bench.renew('a#1', token, 3 * SHORT), { status: 'renewed', remainingMs: 3 * SHORT });
     await bench.untilRemaining(SHORT);
     assert.deepEqual(await bench.renew('b#1', token), GONE);
-    held(await bench.acquire('c#1'));
+    expectHeld(await bench.acquire('c#1'));
     await bench.untilFree();
     assert.deepEqual(await bench.renew('a#1', token), GONE);
   },
 
   'lets nobody join a lock that is free, or held under another token': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     assert.deepEqual(await bench.join('b#1', token + 1), GONE);
     await bench.free('a#1');
     assert.deepEqual(await bench.join('b#1', token), GONE);
     assert.ok(await bench.isFree());
-    const other = acquired(await bench.acquire('c#1'));
+    const other = expectAcquired(await bench.acquire('c#1'));
     assert.deepEqual(await bench.join('b#1', token), GONE);
     assert.equal((await bench.holder()).holder, 'c#1');
     assert.deepEqual(await bench.release('c#1', { minHoldMs: LEASE }), { status: 'kept' });
@@ -71,7 +71,7 @@ export const joinChecks: Checks = {
   },
 
   'extends the lease of a member that joins again': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1', { leaseMs: SHORT }));
+    const { token } = expectAcquired(await bench.acquire('a#1', { leaseMs: SHORT }));
     await bench.join('b#1', token, 2 * SHORT);
     assert.deepEqual(await bench.join('b#1', token, LEASE), { status: 'renewed', remainingMs: LEASE });
     assert.deepEqual(await bench.release('b#1', { token }), { status: 'released' });
@@ -80,27 +80,27 @@ export const joinChecks: Checks = {
   },
 
   'keeps a lock that was handed off closed for whoever joins it': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     assert.equal(await bench.handOff('b#1', token, LEASE), false);
     assert.equal(await bench.handOff('a#1', token, LEASE), true);
     assert.equal(await bench.handOff('a#1', token, LEASE), true, 'also when it is told again');
     assert.deepEqual(await bench.renew('a#1', token), GONE);
-    held(await bench.acquire('c#1'));
+    expectHeld(await bench.acquire('c#1'));
     assert.equal((await bench.join('b#1', token, SHORT)).status, 'renewed');
     assert.deepEqual(await bench.release('b#1', { token }), { status: 'released' });
     assert.ok(await bench.isFree());
   },
 
   'frees a lock that was handed off and that nobody joins': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     assert.equal(await bench.handOff('a#1', token, SHORT), true);
-    held(await bench.acquire('c#1'));
+    expectHeld(await bench.acquire('c#1'));
     await bench.untilFree();
     assert.deepEqual(await bench.join('b#1', token), GONE);
   },
 
   'hands nothing off that was joined already': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     await bench.join('b#1', token);
     assert.equal(await bench.handOff('a#1', token, LEASE), false);
     assert.deepEqual(await bench.release('a#1', { token }), { status: 'released' });
@@ -123,39 +123,39 @@ export const joinQueueChecks: Checks = {
   },
 
   'grants a lock that was joined when its last owner leaves, and not before': async (bench, client) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     await bench.join('b#1', token);
     const member = client.member();
-    await bench.wait(member);
+    await bench.enqueue(member);
     const successor = { member: client.member(), leaseMs: LEASE };
     const { status, successor: answer } = await bench.release('a#1', { token, successor });
     assert.equal(status, 'released');
-    assert.deepEqual([waiting(answer).holder, waiting(answer).queued], ['b#1', 2]);
-    await client.toldNoMoreThan(0);
+    assert.deepEqual([expectQueued(answer).holder, expectQueued(answer).queued], ['b#1', 2]);
+    await client.expectGrantCount(0);
     await bench.free('b#1');
-    assert.equal((await client.told()).member, member);
+    assert.equal((await client.waitForGrant()).member, member);
     await bench.free(member);
-    assert.equal((await client.told(2)).member, successor.member);
+    assert.equal((await client.waitForGrant(2)).member, successor.member);
   },
 
   'gives a lock to the successor of the last owner': async (bench, client) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     await bench.join('b#1', token);
     await bench.release('a#1', { token });
     const successor = { member: client.member(), leaseMs: LEASE };
     const { successor: answer } = await bench.release('b#1', { token, successor });
-    assert.ok(acquiredInFull(answer).token > token);
+    assert.ok(expectFullLease(answer).token > token);
   },
 };
 
 /** A lock that passes through several processes. */
 export const repeatedHandOffChecks: Checks = {
   'hands a lock on from the last member in it to the next': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     await bench.join('b#1', token);
     assert.deepEqual(await bench.release('a#1', { token }), { status: 'released' });
     assert.equal(await bench.handOff('b#1', token, LEASE), true);
-    held(await bench.acquire('c#1'));
+    expectHeld(await bench.acquire('c#1'));
     assert.equal((await bench.join('d#1', token)).status, 'renewed');
     assert.deepEqual(await bench.release('d#1', { token }), { status: 'released' });
     assert.ok(await bench.isFree());

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { acquired, acquiredInFull, LEASE, SHORT } from './bench.js';
+import { expectAcquired, expectFullLease, LEASE, SHORT } from './bench.js';
 import type { Checks } from './checks.js';
 
 /**
@@ -9,40 +9,40 @@ export const listeningChecks: Checks = {
   'passes over members whose client does not listen': async (bench, client) => {
     const [never, closed] = [bench.closedClient(), await bench.client()];
     await closed.inbox.close();
-    acquired(await bench.acquire('a#1'));
-    await bench.wait(never.member());
-    await bench.wait(closed.member());
+    expectAcquired(await bench.acquire('a#1'));
+    await bench.enqueue(never.member());
+    await bench.enqueue(closed.member());
     const [member, second] = [client.member(), client.member()];
-    await bench.wait(member);
-    await bench.wait(second);
+    await bench.enqueue(member);
+    await bench.enqueue(second);
     await bench.free('a#1');
     const state = await bench.holder();
     assert.equal(state.holder, member);
     assert.equal(state.queued, 1);
-    assert.equal((await client.told()).token, state.token);
+    assert.equal((await client.waitForGrant()).token, state.token);
   },
 
   'frees the key when nobody in the queue listens': async (bench) => {
-    acquired(await bench.acquire('a#1'));
-    await bench.wait(bench.closedClient().member());
+    expectAcquired(await bench.acquire('a#1'));
+    await bench.enqueue(bench.closedClient().member());
     await bench.free('a#1');
     assert.ok(await bench.isFree());
-    acquired(await bench.acquire('b#1'));
+    expectAcquired(await bench.acquire('b#1'));
     assert.equal((await bench.holder()).queued, 0);
   },
 
   'gives a free key to who asks once when nobody in the queue listens': async (bench) => {
-    acquired(await bench.acquire('a#1', { leaseMs: SHORT }));
-    await bench.wait(bench.closedClient().member());
+    expectAcquired(await bench.acquire('a#1', { leaseMs: SHORT }));
+    await bench.enqueue(bench.closedClient().member());
     await bench.untilFree();
-    acquiredInFull(await bench.acquire('b#1'));
+    expectFullLease(await bench.acquire('b#1'));
     assert.equal((await bench.holder()).queued, 0);
   },
 
   'gives a successor the key when nobody before it listens': async (bench, client) => {
-    acquired(await bench.acquire('a#1'));
-    await bench.wait(bench.closedClient().member());
-    acquiredInFull((await bench.release('a#1', { successor: { member: client.member(), leaseMs: LEASE } })).successor);
+    expectAcquired(await bench.acquire('a#1'));
+    await bench.enqueue(bench.closedClient().member());
+    expectFullLease((await bench.release('a#1', { successor: { member: client.member(), leaseMs: LEASE } })).successor);
     assert.equal((await bench.holder()).queued, 0);
   },
 };

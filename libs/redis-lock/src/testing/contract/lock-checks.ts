@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { RESERVED_TOKENS } from '../../store/lock-store.js';
-import { acquired, held, LEASE } from './bench.js';
+import { expectAcquired, expectHeld, LEASE } from './bench.js';
 import type { Checks } from './checks.js';
 
 /** Who owns a key, and under which token. */
 export const lockChecks: Checks = {
   'gives a free key to the first member and says to the second who holds it': async (bench) => {
-    const first = acquired(await bench.acquire('a#1'));
-    const second = held(await bench.acquire('b#1'));
+    const first = expectAcquired(await bench.acquire('a#1'));
+    const second = expectHeld(await bench.acquire('b#1'));
     assert.deepEqual({ ...(await bench.store.inspect(bench.key)), remainingMs: 0 }, { ...second, remainingMs: 0 });
     assert.equal(second.holder, 'a#1');
     assert.equal(second.token, first.token);
@@ -18,9 +18,9 @@ export const lockChecks: Checks = {
   },
 
   'gives the owner that asks again the same token': async (bench) => {
-    const first = acquired(await bench.acquire('a#1'));
+    const first = expectAcquired(await bench.acquire('a#1'));
     await bench.untilRemaining(LEASE - 50);
-    const again = acquired(await bench.acquire('a#1'));
+    const again = expectAcquired(await bench.acquire('a#1'));
     assert.equal(again.token, first.token);
     assert.ok(!first.granted && !again.granted, 'nobody granted it');
     assert.ok(again.remainingMs < LEASE, 'what is left of the lease, which a repetition does not extend');
@@ -38,7 +38,7 @@ export const lockChecks: Checks = {
   'mints tokens that grow, are safe integers and tell the time of the acquisition': async (bench) => {
     let highest = 0;
     for (const member of ['a#1', 'b#1', 'c#1', 'd#1']) {
-      const { token } = acquired(await bench.acquire(member));
+      const { token } = expectAcquired(await bench.acquire(member));
       assert.ok(Number.isSafeInteger(token) && token > highest, `${token} after ${highest}`);
       highest = token;
       await bench.release(member);
@@ -49,7 +49,7 @@ export const lockChecks: Checks = {
   'never mints the numbers that are reserved for an earlier token': async (bench) => {
     let highest = 0;
     for (let n = 0; n < 50; n++) {
-      const { token } = acquired(await bench.acquire(`m#${n}`));
+      const { token } = expectAcquired(await bench.acquire(`m#${n}`));
       assert.ok(token > highest + RESERVED_TOKENS, `${token} after ${highest}`);
       highest = token;
       await bench.release(`m#${n}`);
@@ -57,27 +57,27 @@ export const lockChecks: Checks = {
   },
 
   'does not let a member release what another holds': async (bench) => {
-    acquired(await bench.acquire('a#1'));
+    expectAcquired(await bench.acquire('a#1'));
     assert.deepEqual(await bench.release('b#1'), { status: 'lost' });
-    assert.equal(held(await bench.acquire('b#1')).holder, 'a#1');
+    assert.equal(expectHeld(await bench.acquire('b#1')).holder, 'a#1');
   },
 
   'does not let an old token release or renew the lock': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     assert.deepEqual(await bench.release('a#1', { token: token - 1 }), { status: 'lost' });
     assert.deepEqual(await bench.renew('a#1', token - 1), { status: 'gone' });
-    assert.equal(held(await bench.acquire('b#1')).token, token);
+    assert.equal(expectHeld(await bench.acquire('b#1')).token, token);
   },
 
   'releases with the token, and a second release finds nothing': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     assert.deepEqual(await bench.release('a#1', { token }), { status: 'released' });
     assert.deepEqual(await bench.release('a#1', { token }), { status: 'lost' });
   },
 
   'keeps keys apart': async (bench) => {
     const keys = UNUSUAL_KEYS.map((key) => `${bench.key}${key}`);
-    for (const [index, key] of keys.entries()) acquired(await bench.acquire(`m#${index}`, { key }));
+    for (const [index, key] of keys.entries()) expectAcquired(await bench.acquire(`m#${index}`, { key }));
     for (const [index, key] of keys.entries())
       assert.deepEqual(await bench.release(`m#${index}`, { key }), { status: 'released' }, key);
   },

@@ -1,5 +1,5 @@
 import type { LockStore } from '../../store/lock-store.js';
-import { acquired, Bench } from './bench.js';
+import { expectAcquired, StoreHarness } from './bench.js';
 
 /**
  * What a LockStore may leave out:
@@ -17,7 +17,7 @@ export type StorePart =
   'admin' | 'answers' | 'fences' | 'health' | 'joins' | 'listening' | 'peers' | 'queue' | 'shares';
 
 /** Why checks don't apply. */
-export const WITHOUT: Readonly<Record<StorePart, string>> = {
+export const SKIP_REASONS: Readonly<Record<StorePart, string>> = {
   admin: 'this store does not show who holds what',
   answers: 'this store keeps no answers',
   fences: 'this store remembers no fencing tokens',
@@ -30,9 +30,9 @@ export const WITHOUT: Readonly<Record<StorePart, string>> = {
 };
 
 /** Finds out which of these parts the store doesn't support. Without a queue, `listening` isn't listed. */
-export async function missingParts(
+export async function findMissingCapabilities(
   store: LockStore,
-  among: readonly StorePart[] = Object.keys(WITHOUT) as StorePart[],
+  among: readonly StorePart[] = Object.keys(SKIP_REASONS) as StorePart[],
 ): Promise<StorePart[]> {
   const missing: StorePart[] = [];
   if (!store.admin) missing.push('admin');
@@ -47,13 +47,13 @@ export async function missingParts(
 }
 
 async function probeQueue(store: LockStore, withListening: boolean): Promise<StorePart[]> {
-  const bench = new Bench(store);
+  const bench = new StoreHarness(store);
   try {
     const client = bench.closedClient();
     if (!(await client.open())) return ['queue'];
     if (!withListening) return [];
-    acquired(await bench.acquire('a#1'));
-    const { place } = await bench.wait(client.member());
+    expectAcquired(await bench.acquire('a#1'));
+    const { place } = await bench.enqueue(client.member());
     return place.listening === undefined ? ['listening'] : [];
   } finally {
     await bench.close();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { LockPeers, PeerSubscription } from '../../store/lock-store.js';
-import type { Bench } from './bench.js';
+import type { StoreHarness } from './bench.js';
 import type { Checks } from './checks.js';
 import { until } from './until.js';
 
@@ -15,9 +15,9 @@ export const peerChecks: Checks = {
     await peers.say(`${bench.key}-b`, 'to b');
     await peers.say(`${bench.key}-a`, 'to a');
     await peers.say(`${bench.key}-c`, 'to c');
-    await one.untilHeard('to a');
-    await other.untilHeard('to b');
-    await elsewhere.untilHeard('to c');
+    await one.waitFor('to a');
+    await other.waitFor('to b');
+    await elsewhere.waitFor('to c');
     assert.deepEqual([...one.heard].sort(), ['to a', 'to b']);
     assert.deepEqual([...other.heard, ...elsewhere.heard], ['to b', 'to c']);
     await Promise.all([one, other, elsewhere].map(async (listener) => listener.close()));
@@ -29,13 +29,13 @@ export const peerChecks: Checks = {
     await there.listen(bench, 'a');
     await gone.close();
     await peersOf(bench).say(`${bench.key}-a`, 'hello');
-    await there.untilHeard('hello');
+    await there.waitFor('hello');
     assert.deepEqual([...gone.heard], []);
     await there.close();
   },
 };
 
-function peersOf({ store }: Bench): LockPeers {
+function peersOf({ store }: StoreHarness): LockPeers {
   return store.peers ?? assert.fail('this store has no peers');
 }
 
@@ -45,7 +45,7 @@ class Listener {
   private isOpen = false;
   private subscription: PeerSubscription | undefined;
 
-  async listen(bench: Bench, ...names: readonly [string, ...string[]]): Promise<void> {
+  async listen(bench: StoreHarness, ...names: readonly [string, ...string[]]): Promise<void> {
     const [first, ...others] = names.map((name) => `${bench.key}-${name}`) as [string, ...string[]];
     this.subscription = peersOf(bench).listen([first, ...others], {
       heard: (message) => void this.heard.add(message),
@@ -54,7 +54,7 @@ class Listener {
     await until('the subscription is open', () => this.isOpen);
   }
 
-  async untilHeard(message: string): Promise<void> {
+  async waitFor(message: string): Promise<void> {
     await until(`"${message}" arrives`, () => this.heard.has(message));
   }
 

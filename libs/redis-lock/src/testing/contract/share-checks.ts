@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { RESERVED_SHARE_TOKENS } from '../../store/lock-store.js';
-import { acquired, acquiredInFull, held, LEASE, SHORT, SHORT_US } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, SHORT_US } from './bench.js';
 import type { Checks } from './checks.js';
 import { holdersOf, namesOf, ONE, TWO } from './sharing.js';
 import { until } from './until.js';
@@ -9,10 +9,10 @@ import { until } from './until.js';
 /** Semaphores and read/write locks, which several members hold together. */
 export const shareChecks: Checks = {
   'lets members in together until all permits are taken': async (bench) => {
-    const first = acquiredInFull(await bench.acquire('a#1', { share: ONE }));
-    const second = acquiredInFull(await bench.acquire('b#1', { share: TWO }));
+    const first = expectFullLease(await bench.acquire('a#1', { share: ONE }));
+    const second = expectFullLease(await bench.acquire('b#1', { share: TWO }));
     assert.ok(second.token > first.token + RESERVED_SHARE_TOKENS && Number.isSafeInteger(first.token));
-    const refused = held(await bench.acquire('c#1', { share: ONE }));
+    const refused = expectHeld(await bench.acquire('c#1', { share: ONE }));
     assert.ok(['a#1', 'b#1'].includes(refused.holder));
     assert.ok(refused.token >= second.token, 'it tells the highest number that was given out');
     assert.equal(refused.place, undefined);
@@ -27,7 +27,7 @@ export const shareChecks: Checks = {
     }
     assert.equal((await bench.store.inspect(bench.key)).status, 'held');
     assert.deepEqual(await bench.release('a#1', { token: first.token, share: ONE }), { status: 'released' });
-    acquiredInFull(await bench.acquire('c#1', { share: ONE }));
+    expectFullLease(await bench.acquire('c#1', { share: ONE }));
     for (const [member, of] of Object.entries({ 'b#1': TWO, 'c#1': ONE })) {
       assert.deepEqual(await bench.release(member, { share: of }), { status: 'released' });
     }
@@ -35,26 +35,26 @@ export const shareChecks: Checks = {
   },
 
   'gives a holder that asks again the same token, and no more permits': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1', { share: TWO }));
-    assert.equal(acquired(await bench.acquire('a#1', { share: TWO })).token, token);
+    const { token } = expectAcquired(await bench.acquire('a#1', { share: TWO }));
+    assert.equal(expectAcquired(await bench.acquire('a#1', { share: TWO })).token, token);
     assert.equal((await holdersOf(bench)).permits, 2);
-    acquired(await bench.acquire('b#1', { share: ONE }));
+    expectAcquired(await bench.acquire('b#1', { share: ONE }));
   },
 
   'ends each lease by itself, and frees the permits of that holder only': async (bench) => {
-    acquired(await bench.acquire('short#1', { share: TWO, leaseMs: SHORT }));
-    const { token } = acquired(await bench.acquire('long#1', { share: ONE }));
+    expectAcquired(await bench.acquire('short#1', { share: TWO, leaseMs: SHORT }));
+    const { token } = expectAcquired(await bench.acquire('long#1', { share: ONE }));
     await until('one lease is over', async () => (await namesOf(bench)).length === 1);
     assert.equal((await holdersOf(bench)).permits, 1);
     assert.equal((await bench.renew('long#1', token, LEASE, ONE)).status, 'renewed');
-    acquired(await bench.acquire('next#1', { share: TWO }));
+    expectAcquired(await bench.acquire('next#1', { share: TWO }));
     assert.deepEqual(await bench.release('short#1', { share: TWO }), { status: 'lost' });
     assert.deepEqual(await namesOf(bench), ['long#1', 'next#1']);
   },
 
   'renews and releases by member and token, one holder at a time': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1', { share: TWO, leaseMs: 2 * SHORT }));
-    acquired(await bench.acquire('b#1', { share: ONE, leaseMs: SHORT }));
+    const { token } = expectAcquired(await bench.acquire('a#1', { share: TWO, leaseMs: 2 * SHORT }));
+    expectAcquired(await bench.acquire('b#1', { share: ONE, leaseMs: SHORT }));
     assert.deepEqual(await bench.renew('a#1', token + 1, LEASE, TWO), { status: 'gone' });
     assert.deepEqual(await bench.release('a#1', { token: token + 1, share: TWO }), { status: 'lost' });
     const renewed = await bench.renew('a#1', token, LEASE, TWO);
@@ -68,12 +68,12 @@ export const shareChecks: Checks = {
   },
 
   'keeps permits back for as long as minHold says': async (bench) => {
-    const { token } = acquired(await bench.acquire('a#1', { share: TWO }));
+    const { token } = expectAcquired(await bench.acquire('a#1', { share: TWO }));
     assert.deepEqual(await bench.release('a#1', { token, share: TWO, minHoldMs: SHORT }), { status: 'kept' });
     assert.deepEqual(await namesOf(bench), [], 'nobody works under them');
     assert.equal((await holdersOf(bench)).permits, 2);
     assert.deepEqual(await bench.release('a#1', { token, share: TWO }), { status: 'lost' });
-    acquired(await bench.acquire('b#1', { share: ONE }));
+    expectAcquired(await bench.acquire('b#1', { share: ONE }));
     const next = await until('minHold is over', async () => {
       const reply = await bench.acquire('c#1', { share: TWO });
       return reply.status === 'acquired' && reply;
@@ -84,10 +84,10 @@ export const shareChecks: Checks = {
   'refuses a plain lock beside shares, and shares beside a plain lock': async (bench) => {
     const isRefused = async (asked: Promise<unknown>): Promise<void> =>
       assert.rejects(asked, (error) => error instanceof LockUnavailableError && !error.retryable);
-    const { token } = acquired(await bench.acquire('a#1', { share: ONE }));
+    const { token } = expectAcquired(await bench.acquire('a#1', { share: ONE }));
     await isRefused(bench.acquire('b#1'));
     assert.deepEqual(await bench.release('a#1', { token, share: ONE }), { status: 'released' });
-    acquired(await bench.acquire('b#1'));
+    expectAcquired(await bench.acquire('b#1'));
     await isRefused(bench.acquire('a#1', { share: ONE }));
     await bench.free('b#1');
   },

@@ -1,57 +1,57 @@
 import assert from 'node:assert/strict';
 import type { Successor } from '../../store/lock-store.js';
-import { acquired, acquiredInFull, held, LEASE, SHORT, SHORT_US, waiting } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, SHORT_US, expectQueued } from './bench.js';
 import type { Checks } from './checks.js';
 import type { ContractClient } from './client.js';
 
 /** What a release does for the next member of the same client. Each check gets a client whose inbox is open. */
 export const successorChecks: Checks = {
   'makes a successor that is the first in the queue the owner with the answer': async (bench, client) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     const successor = successorOf(client);
     const reply = await bench.release('a#1', { token, successor });
     assert.equal(reply.status, 'released');
-    const own = acquiredInFull(reply.successor);
+    const own = expectFullLease(reply.successor);
     assert.ok(own.token > token);
     const state = await bench.holder();
     assert.deepEqual([state.holder, state.token, state.queued], [successor.member, own.token, 0]);
     assert.ok(state.remainingMs > LEASE - 5_000, 'there is nothing to confirm');
-    await client.toldNoMoreThan(0);
+    await client.expectGrantCount(0);
   },
 
   'queues a successor behind others, and tells it when it is its turn': async (bench, client) => {
     const other = await bench.client();
-    acquired(await bench.acquire('a#1'));
+    expectAcquired(await bench.acquire('a#1'));
     const first = other.member();
-    const { arrival } = (await bench.wait(first)).place;
+    const { arrival } = (await bench.enqueue(first)).place;
     const successor = successorOf(client);
     const reply = await bench.release('a#1', { successor });
     assert.equal(reply.status, 'released');
-    const { holder, token, queued, place } = waiting(reply.successor);
+    const { holder, token, queued, place } = expectQueued(reply.successor);
     assert.deepEqual([holder, queued, place.rejoined], [first, 1, false]);
     assert.ok(place.arrival > arrival);
     assert.notEqual(place.listening, false);
-    assert.equal((await other.told()).token, token);
-    await client.toldNoMoreThan(0);
+    assert.equal((await other.waitForGrant()).token, token);
+    await client.expectGrantCount(0);
     await bench.free(first);
-    assert.equal((await client.told()).member, successor.member);
+    assert.equal((await client.waitForGrant()).member, successor.member);
   },
 
   'gives a successor the place of its arrival number': async (bench, client) => {
-    acquired(await bench.acquire('a#1'));
+    expectAcquired(await bench.acquire('a#1'));
     const lost = client.member();
-    const { arrival } = (await bench.wait(lost)).place;
+    const { arrival } = (await bench.enqueue(lost)).place;
     const second = client.member();
-    await bench.wait(second);
+    await bench.enqueue(second);
     await bench.release(lost);
     const successor = { ...successorOf(client), arrival };
-    acquiredInFull((await bench.release('a#1', { successor })).successor);
+    expectFullLease((await bench.release('a#1', { successor })).successor);
     const state = await bench.holder();
     assert.deepEqual([state.holder, state.queued], [successor.member, 1]);
   },
 
   'queues no successor of a lock that was lost': async (bench, client) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     for (const [member, wrong] of [['a#1', token - 1] as const, ['b#1', undefined] as const])
       assert.deepEqual(await bench.release(member, { token: wrong, successor: successorOf(client) }), LOST);
     const state = await bench.holder();
@@ -62,17 +62,17 @@ export const successorChecks: Checks = {
   },
 
   'queues a successor behind minHold': async (bench, client) => {
-    const { token } = acquired(await bench.acquire('a#1'));
+    const { token } = expectAcquired(await bench.acquire('a#1'));
     const successor = successorOf(client);
     const reply = await bench.release('a#1', { token, minHoldMs: SHORT, successor });
     assert.equal(reply.status, 'kept');
-    const rest = waiting(reply.successor);
+    const rest = expectQueued(reply.successor);
     assert.deepEqual([rest.token, rest.queued, rest.place.rejoined], [0, 1, false]);
     assert.ok(rest.remainingMs <= SHORT);
-    assert.equal(held(await bench.acquire('b#1')).queued, 1);
+    assert.equal(expectHeld(await bench.acquire('b#1')).queued, 1);
     await bench.untilFree();
     const { arrival } = rest.place;
-    assert.ok(acquiredInFull(await bench.acquire(successor.member, { queue: { arrival } })).token >= token + SHORT_US);
+    assert.ok(expectFullLease(await bench.acquire(successor.member, { queue: { arrival } })).token >= token + SHORT_US);
   },
 };
 

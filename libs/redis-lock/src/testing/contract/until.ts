@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 
 /** Uses the timers that a test may have faked, so that a store in memory is checked in no time. */
-export async function pause(ms: number): Promise<void> {
+export async function sleep(ms: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, ms));
 }
 
@@ -13,9 +13,9 @@ export async function until<T>(
 ): Promise<T> {
   const end = performance.now() + limitMs;
   for (;;) {
-    const answer = await reached();
-    if (answer !== false) return answer;
+    const result = await reached();
+    if (result !== false) return result;
     assert.ok(performance.now() < end, `it took too long until ${what}`);
-    await pause(5);
+    await sleep(5);
   }
 }
