@@ -14,7 +14,7 @@ export {
 export { Leader, type LeaderOptions } from './nest/leader/leader.decorator.js';
 export { LockDefaults, type LockDefaultsOptions } from './nest/locked/lock-defaults.decorator.js';
 export { LockedHandler, type LockedHandlerOptions } from './nest/handlers/locked-handler.decorator.js';
-export type { ReturnKind } from './nest/locked/locked-kinds.js';
+export type { ReturnKind } from './nest/locked/invoke-locked.js';
 export { Locked, type BusyCall, type LockedDecorator, type LockedOptions } from './nest/locked/locked.decorator.js';
 export type { MethodKey } from './nest/locked/method-key.js';
 export type { HttpAnswer, HttpAnswers } from './nest/http/http-answers.js';

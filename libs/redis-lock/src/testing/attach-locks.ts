@@ -1,4 +1,4 @@
-import { attachLockService } from '../nest/locked/locked-method.js';
+import { attachLockService } from '../nest/locked/wrap-method.js';
 import type { LockClient } from '../client/lock-client.js';
 
 /**

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { adaptStore } from '../compat/adapt-store.js';
 import type { LockStore } from '../store/lock-store.js';
-import { StoreHarness } from './contract/bench.js';
-import { GROUPS, type Group } from './contract/groups.js';
-import { findMissingCapabilities, SKIP_REASONS, type StorePart } from './contract/parts.js';
+import { StoreHarness } from './contract/store-harness.js';
+import { GROUPS, type Group } from './contract/check-groups.js';
+import { findMissingCapabilities, SKIP_REASONS, type StorePart } from './contract/capabilities.js';
 
 export type { StorePart };
 

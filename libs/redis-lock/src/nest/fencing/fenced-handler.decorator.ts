@@ -5,7 +5,7 @@ import { resolveFenceOptions, type FenceOptions } from '../../client/options/fen
 import { checkInstanceName } from '../service/lock-service-token.js';
 import { parseRequestTemplate } from '../handlers/locked-handler.decorator.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
-import { addWrittenTemplates } from '../locked/written-templates.js';
+import { addWrittenTemplates } from '../locked/template-registry.js';
 
 /** Options of {@link FencedHandler}. */
 export interface FencedHandlerOptions extends FenceOptions {

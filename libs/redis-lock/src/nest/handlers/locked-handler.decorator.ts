@@ -6,7 +6,7 @@ import { hasHandlerKindWith, HANDLER_ROOTS, REQUEST_ROOTS } from './request-key.
 import { trackHandler } from './handler-work.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { checkOptions, type LockedOptions } from '../locked/locked.decorator.js';
-import { addMethodLock } from '../locked/method-locks.js';
+import { addMethodLock } from '../locked/method-lock-registry.js';
 
 /** Options of a locked handler. */
 export type LockedHandlerOptions = Omit<LockedOptions, 'onBusy' | 'returns' | 'when' | 'coalesce'>;

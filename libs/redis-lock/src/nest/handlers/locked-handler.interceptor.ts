@@ -12,7 +12,7 @@ import { RESPONSE_PASSTHROUGH_METADATA, ROUTE_ARGS_METADATA } from '@nestjs/comm
 import { RouteParamtypes } from '@nestjs/common/enums/route-paramtypes.enum.js';
 import { defer, map, Observable } from 'rxjs';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
-import { holdWhileSubscribed } from '../locked/locked-kinds.js';
+import { holdWhileSubscribed } from '../locked/invoke-locked.js';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import type { LockOptions } from '../../client/options/lock-options.js';

@@ -9,7 +9,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import { checkIdempotentOptions, type IdempotentMethodOptions } from './idempotent.decorator.js';
 import { parseRequestTemplate } from '../handlers/locked-handler.decorator.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
-import { addMethodLock } from '../locked/method-locks.js';
+import { addMethodLock } from '../locked/method-lock-registry.js';
 import { callKeyFunction } from '../locked/method-key.js';
 
 /** Options of an idempotent HTTP handler. */

@@ -8,9 +8,9 @@ import {
 import type { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { isPlain } from './json-digest.js';
-import { invokeAsync, returnKindOf } from '../locked/locked-kinds.js';
+import { invokeAsync, returnKindOf } from '../locked/invoke-locked.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
-import { lockMethod } from '../locked/locked-method.js';
+import { lockMethod } from '../locked/wrap-method.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
 import { checkOptions, type ArgumentsMatch, type LockedOptions } from '../locked/locked.decorator.js';
 import { compileMethodKey, type MethodKey } from '../locked/method-key.js';

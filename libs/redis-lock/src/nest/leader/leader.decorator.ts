@@ -5,7 +5,7 @@ import type { ElectionCallbacks } from '../../client/election/leader-term.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../../client/options/lock-settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { formatLocation } from '../locked/decorated-method.js';
-import { requireLockService } from '../locked/locked-method.js';
+import { requireLockService } from '../locked/wrap-method.js';
 import type { LockedOptions } from '../locked/locked.decorator.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
 

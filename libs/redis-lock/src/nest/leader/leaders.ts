@@ -1,8 +1,8 @@
 import type { ModulesContainer } from '@nestjs/core';
 import type { ElectionCallbacks } from '../../client/election/leader-term.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { injectedService } from '../locked/locked-method.js';
-import { providersIn } from '../service/classes-in.js';
+import { injectedService } from '../locked/wrap-method.js';
+import { providersIn } from '../service/discovery.js';
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 import { candidacyOf, type Candidacy } from './leader.decorator.js';

@@ -1,7 +1,7 @@
 import { checkCoalesce, refuseSeveralToCoalesce } from '../../client/options/lock-coalescing.js';
 import type { RunOptions } from '../../client/options/lock-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import type { ReturnKind } from './locked-kinds.js';
+import type { ReturnKind } from './invoke-locked.js';
 
 /** @throws LockArgumentError if the calls of a method can't share a run. */
 export function checkCoalescedMethod(key: unknown, options: RunOptions, kind: ReturnKind, where: string): void {

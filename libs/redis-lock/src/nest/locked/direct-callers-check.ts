@@ -3,7 +3,7 @@ import type { ModulesContainer } from '@nestjs/core';
 import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import type { Notices } from '../../shared/warnings.js';
 import { here } from '../../thread/here.js';
-import { DIRECT_CALLERS, isCalledBy, type DirectCaller } from './without-interceptors.js';
+import { DIRECT_CALLERS, isCalledBy, type DirectCaller } from './direct-callers.js';
 
 /** The module that shows that an application uses a package. */
 const MODULES: Readonly<Record<string, string>> = {

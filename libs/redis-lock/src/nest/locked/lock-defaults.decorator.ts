@@ -4,7 +4,7 @@ import type { AccessOptions, LockOptions } from '../../client/options/lock-optio
 import { LockKey, type LockKeys } from '../../client/key/lock-key.js';
 import { DEFAULT_SETTINGS, givenIn, resolveLockSettings } from '../../client/options/lock-settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { ownMethodLocks } from './method-locks.js';
+import { ownMethodLocks } from './method-lock-registry.js';
 
 /** Options that the locks of a class share. */
 export interface LockDefaultsOptions extends Omit<AccessOptions, 'signal'> {

@@ -15,13 +15,13 @@ import {
   invokeUnlocked,
   returnKindOf,
   type ReturnKind,
-} from './locked-kinds.js';
+} from './invoke-locked.js';
 import { checkCoalescedMethod, methodIdentities } from './coalesced-method.js';
 import { decoratedMethod } from './decorated-method.js';
-import { lockMethod } from './locked-method.js';
+import { lockMethod } from './wrap-method.js';
 import { withRouteHint, callCondition, compileMethodKey, isBusyOrTimeout, type MethodKey } from './method-key.js';
 import { callerOf } from './method-caller.js';
-import type { LockedCall } from './method-locks.js';
+import type { LockedCall } from './method-lock-registry.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 
 /** A call that didn't get its lock. */

@@ -1,7 +1,7 @@
 import type { Type } from '@nestjs/common';
 import type { Caller } from '../../engine/model/caller.js';
 import type { DecoratedMethod } from './decorated-method.js';
-import { findDirectCaller } from './without-interceptors.js';
+import { findDirectCaller } from './direct-callers.js';
 
 const LISTENERS = new Set<string | undefined>(['@OnEvent', '@EventsHandler']);
 

@@ -5,7 +5,7 @@ import { LockKey, type LockKeys } from '../../client/key/lock-key.js';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import { isLockError, LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
 import type { Method } from './decorated-method.js';
-import { parametersOf, type Parameter } from './parameters.js';
+import { parametersOf, type Parameter } from './parse-parameters.js';
 import { mayBeRenamed, positionalTemplate } from './positional-template.js';
 
 /**

@@ -1,4 +1,4 @@
-import type { Parameter } from './parameters.js';
+import type { Parameter } from './parse-parameters.js';
 
 /** What bundlers and compilers append to a name that another scope uses: `id2`, `id$1`, `id_1`. */
 const SUFFIX = /^[$_]?\d+$/;

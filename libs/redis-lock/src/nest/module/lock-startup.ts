@@ -4,7 +4,7 @@ import { Leaders } from '../leader/leaders.js';
 import { ScheduledTasks } from '../schedule/scheduled-tasks.js';
 import type { LockService } from '../service/lock.service.js';
 import type { LockInstances } from './lock-instances.js';
-import { StartupReport } from './lock-report.js';
+import { StartupReport } from './startup-report.js';
 import { checkNestInternals } from './nest-internals.js';
 
 /** Checks and starts what the decorators of one instance declare. If that fails, so does the application's startup. */

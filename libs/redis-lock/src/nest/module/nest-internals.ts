@@ -7,7 +7,7 @@ import { writesOwnResponse } from '../handlers/locked-handler.interceptor.js';
 import { sendsEvents } from '../http/inline-interceptor.js';
 import type { LockService } from '../service/lock.service.js';
 import { isMock } from '../service/mocked-service.js';
-import { canWatchEarly } from './data-sources.js';
+import { canWatchEarly } from './watch-data-sources.js';
 import { canSetDistance } from './shutdown.modules.js';
 
 interface Internal extends ReliedOn {

@@ -4,9 +4,9 @@ import { inOurSyntax, type ResolvePath } from '../../client/key/foreign-placehol
 import type { Warnings } from '../../shared/warnings.js';
 import { HANDLER_ROOTS } from '../handlers/request-key.js';
 import type { DecoratedMethod } from '../locked/decorated-method.js';
-import { prototypesFrom } from '../locked/method-locks.js';
-import { parametersOf } from '../locked/parameters.js';
-import { writtenTemplatesOf } from '../locked/written-templates.js';
+import { prototypesFrom } from '../locked/method-lock-registry.js';
+import { parametersOf } from '../locked/parse-parameters.js';
+import { writtenTemplatesOf } from '../locked/template-registry.js';
 import { PATH_METADATA, ROUTE_ARGS_METADATA } from '@nestjs/common/constants.js';
 import { RouteParamtypes } from '@nestjs/common/enums/route-paramtypes.enum.js';
 

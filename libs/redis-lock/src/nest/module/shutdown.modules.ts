@@ -9,7 +9,7 @@ import {
 } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { now } from '../../shared/clock.js';
-import { watchDataSources, watchDataSourcesEarly } from './data-sources.js';
+import { watchDataSources, watchDataSourcesEarly } from './watch-data-sources.js';
 import { LockInstances } from './lock-instances.js';
 import { IS_NEST_10 } from '../../compat/nest-10.js';
 

@@ -5,7 +5,7 @@ import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import { time } from '../../shared/time.js';
 import type { Notices } from '../../shared/warnings.js';
 import type { LockService } from '../service/lock.service.js';
-import type { CronMetadata } from './schedule.js';
+import type { CronMetadata } from './schedule-metadata.js';
 
 /** The part of `SchedulerRegistry` from @nestjs/schedule that we use. */
 interface JobRegistry {

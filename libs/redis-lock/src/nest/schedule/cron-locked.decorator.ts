@@ -1,9 +1,9 @@
 import { TaskDefinition } from '../../client/tasks/task-definition.js';
 import { findTask } from '../../client/tasks/current-task.js';
-import { invokeAsync } from '../locked/locked-kinds.js';
+import { invokeAsync } from '../locked/invoke-locked.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
-import { lockMethod } from '../locked/locked-method.js';
-import { overrides } from '../locked/method-locks.js';
+import { lockMethod } from '../locked/wrap-method.js';
+import { overrides } from '../locked/method-lock-registry.js';
 import { checkOptions, type LockedDecorator, type LockedOptions } from '../locked/locked.decorator.js';
 import { isMock } from '../service/mocked-service.js';
 import { RECOVERY_OPTIONS, type TaskOptions } from '../../client/tasks/task-options.js';

@@ -9,7 +9,7 @@ import { time } from '../../shared/time.js';
 import { methodName } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
 import { cronJobsOf } from './cron-jobs.js';
-import { scheduleOf, type MethodSchedule } from './schedule.js';
+import { scheduleOf, type MethodSchedule } from './schedule-metadata.js';
 
 /** The runs that the library has started, each with the method's own result once the call has reached it. */
 const startedRuns = new WeakMap<CurrentTask, Promise<unknown> | undefined>();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ForceReply, LockDescription } from '../../store/lock-store.js';
-import { expectAcquired, expectHeld, LEASE, type StoreHarness } from './bench.js';
+import { expectAcquired, expectHeld, LEASE, type StoreHarness } from './store-harness.js';
 import type { Checks } from './checks.js';
 
 const LIMIT = 3;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { SHORT, type StoreHarness } from './bench.js';
+import { SHORT, type StoreHarness } from './store-harness.js';
 import type { Checks } from './checks.js';
-import { until } from './until.js';
+import { until } from './polling.js';
 
 /** The highest token that has been seen for a name. */
 export const fenceChecks: Checks = {

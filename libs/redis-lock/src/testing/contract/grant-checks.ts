@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { GRANT_CONFIRM_MS, RESERVED_TOKENS } from '../../store/lock-store.js';
-import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT } from './store-harness.js';
 import type { Checks } from './checks.js';
-import { sleep } from './until.js';
+import { sleep } from './polling.js';
 
 /** What a release grants to the next member in the queue. Each check gets a client whose inbox is open. */
 export const grantChecks: Checks = {

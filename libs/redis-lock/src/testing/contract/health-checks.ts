@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { PingReply } from '../../store/lock-store.js';
-import type { StoreHarness } from './bench.js';
+import type { StoreHarness } from './store-harness.js';
 import type { Checks } from './checks.js';
 
 /** What the store says about itself while nothing is wrong. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, expectQueued } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, expectQueued } from './store-harness.js';
 import type { Checks } from './checks.js';
 
 const GONE = { status: 'gone' } as const;

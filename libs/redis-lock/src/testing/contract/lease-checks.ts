@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { expectAcquired, expectHeld, LEASE, SHORT, SHORT_US } from './bench.js';
+import { expectAcquired, expectHeld, LEASE, SHORT, SHORT_US } from './store-harness.js';
 import type { Checks } from './checks.js';
 
 /** How long a member owns a key, and `minHold`. */

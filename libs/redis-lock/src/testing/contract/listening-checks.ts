@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { expectAcquired, expectFullLease, LEASE, SHORT } from './bench.js';
+import { expectAcquired, expectFullLease, LEASE, SHORT } from './store-harness.js';
 import type { Checks } from './checks.js';
 
 /**

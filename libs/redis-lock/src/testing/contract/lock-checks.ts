@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { RESERVED_TOKENS } from '../../store/lock-store.js';
-import { expectAcquired, expectHeld, LEASE } from './bench.js';
+import { expectAcquired, expectHeld, LEASE } from './store-harness.js';
 import type { Checks } from './checks.js';
 
 /** Who owns a key, and under which token. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { LockPeers, PeerSubscription } from '../../store/lock-store.js';
-import type { StoreHarness } from './bench.js';
+import type { StoreHarness } from './store-harness.js';
 import type { Checks } from './checks.js';
-import { until } from './until.js';
+import { until } from './polling.js';
 
 /** What clients hear of each other. */
 export const peerChecks: Checks = {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { RESERVED_TOKENS } from '../../store/lock-store.js';
-import { expectAcquired, expectFullLease, expectHeld, SHORT } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, SHORT } from './store-harness.js';
 import type { Checks } from './checks.js';
-import { until } from './until.js';
+import { until } from './polling.js';
 
 /** Who waits, and in which place. Each check gets a client whose inbox is open. */
 export const queueChecks: Checks = {

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { RESERVED_SHARE_TOKENS } from '../../store/lock-store.js';
-import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, SHORT_US } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, SHORT_US } from './store-harness.js';
 import type { Checks } from './checks.js';
-import { holdersOf, namesOf, ONE, TWO } from './sharing.js';
-import { until } from './until.js';
+import { holdersOf, namesOf, ONE, TWO } from './share-helpers.js';
+import { until } from './polling.js';
 
 /** Semaphores and read/write locks, which several members hold together. */
 export const shareChecks: Checks = {

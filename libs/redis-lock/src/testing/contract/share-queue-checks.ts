@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { GRANT_CONFIRM_MS, RESERVED_SHARE_TOKENS } from '../../store/lock-store.js';
-import { expectAcquired, expectFullLease, expectHeld, LEASE, expectQueued } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, LEASE, expectQueued } from './store-harness.js';
 import type { Checks } from './checks.js';
-import { ALL, holdersOf, namesOf, ONE, reduce, share, TWO } from './sharing.js';
-import { sleep } from './until.js';
+import { ALL, holdersOf, namesOf, ONE, reduce, share, TWO } from './share-helpers.js';
+import { sleep } from './polling.js';
 
 /** Who waits for permits. Each check gets a client whose inbox is open. */
 export const shareQueueChecks: Checks = {

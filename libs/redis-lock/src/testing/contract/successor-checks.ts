@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Successor } from '../../store/lock-store.js';
-import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, SHORT_US, expectQueued } from './bench.js';
+import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, SHORT_US, expectQueued } from './store-harness.js';
 import type { Checks } from './checks.js';
-import type { ContractClient } from './client.js';
+import type { ContractClient } from './contract-client.js';
 
 /** What a release does for the next member of the same client. Each check gets a client whose inbox is open. */
 export const successorChecks: Checks = {

@@ -4,7 +4,13 @@ import { formatForRoot, getLockServiceToken } from '../service/lock-service-toke
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 import { className, methodName, copyIdentity, type DecoratedMethod, type Method } from './decorated-method.js';
-import { addMethodLock, ownMethodLocks, prototypesFrom, type LockedCall, type MethodLock } from './method-locks.js';
+import {
+  addMethodLock,
+  ownMethodLocks,
+  prototypesFrom,
+  type LockedCall,
+  type MethodLock,
+} from './method-lock-registry.js';
 
 /** The properties that Nest injects lock services into, by the name of the module's instance. */
 const serviceProperties = new Map<string | undefined, symbol>();

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { Controller, Scope } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { Test } from '@nestjs/testing';
-import { classesIn } from './classes-in.js';
+import { classesIn } from './discovery.js';
 
 class Plain {}
 class PerRequest {}

@@ -1,7 +1,7 @@
 import type { Type } from '@nestjs/common';
 import { methodName } from '../locked/decorated-method.js';
 import { lockDefaultsOf } from '../locked/lock-defaults.decorator.js';
-import { methodLocksOf, templatesOf } from '../locked/method-locks.js';
+import { methodLocksOf, templatesOf } from '../locked/method-lock-registry.js';
 
 interface Method {
   readonly type: Type;

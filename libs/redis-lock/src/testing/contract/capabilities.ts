@@ -1,5 +1,5 @@
 import type { LockStore } from '../../store/lock-store.js';
-import { expectAcquired, StoreHarness } from './bench.js';
+import { expectAcquired, StoreHarness } from './store-harness.js';
 
 /**
  * What a LockStore may leave out:

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Holders, Share } from '../../store/lock-store.js';
-import type { StoreHarness } from './bench.js';
+import type { StoreHarness } from './store-harness.js';
 
 export const share = (permits: number, limit = 3): Share => ({ permits, limit });
 export const ONE = share(1);

@@ -1,6 +1,6 @@
 import { runInThisContext } from 'node:vm';
 import { describe, expect, test } from '@jest/globals';
-import { parametersOf } from './parameters.js';
+import { parametersOf } from './parse-parameters.js';
 
 // Most sources are strings here, so that no compiler changes them before they're read.
 type Callable = (...args: never[]) => unknown;

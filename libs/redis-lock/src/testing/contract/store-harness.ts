@@ -14,8 +14,8 @@ import type {
   RenewReply,
   Share,
 } from '../../store/lock-store.js';
-import { ContractClient } from './client.js';
-import { sleep, until } from './until.js';
+import { ContractClient } from './contract-client.js';
+import { sleep, until } from './polling.js';
 
 export const LEASE = 30_000;
 /** Short enough to wait for, and long enough for a few commands on a busy machine. */

@@ -3,12 +3,12 @@ import type { ModulesContainer } from '@nestjs/core';
 import { checkDirectCallers } from '../locked/direct-callers-check.js';
 import { lockDefaultsOf } from '../locked/lock-defaults.decorator.js';
 import { methodName, formatLocation } from '../locked/decorated-method.js';
-import { methodLocksOf, templatesOf, formatMethodLock } from '../locked/method-locks.js';
+import { methodLocksOf, templatesOf, formatMethodLock } from '../locked/method-lock-registry.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
-import { classesIn } from '../service/classes-in.js';
+import { classesIn } from '../service/discovery.js';
 import type { LockService } from '../service/lock.service.js';
-import { findDirectCaller } from '../locked/without-interceptors.js';
-import { duplicateKeyWarnings } from '../idempotent/shared-results.js';
+import { findDirectCaller } from '../locked/direct-callers.js';
+import { duplicateKeyWarnings } from '../idempotent/duplicate-key-warnings.js';
 import { isMock } from '../service/mocked-service.js';
 import { warnOfForeignPlaceholders } from './placeholder-warnings.js';
 

@@ -4,7 +4,7 @@ import { LockKey } from '../../client/key/lock-key.js';
 import type { TaskDefinition } from '../../client/tasks/task-definition.js';
 import type { LockService } from '../service/lock.service.js';
 import type { DecoratedMethod } from './decorated-method.js';
-import { addWrittenTemplates } from './written-templates.js';
+import { addWrittenTemplates } from './template-registry.js';
 
 /** A lock that a decorator puts on a method. */
 export interface MethodLock {

@@ -1,5 +1,5 @@
 import { adminChecks, adminJoinChecks, adminQueueChecks, adminShareChecks } from './admin-checks.js';
-import { resultChecks, resultQueueChecks } from './answer-checks.js';
+import { resultChecks, resultQueueChecks } from './stored-result-checks.js';
 import type { Checks } from './checks.js';
 import { fenceChecks } from './fence-checks.js';
 import { grantChecks } from './grant-checks.js';
@@ -8,7 +8,7 @@ import { joinChecks, joinQueueChecks, repeatedHandOffChecks } from './join-check
 import { leaseChecks } from './lease-checks.js';
 import { listeningChecks } from './listening-checks.js';
 import { lockChecks } from './lock-checks.js';
-import type { StorePart } from './parts.js';
+import type { StorePart } from './capabilities.js';
 import { peerChecks } from './peer-checks.js';
 import { queueChecks } from './queue-checks.js';
 import { shareChecks } from './share-checks.js';
