@@ -12,7 +12,7 @@ import type { LockClientDefaults, LockOptions } from './client/options/lock-opti
 import { refuseUnsupported, resolveClientSettings } from './client/options/lock-settings.js';
 import type { DefaultsOrText } from './client/options/defaults-or-text.js';
 import type { ConnectionOrText } from './store/redis/ioredis/connection-or-text.js';
-import { warnOfSeconds } from './shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from './shared/meant-seconds.js';
 import { unsetHint } from './shared/refuse.js';
 import { LockArgumentError } from './shared/lock.errors.js';
 import { checkAsyncContext, runOutsideContext } from './shared/async-context.js';
@@ -120,7 +120,7 @@ export function resolveParts(
   const { store, telemetry } = options;
   checkMethods(options.logger, 'logger', ['warn'], owner);
   const warnings = new Warnings(options.logger ?? defaultLogger, resolveWarningActions(options.warnings, owner));
-  warnOfSeconds(warnings, options, owner);
+  warnIfMeantAsSeconds(warnings, options, owner);
   checkAsyncContext(warnings);
   checkMethods(telemetry, 'telemetry', ['observe'], owner);
   const { connection, nodes } = settings.enabled ? readServers(options, owner, warnings) : options;

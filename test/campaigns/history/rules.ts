@@ -46,14 +46,14 @@ export const RULES = {
   grantCountsFromHeld: {
     rule: 'a grant counts from the newest question that was answered not yours',
     patch: {
-      find: 'Lease.ofGrant(this.key, member.name, token, lastHeld?.sentAt ?? at, at, this.share)',
+      find: 'Lease.ofGrant(this.key, member.name, token, lastHeldAttempt?.sentAt ?? at, at, this.share)',
       put: 'Lease.ofGrant(this.key, member.name, token, at, at, this.share)',
     },
   },
   staleGrant: {
     rule: 'a grant is stale if its token is not above all that any answer showed',
     patch: {
-      find: "if (this.state !== 'waiting' || token <= this.highest)",
+      find: "if (this.state !== 'waiting' || token <= this.highestToken)",
       put: "if (this.state !== 'waiting')",
     },
   },

@@ -47,12 +47,12 @@ const proofs: Proof[] = [
   },
   {
     rule: 'an idempotent call looks for the result again once it has the lock',
-    patch: { find: 'if (!meanwhile)', put: 'if (true)' },
+    patch: { find: 'if (!storedMeanwhile)', put: 'if (true)' },
     seed: 17,
   },
   {
     rule: 'whoever waits asks again when it hears nothing',
-    patch: { find: 'this.owner.waits(Math.min(soon, POLL_CAP_MS));', put: '' },
+    patch: { find: 'this.owner.onQueued(Math.min(leaseEndsInMs, POLL_CAP_MS));', put: '' },
   },
   {
     rule: 'a lock that was joined is free when the last one has left',

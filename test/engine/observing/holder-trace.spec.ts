@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { LockTimeoutError } from 'nestjs-redis-lock';
-import { KEPT_AFTER_MS } from '../../../libs/redis-lock/src/engine/observing/holder-trace.js';
+import { STORE_TRACE_AFTER_MS } from '../../../libs/redis-lock/src/engine/observing/holder-trace.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
@@ -35,7 +35,7 @@ describeWithRedisServer('The trace of a holder', () => {
       const began = performance.now();
       await client.run(key, () => undefined);
       // On a busy machine, one may take longer than the others.
-      if (performance.now() - began < KEPT_AFTER_MS) short.push(key);
+      if (performance.now() - began < STORE_TRACE_AFTER_MS) short.push(key);
       return short.length === 10;
     });
     const plain = await fixture.client().acquire('b');

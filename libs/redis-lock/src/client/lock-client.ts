@@ -21,7 +21,7 @@ import type { PauseTaskOptions, ResumeTaskOptions, RunTaskOptions } from './task
 import { TaskControl } from './tasks/task-control.js';
 import type { StartedTask } from './tasks/task-peers.js';
 import type { TaskStatus } from './tasks/task-status.js';
-import { warnOfSeconds } from '../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../shared/meant-seconds.js';
 
 /**
  * Acquires locks, renews their leases and releases them. Create one with `createLockClient`; in Nest, inject
@@ -55,8 +55,8 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     const { lockOptions, ...settings } = splitIdempotentOptions(key, options);
     const name = LockKey.of(key);
     const wanted = this.prepare(name, lockOptions, this.deps.settings.lock, work);
-    warnOfSeconds(this.warnings, { keep: options?.keep }, name.text);
-    this.results.refuseLacking(name);
+    warnIfMeantAsSeconds(this.warnings, { keep: options?.keep }, name.text);
+    this.results.assertSupported(name);
     return runIdempotent(this.results, name, settings, {
       isClosing: this.closing !== undefined,
       acquire: async () => this.engine.acquire(name, { ...wanted.settings, internal: true }),
@@ -211,7 +211,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   async fence(key: string | LockKey, token: Fence, options: FenceOptions = {}): Promise<void> {
     const { text } = LockKey.of(key);
     const { keepMs } = resolveFenceOptions(options, text);
-    warnOfSeconds(this.warnings, options, text);
+    warnIfMeantAsSeconds(this.warnings, options, text);
     const own = tokenOf(token, text);
     const { store } = this.deps;
     if (!store.raiseFence) {

@@ -3,17 +3,17 @@ import { isLogged } from '../shared/logger.js';
 import type { Warnings } from '../shared/warnings.js';
 
 /** The most different warnings to log. A reason may name a key, so there could be any number of them. */
-const MOST_WARNINGS = 20;
+const MAX_WARNINGS = 20;
 
 /** Logs problems that won't go away by themselves, once each. Over HTTP, nobody sees the message of an error. */
-export class LastingProblems {
+export class PermanentErrorLog {
   private readonly logged: string[] = [];
 
   constructor(private readonly warnings: Warnings) {}
 
   log(error: unknown): void {
     if (!(error instanceof LockUnavailableError) || error.retryable || isLogged(error)) return;
-    if (this.logged.includes(error.what) || this.logged.length === MOST_WARNINGS) return;
+    if (this.logged.includes(error.what) || this.logged.length === MAX_WARNINGS) return;
     this.logged.push(error.what);
     this.warnings.warn('COMMAND_REFUSED', error.message);
   }

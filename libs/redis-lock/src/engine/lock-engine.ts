@@ -3,7 +3,7 @@ import { Deadlines } from '../shared/deadlines.js';
 import { isLockError, LockShutdownError, type LockError } from '../shared/lock.errors.js';
 import { GRANT_LEASE_MS, type LockStore } from '../store/lock-store.js';
 import { memberSeparator } from '../store/token-ranges.js';
-import { answersInTime } from './commands/command-timeout.js';
+import { createCommandTimeout } from './commands/command-timeout.js';
 import { processName } from '../shared/process-name.js';
 import { EngineHealth } from './engine-health.js';
 import type { EngineOptions } from './engine-options.js';
@@ -17,16 +17,16 @@ import { joinLease, type HandedOffLock } from './holding/joining.js';
 import { labelOf, type KeyName } from './model/key-name.js';
 import type { LockEventEmitter } from './model/lock-events.js';
 import { Reentry } from './reentry.js';
-import { unanswered } from './refusals.js';
-import { Requests } from './requests.js';
+import { noReplyError } from './refusals.js';
+import { PendingRequests } from './requests.js';
 import { isQueuing, type LockSettings } from './model/settings.js';
-import type { Asked, Monitor, ObservedCaller } from './observing/monitor.js';
-import { observe } from './observing/observe.js';
+import type { ObservedRequest, Monitor, ObservedCaller } from './observing/monitor.js';
+import { createMonitor } from './observing/observe.js';
 import type { ContenderDeps } from './waiting/contender.js';
 import { Inbox } from './waiting/inbox.js';
 import { KeyQueues } from './waiting/key-queues.js';
 import { LockRequest } from './waiting/request.js';
-import { LastingProblems } from './lasting-problems.js';
+import { PermanentErrorLog } from './lasting-problems.js';
 import { time } from '../shared/time.js';
 import { Shutdown } from './shutdown.js';
 import type { LockScope } from './holding/lock-scope.js';
@@ -45,10 +45,10 @@ export class LockEngine {
   readonly monitor: Monitor;
   private readonly keeper: HoldKeeper;
   private readonly reentry: Reentry;
-  private readonly requests: Requests;
+  private readonly requests: PendingRequests;
   readonly shutdown: Shutdown;
   readonly background = new BackgroundReleases();
-  private readonly lasting: LastingProblems;
+  private readonly permanentErrors: PermanentErrorLog;
   private readonly poolWaiters: PoolWaiters;
 
   constructor(
@@ -57,28 +57,29 @@ export class LockEngine {
   ) {
     const { store, settings, warnings, observers, standby } = options;
     const deadlines = new Deadlines();
-    const inTime = answersInTime(deadlines, settings.commandTimeoutMs);
+    const inTime = createCommandTimeout(deadlines, settings.commandTimeoutMs);
     const releases = new Releases({ store, settings, inTime });
     const inbox = new Inbox(
       store,
       this.instance,
-      (grant) => releases.inBackground({ ...grant, minHoldMs: 0, leaseMs: GRANT_LEASE_MS }),
-      (notice) => this.keeper.takenAway(notice),
+      (grant) => releases.releaseInBackground({ ...grant, minHoldMs: 0, leaseMs: GRANT_LEASE_MS }),
+      (notice) => this.keeper.onForcedRelease(notice),
     );
     const memberPrefix = this.instance + memberSeparator(store);
     const newMember = (): string => `${memberPrefix}${++this.members}`;
     this.deps = { store, settings, deadlines, inTime, releases, inbox, newMember };
     this.queues = new KeyQueues(this.deps, settings.enabled);
-    this.lasting = new LastingProblems(warnings);
-    this.health = new EngineHealth(store, inTime, () => this.keeper.lateness());
-    this.monitor = observe(observers, { store, deadlines, settings, warnings, client: this.health });
+    this.permanentErrors = new PermanentErrorLog(warnings);
+    this.health = new EngineHealth(store, inTime, () => this.keeper.renewalLag());
+    this.monitor = createMonitor(observers, { store, deadlines, settings, warnings, client: this.health });
     const openInbox = (): void => inbox.open();
     this.keeper = new HoldKeeper({ ...this.deps, events, warnings, monitor: this.monitor, openInbox, standby });
     this.reentry = new Reentry(this.keeper);
     const { queues, keeper, monitor, background } = this;
-    const refused = (asked: Asked, error: LockError, waitedMs: number): unknown => this.refused(asked, error, waitedMs);
+    const refused = (request: ObservedRequest, error: LockError, waitedMs: number): unknown =>
+      this.reportRefusal(request, error, waitedMs);
     this.poolWaiters = new PoolWaiters(warnings);
-    this.requests = new Requests({ queues, keeper, monitor, refused, poolWaiters: this.poolWaiters });
+    this.requests = new PendingRequests({ queues, keeper, monitor, refused, poolWaiters: this.poolWaiters });
     this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests });
   }
 
@@ -93,12 +94,12 @@ export class LockEngine {
    */
   acquire(key: KeyName, settings: LockSettings, quiet = false): Promise<ScopeHandle> {
     // A single attempt must not find the key busy because of a call that has already returned.
-    const releasing = this.background.of(key.text, isQueuing(settings));
-    return releasing ? this.enterAfter(releasing, key, settings, quiet) : this.enter(key, settings, quiet);
+    const releasing = this.background.pendingFor(key.text, isQueuing(settings));
+    return releasing ? this.enterAfterRelease(releasing, key, settings, quiet) : this.enter(key, settings, quiet);
   }
 
   /** The caller's signal and deadline also apply while it waits for a release. */
-  private async enterAfter(
+  private async enterAfterRelease(
     releasing: Promise<unknown>,
     key: KeyName,
     settings: LockSettings,
@@ -106,21 +107,21 @@ export class LockEngine {
   ): Promise<ScopeHandle> {
     const request = new LockRequest(key, settings, this.deps.deadlines);
     try {
-      await request.race(releasing, (waitedMs) => unanswered(key.text, waitedMs));
+      await request.race(releasing, (waitedMs) => noReplyError(key.text, waitedMs));
     } catch (error) {
-      throw isLockError(error) && !quiet ? this.refused({ key, settings }, error, request.elapsedMs) : error;
+      throw isLockError(error) && !quiet ? this.reportRefusal({ key, settings }, error, request.elapsedMs) : error;
     } finally {
       request.dispose();
     }
     const waitMs = settings.waitMs && Math.max(1, request.remainingMs);
-    return this.enter(key, { firstAsked: request.started, ...settings, waitMs }, quiet);
+    return this.enter(key, { firstRequestedAt: request.started, ...settings, waitMs }, quiet);
   }
 
   private enter(key: KeyName, settings: LockSettings, quiet: boolean): Promise<ScopeHandle> {
     const isNested = isInsideLockOf(this.keeper);
-    const never = this.refusalBeforeQueueing(key, settings, isNested);
-    if (never) return Promise.reject(quiet ? never : this.refused({ key, settings }, never, 0));
-    const handle = this.request(key, settings, isNested, quiet);
+    const refusal = this.refusalBeforeQueueing(key, settings, isNested);
+    if (refusal) return Promise.reject(quiet ? refusal : this.reportRefusal({ key, settings }, refusal, 0));
+    const handle = this.startRequest(key, settings, isNested, quiet);
     this.startStandby(settings);
     return handle;
   }
@@ -130,13 +131,13 @@ export class LockEngine {
     if (renew !== false) this.options.standby?.start();
   }
 
-  private request(key: KeyName, settings: LockSettings, isNested: boolean, quiet: boolean): Promise<ScopeHandle> {
+  private startRequest(key: KeyName, settings: LockSettings, isNested: boolean, quiet: boolean): Promise<ScopeHandle> {
     const around = isNested ? holdsAround(this.keeper) : undefined;
     const request = new LockRequest(key, settings, this.deps.deadlines, around, quiet);
     this.requests.add(request);
     const scope = isNested && this.options.settings.enabled ? this.reentry.scopeFor(key, settings) : undefined;
-    const handle = scope ? this.enterAgain(request, scope) : this.requests.enqueue(request);
-    return this.isInTransaction(settings) ? this.inTransaction(request, handle) : handle;
+    const handle = scope ? this.reenter(request, scope) : this.requests.enqueue(request);
+    return this.isInTransaction(settings) ? this.enlist(request, handle) : handle;
   }
 
   private isInTransaction(settings: LockSettings): boolean {
@@ -144,7 +145,7 @@ export class LockEngine {
   }
 
   /** Ties a lock to the caller's transaction. If a parallel call there has it first, the caller re-enters it. */
-  private async inTransaction(request: LockRequest, acquiring: Promise<ScopeHandle>): Promise<ScopeHandle> {
+  private async enlist(request: LockRequest, acquiring: Promise<ScopeHandle>): Promise<ScopeHandle> {
     const { key, settings, quiet } = request;
     const transactions = presumedTransactions();
     this.poolWaiters.add(request, transactions);
@@ -160,24 +161,25 @@ export class LockEngine {
       for (const { waiters } of transactions) waiters.delete(key.text, request);
     }
     const waitMs = settings.waitMs && Math.max(1, request.remainingMs);
-    return this.acquire(key, { firstAsked: request.started, ...settings, waitMs }, quiet);
+    return this.acquire(key, { firstRequestedAt: request.started, ...settings, waitMs }, quiet);
   }
 
   /** See LockClient.join. */
-  async join(handed: HandedOffLock, settings: LockSettings): Promise<ScopeHandle> {
-    const { key, fencingToken } = handed;
+  async join(handedOff: HandedOffLock, settings: LockSettings): Promise<ScopeHandle> {
+    const { key, fencingToken } = handedOff;
     const started = now();
-    const asked = { key, settings };
-    if (!this.isOpenTo(isInsideLockOf(this.keeper))) throw this.refused(asked, new LockShutdownError(key.text), 0);
-    const report = this.monitor.asks(key, settings);
+    const request = { key, settings };
+    if (!this.acceptsRequests(isInsideLockOf(this.keeper)))
+      throw this.reportRefusal(request, new LockShutdownError(key.text), 0);
+    const report = this.monitor.onRequest(key, settings);
     this.startStandby(settings);
     try {
-      const lease = await joinLease(this.deps, handed, settings);
-      const handle = this.keeper.keep({ ...asked, report, started }, lease, fencingToken, now());
+      const lease = await joinLease(this.deps, handedOff, settings);
+      const handle = this.keeper.startHold({ ...request, report, started }, lease, fencingToken, now());
       if (this.isInTransaction(settings)) Enlistment.of(handle.scope).enter(settings);
       return handle;
     } catch (error) {
-      throw isLockError(error) ? this.refused({ ...asked, report }, error, elapsedSince(started)) : error;
+      throw isLockError(error) ? this.reportRefusal({ ...request, report }, error, elapsedSince(started)) : error;
     }
   }
 
@@ -194,19 +196,20 @@ export class LockEngine {
    * @param once never resends the question, and gives up after `commandTimeout`.
    * @throws LockUnavailableError. Lasting problems are logged as well.
    */
-  async ask<T>(key: string, question: (store: LockStore) => Promise<T>, once = false): Promise<T> {
-    const send = (): Promise<T> => this.deps.inTime(key, question(this.deps.store));
+  async send<T>(key: string, command: (store: LockStore) => Promise<T>, once = false): Promise<T> {
+    const send = (): Promise<T> => this.deps.inTime(key, command(this.deps.store));
     try {
       return await (once ? send() : withRetries(this.deps.settings.commandTimeoutMs, send));
     } catch (error) {
-      if (this.isOpenTo(false)) this.lasting.log(error);
+      if (this.acceptsRequests(false)) this.permanentErrors.log(error);
       throw error;
     }
   }
 
   /** What the callers of this process do now. One that has the lock at once isn't among those who wait. */
   *activities(): Generator<ObservedCaller> {
-    for (const { key } of this.keeper.all()) yield { key: key.text, template: labelOf(key), waitedMs: undefined };
+    for (const { key } of this.keeper.visibleHolds())
+      yield { key: key.text, template: labelOf(key), waitedMs: undefined };
     for (const { key, waitsFor, elapsedMs, settings } of this.requests) {
       const isCandidate = settings.internal === true && settings.waitMs === Infinity;
       if (waitsFor) yield { key: key.text, template: labelOf(key), waitedMs: elapsedMs, isCandidate };
@@ -214,8 +217,8 @@ export class LockEngine {
   }
 
   /** See LockRunner.askAgain. */
-  askAgain(key: KeyName): void {
-    this.queues.askAgain(key.text);
+  pollWaiters(key: KeyName): void {
+    this.queues.pollWaiters(key.text);
   }
 
   /** This client's holds on a key. */
@@ -229,21 +232,21 @@ export class LockEngine {
   }
 
   /** Reports an acquisition that ended without a lock, and returns the error. */
-  refused(asked: Asked, error: LockError, waitedMs: number): LockError {
-    const { text, template } = asked.key;
-    this.events.tell('refused', { key: text, template, code: error.code, waitedMs });
-    this.monitor.refused(asked, error, waitedMs);
-    if (this.isOpenTo(false)) this.lasting.log(error);
+  reportRefusal(request: ObservedRequest, error: LockError, waitedMs: number): LockError {
+    const { text, template } = request.key;
+    this.events.emitSafely('refused', { key: text, template, code: error.code, waitedMs });
+    this.monitor.onRefused(request, error, waitedMs);
+    if (this.acceptsRequests(false)) this.permanentErrors.log(error);
     return error;
   }
 
-  private isOpenTo(isNested: boolean): boolean {
+  private acceptsRequests(isNested: boolean): boolean {
     const { state } = this.shutdown;
     return state === 'draining' ? isNested : state !== 'closed';
   }
 
   private refusalBeforeQueueing(key: KeyName, settings: LockSettings, isNested: boolean): LockError | undefined {
-    if (!this.isOpenTo(isNested)) return new LockShutdownError(key.text);
+    if (!this.acceptsRequests(isNested)) return new LockShutdownError(key.text);
     return isNested && this.options.settings.enabled ? this.reentry.deadlockError(key, settings) : undefined;
   }
 
@@ -251,7 +254,7 @@ export class LockEngine {
    * Enters a lock that the caller is inside of. If it ends while the caller waits for its turn, the caller gets its
    * own.
    */
-  private async enterAgain(request: LockRequest, around: LockScope): Promise<ScopeHandle> {
+  private async reenter(request: LockRequest, around: LockScope): Promise<ScopeHandle> {
     const { key, settings } = request;
     try {
       for (let scope: LockScope | undefined = around; scope; scope = this.reentry.scopeFor(key, settings)) {

@@ -36,7 +36,7 @@ export class PoolWaiters {
   }
 
   /** What they have to do with a timeout on a key. Warns if they hold a whole pool, which a 429 wouldn't show. */
-  explain(key: KeyName): TimeoutCause | undefined {
+  explainTimeout(key: KeyName): TimeoutCause | undefined {
     const onKey = this.byKey.get(key.text);
     for (const database of this.byDatabase.keys()) {
       const { size: length } = this.byDatabase.of(database);

@@ -5,7 +5,7 @@ import type { Mutex } from './holding/mutex.js';
 import { findScopeToEnter } from './holding/scope.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import type { KeyName } from './model/key-name.js';
-import { keptByTransaction, timedOut, tooMany, unanswered } from './refusals.js';
+import { explainKeptByTransaction, lockTimeoutError, tooManyWaitersError, noReplyError } from './refusals.js';
 import type { LockSettings } from './model/settings.js';
 import { covers, deadlockReason } from './model/shares.js';
 import type { LockRequest } from './waiting/request.js';
@@ -21,14 +21,14 @@ export class Reentry {
    */
   scopeFor(key: KeyName, { reentrant, share }: LockSettings): LockScope | undefined {
     if (!reentrant) return undefined;
-    return findScopeToEnter(key.text, ({ hold }) => this.isOf(hold, key) && covers(hold.lease.share, share));
+    return findScopeToEnter(key.text, ({ hold }) => this.isHoldOn(hold, key) && covers(hold.lease.share, share));
   }
 
   /**
    * Refuses a call that would wait forever for permits which its own caller holds. Undefined means that it may wait.
    */
   deadlockError(key: KeyName, settings: LockSettings): LockArgumentError | undefined {
-    const nearest = findScopeToEnter(key.text, ({ hold }) => this.isOf(hold, key));
+    const nearest = findScopeToEnter(key.text, ({ hold }) => this.isHoldOn(hold, key));
     if (!nearest || this.scopeFor(key, settings)) return undefined;
     const { share } = nearest.hold.lease;
     const why = share || settings.share ? deadlockReason(share, settings.share) : undefined;
@@ -40,7 +40,7 @@ export class Reentry {
    * turn.
    */
   async enter(request: LockRequest, around: LockScope): Promise<ScopeHandle | undefined> {
-    request.throwIfOver();
+    request.throwIfStopped();
     const { hold, inner } = around;
     hold.throwIfLost();
     await this.takeTurn(inner, hold, request);
@@ -49,16 +49,16 @@ export class Reentry {
       return undefined;
     }
     // The writer may have become a reader while this call waited for its turn.
-    const never = hold.lease.share ? this.deadlockError(request.key, request.settings) : undefined;
-    if (never) {
+    const refusal = hold.lease.share ? this.deadlockError(request.key, request.settings) : undefined;
+    if (refusal) {
       inner.leave();
-      throw never;
+      throw refusal;
     }
     // Enter first, so that the hold stays ours while we ask Redis, even if everybody else leaves it.
-    const handle = this.keeper.open(hold, around);
+    const handle = this.keeper.openScope(hold, around);
     try {
       hold.throwIfLost();
-      await this.adjust(hold, request);
+      await this.adjustLease(hold, request);
       return handle;
     } catch (error) {
       await handle.release();
@@ -66,18 +66,18 @@ export class Reentry {
     }
   }
 
-  private isOf(hold: Hold, key: KeyName): boolean {
+  private isHoldOn(hold: Hold, key: KeyName): boolean {
     return hold.owner === this.keeper && hold.key.text === key.text;
   }
 
   /** A fixed lease starts again, and a longer `minHold` applies. */
-  private async adjust(hold: Hold, request: LockRequest): Promise<void> {
+  private async adjustLease(hold: Hold, request: LockRequest): Promise<void> {
     const { minHoldMs } = request.settings;
     const isLonger = minHoldMs > hold.minHoldMs;
     const { renew, ttlMs } = hold.settings;
     if (renew && !isLonger) return;
     const changed = this.keeper.commands.extend(hold, isLonger ? Math.max(ttlMs, minHoldMs) : ttlMs);
-    await request.race(changed, (waitedMs) => unanswered(hold.key.text, waitedMs));
+    await request.race(changed, (waitedMs) => noReplyError(hold.key.text, waitedMs));
     if (isLonger) hold.minHoldMs = minHoldMs;
   }
 
@@ -85,17 +85,18 @@ export class Reentry {
   private async takeTurn(turns: Mutex, hold: Hold, request: LockRequest): Promise<void> {
     const { key, settings } = request;
     const { holder } = hold.lease;
-    if (turns.busy && settings.waitMs === 0) throw new LockBusyError(key.text, undefined, holder);
-    if (turns.busy && turns.waiting >= settings.maxWaiters) throw tooMany(key, turns.waiting, settings, holder);
-    const late = (waitedMs: number): LockError =>
-      timedOut(
+    if (turns.isLocked && settings.waitMs === 0) throw new LockBusyError(key.text, undefined, holder);
+    if (turns.isLocked && turns.waiterCount >= settings.maxWaiters)
+      throw tooManyWaitersError(key, turns.waiterCount, settings, holder);
+    const createTimeoutError = (waitedMs: number): LockError =>
+      lockTimeoutError(
         request,
-        request.around?.() ?? [],
+        request.enclosingHolds?.() ?? [],
         waitedMs,
         holder,
-        Math.max(1, turns.waiting),
-        keptByTransaction(hold),
+        Math.max(1, turns.waiterCount),
+        explainKeptByTransaction(hold),
       );
-    await turns.enter(request, late);
+    await turns.enter(request, createTimeoutError);
   }
 }

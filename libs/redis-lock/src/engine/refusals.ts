@@ -1,5 +1,5 @@
 import { LockBusyError, LockTimeoutError, LockUnavailableError, type LockError } from '../shared/lock.errors.js';
-import { HOLDS_IT_ITSELF, type LockHolder, type TimeoutCause } from '../shared/holder-text.js';
+import { ALREADY_HELD_REMEDY, type LockHolder, type TimeoutCause } from '../shared/holder-text.js';
 import type { HeldReply } from '../store/lock-store.js';
 import type { Hold } from './holding/hold.js';
 import { labelOf, type KeyName } from './model/key-name.js';
@@ -12,28 +12,28 @@ import type { LockRequest } from './waiting/request.js';
 const HEALTHY_MS = 250;
 
 /** Used while nobody knows who holds the key. */
-const AHEAD = 'another caller in this process is acquiring it';
+const LOCAL_CALLER_AHEAD = 'another caller in this process is acquiring it';
 
 /**
  * The error for a caller that can't queue, because it doesn't want to or because too many already do. Undefined means
  * that it may.
  */
-export function whyNotQueue(request: LockRequest, queue: KeyQueue): LockError | undefined {
+export function errorIfCannotQueue(request: LockRequest, queue: KeyQueue): LockError | undefined {
   const { key, settings } = request;
-  const isCrowded = (queue.busy || queue.waiting > 0) && queue.waiting >= settings.maxWaiters;
-  if (!isCrowded && !(queue.busy && settings.waitMs === 0)) return undefined;
+  const isCrowded = (queue.isBusy || queue.waiterCount > 0) && queue.waiterCount >= settings.maxWaiters;
+  if (!isCrowded && !(queue.isBusy && settings.waitMs === 0)) return undefined;
   const unreachable = queue.unreachableFor();
   if (unreachable) {
     return new LockUnavailableError(key.text, 'Redis is not responding', unreachable);
   }
   const holder = queue.holderFor();
-  if (request.holdsIt) return new LockBusyError(key.text, undefined, holder, HOLDS_IT_ITSELF);
-  if (settings.waitMs === 0) return new LockBusyError(key.text, holder ? undefined : AHEAD, holder);
-  return tooMany(key, queue.waiting, settings, holder);
+  if (request.isHeldByCaller) return new LockBusyError(key.text, undefined, holder, ALREADY_HELD_REMEDY);
+  if (settings.waitMs === 0) return new LockBusyError(key.text, holder ? undefined : LOCAL_CALLER_AHEAD, holder);
+  return tooManyWaitersError(key, queue.waiterCount, settings, holder);
 }
 
 /** The error for a caller that finds the queue as long as `maxWaiters` allows. */
-export function tooMany(
+export function tooManyWaitersError(
   { text }: KeyName,
   waiting: number,
   { maxWaiters }: LockSettings,
@@ -49,30 +49,42 @@ export function tooMany(
 }
 
 /** The error for a caller whose only attempt found the lock held, or that can't wait for it. */
-export function refusalOf(
-  { key, holdsIt }: LockRequest,
+export function toRefusalError(
+  { key, isHeldByCaller: holdsIt }: LockRequest,
   reason: HeldReply | LockUnavailableError | LockBusyError,
 ): LockError {
   if (reason instanceof LockUnavailableError || reason instanceof LockBusyError) return reason;
-  return new LockBusyError(key.text, undefined, reason, holdsIt ? HOLDS_IT_ITSELF : undefined);
+  return new LockBusyError(key.text, undefined, reason, holdsIt ? ALREADY_HELD_REMEDY : undefined);
 }
 
 /** The error for a caller whose deadline passed while it was queued. */
-export function lateIn(queue: KeyQueue, request: LockRequest, waitedMs: number, pool: PoolWaiters): LockError {
+export function queueTimeoutError(
+  queue: KeyQueue,
+  request: LockRequest,
+  waitedMs: number,
+  pool: PoolWaiters,
+): LockError {
   const unreachable = queue.unreachableFor(request);
   const holder = queue.holderFor(request);
   if (!holder || unreachable) {
     const known = unreachable?.cause instanceof LockUnavailableError ? unreachable.cause : undefined;
     const premature = !unreachable || known?.premature || (known?.late && request.settings.waitMs < HEALTHY_MS);
-    return unanswered(request.key.text, waitedMs, unreachable?.cause, premature);
+    return noReplyError(request.key.text, waitedMs, unreachable?.cause, premature);
   }
-  const cause = pool.explain(request.key);
-  const likeliest = cause?.isCertain ? cause : (keptByTransaction(queue.hold) ?? cause);
-  return timedOut(request, request.around?.() ?? [], waitedMs, holder, queue.waitingFor(request), likeliest);
+  const cause = pool.explainTimeout(request.key);
+  const likeliest = cause?.isCertain ? cause : (explainKeptByTransaction(queue.hold) ?? cause);
+  return lockTimeoutError(
+    request,
+    request.enclosingHolds?.() ?? [],
+    waitedMs,
+    holder,
+    queue.countWaiters(request),
+    likeliest,
+  );
 }
 
 /** Points a caller to a transaction that it may be part of, without the library knowing, and may warn of it. */
-export function keptByTransaction(hold: Hold | undefined): TimeoutCause | undefined {
+export function explainKeptByTransaction(hold: Hold | undefined): TimeoutCause | undefined {
   if (!hold?.keptBy || hold.keptBy === 'callback') return undefined;
   const text =
     'A transaction that this process started by hand keeps the lock until it ends. If this call is part of that ' +
@@ -95,7 +107,7 @@ export interface TimedOutRequest {
 }
 
 /** The error for a caller that waited in vain. `around` lists the locks that it's inside of. */
-export function timedOut(
+export function lockTimeoutError(
   { key, settings, keys = [key] }: TimedOutRequest,
   around: readonly Hold[],
   waitedMs: number,
@@ -111,7 +123,7 @@ export function timedOut(
   return new LockTimeoutError(key.text, waitedMs, holder, waiting, holding, together, likelyCause);
 }
 
-export function unanswered(key: string, waitedMs: number, cause?: unknown, premature = false): LockUnavailableError {
+export function noReplyError(key: string, waitedMs: number, cause?: unknown, premature = false): LockUnavailableError {
   const why = cause instanceof LockUnavailableError ? `; ${cause.what}` : '';
   const what = `Redis did not grant or refuse the lock within ${Math.round(waitedMs)} ms${why}`;
   return new LockUnavailableError(key, what, { cause, premature });

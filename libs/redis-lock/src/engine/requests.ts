@@ -4,9 +4,9 @@ import { LockShutdownError, type LockError } from '../shared/lock.errors.js';
 import type { Lease } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
-import type { Asked, Monitor } from './observing/monitor.js';
+import type { ObservedRequest, Monitor } from './observing/monitor.js';
 import type { PoolWaiters } from './pool-waiters.js';
-import { lateIn, refusalOf, whyNotQueue } from './refusals.js';
+import { queueTimeoutError, toRefusalError, errorIfCannotQueue } from './refusals.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { KeyQueues } from './waiting/key-queues.js';
 import type { LockRequest } from './waiting/request.js';
@@ -17,15 +17,15 @@ interface Deps {
   readonly monitor: Monitor;
   readonly poolWaiters: PoolWaiters;
   /** Reports an acquisition that ended without a lock. */
-  readonly refused: (asked: Asked, error: LockError, waitedMs: number) => void;
+  readonly refused: (request: ObservedRequest, error: LockError, waitedMs: number) => void;
 }
 
 /** All callers of a client that are waiting, or are entering a lock right now. */
-export class Requests implements Iterable<LockRequest> {
+export class PendingRequests implements Iterable<LockRequest> {
   private readonly all = new LinkedList<LockRequest>();
   /** Called whenever a caller has stopped waiting. */
   onEnded: (() => void) | undefined;
-  private whenNobodyWaits: (() => void) | undefined;
+  private onEmpty: (() => void) | undefined;
 
   constructor(private readonly deps: Deps) {}
 
@@ -40,9 +40,9 @@ export class Requests implements Iterable<LockRequest> {
   /** Acquires a lock of the caller's own, through the queue of its key. */
   enqueue(request: LockRequest): Promise<ScopeHandle> {
     const { key, settings } = request;
-    request.report = this.deps.monitor.asks(key, settings);
+    request.report = this.deps.monitor.onRequest(key, settings);
     const queue = this.deps.queues.of(key.text, settings.share);
-    const refusal = request.over ?? whyNotQueue(request, queue);
+    const refusal = request.stopError ?? errorIfCannotQueue(request, queue);
     if (refusal) {
       this.finish(request, refusal);
       return Promise.reject(refusal);
@@ -53,15 +53,15 @@ export class Requests implements Iterable<LockRequest> {
         reject(error);
       };
       request.outcome = {
-        granted: (lease, fencingToken, at) => resolve(this.keep(request, queue, lease, fencingToken, at)),
-        refused: (reason) => fail(refusalOf(request, reason)),
+        onGranted: (lease, fencingToken, at) => resolve(this.startHold(request, queue, lease, fencingToken, at)),
+        onRefused: (reason) => fail(toRefusalError(request, reason)),
       };
       request.waiting = {
-        over: (error) => {
+        onStop: (error) => {
           queue.remove(request);
           fail(error);
         },
-        late: (waitedMs) => lateIn(queue, request, waitedMs, this.deps.poolWaiters),
+        createTimeoutError: (waitedMs) => queueTimeoutError(queue, request, waitedMs, this.deps.poolWaiters),
       };
       queue.add(request);
     });
@@ -71,10 +71,10 @@ export class Requests implements Iterable<LockRequest> {
   finish(request: LockRequest, error?: LockError): void {
     request.dispose();
     if (!request.registration?.remove()) return;
-    if (error && (request.quiet || request.isRestarted)) request.report?.dropped();
+    if (error && (request.quiet || request.isRestarted)) request.report?.onDropped();
     else if (error) this.deps.refused(request, error, request.elapsedMs);
     this.onEnded?.();
-    if (this.all.size === 0) this.whenNobodyWaits?.();
+    if (this.all.size === 0) this.onEmpty?.();
   }
 
   /** Rejects callers because the client is shutting down. */
@@ -84,11 +84,11 @@ export class Requests implements Iterable<LockRequest> {
 
   /** Waits until nobody waits. Rejected callers may have something to release first. */
   async untilEmpty(): Promise<void> {
-    if (this.all.size > 0) await new Promise<void>((resolve) => (this.whenNobodyWaits = resolve));
+    if (this.all.size > 0) await new Promise<void>((resolve) => (this.onEmpty = resolve));
   }
 
-  private keep(request: LockRequest, queue: KeyQueue, lease: Lease, token: number, at: Moment): ScopeHandle {
-    const handle = this.deps.keeper.keep(request, lease, token, at, queue);
+  private startHold(request: LockRequest, queue: KeyQueue, lease: Lease, token: number, at: Moment): ScopeHandle {
+    const handle = this.deps.keeper.startHold(request, lease, token, at, queue);
     this.finish(request);
     return handle;
   }

@@ -5,13 +5,13 @@ import type { ClientSettings } from './model/settings.js';
 import type { BackgroundReleases } from './holding/background-releases.js';
 import { Hold } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
-import type { Requests } from './requests.js';
+import type { PendingRequests } from './requests.js';
 import type { LockRequest } from './waiting/request.js';
 
 interface Deps {
   readonly settings: ClientSettings;
   readonly keeper: HoldKeeper;
-  readonly requests: Requests;
+  readonly requests: PendingRequests;
   readonly releases: Releases;
   readonly background: BackgroundReleases;
 }
@@ -50,7 +50,7 @@ export class Shutdown {
     const endless = [...requests].filter(({ settings }) => settings.waitMs === Infinity);
     const skipped = new Set<object>(early ? [...handles, ...endless] : []);
     const isAwaited = (caller: LockRequest | Hold): boolean =>
-      (caller.settings.firstAsked ?? caller.started).monotonic <= cutoff.monotonic && !skipped.has(caller);
+      (caller.settings.firstRequestedAt ?? caller.started).monotonic <= cutoff.monotonic && !skipped.has(caller);
     let awaited: (LockRequest | Hold)[] = [];
     const isDone = (): boolean => {
       while (awaited.length > 0 && hasEnded(awaited.at(-1) as LockRequest | Hold)) awaited.pop();
@@ -58,7 +58,7 @@ export class Shutdown {
       if (awaited.length === 0) awaited = [...requests, ...keeper.holds].filter(isAwaited);
       return awaited.length === 0;
     };
-    await this.until(isDone, early ? this.budgetMs / 2 : this.budgetMs);
+    await this.waitUntil(isDone, early ? this.budgetMs / 2 : this.budgetMs);
   }
 
   /** See LockClient.drain. */
@@ -66,11 +66,11 @@ export class Shutdown {
     const { keeper, requests, releases, background } = this.deps;
     this.state = 'draining';
     time.clearTimeout(this.sweeper);
-    requests.reject(({ around }) => around === undefined);
-    await this.until(() => keeper.holds.size === 0);
+    requests.reject(({ enclosingHolds: around }) => around === undefined);
+    await this.waitUntil(() => keeper.holds.size === 0);
     this.state = 'closed';
     requests.reject(() => true);
-    await Promise.all([requests.untilEmpty(), background.finish()]);
+    await Promise.all([requests.untilEmpty(), background.waitForAll()]);
     keeper.loseAll();
     await releases.stop();
   }
@@ -85,7 +85,7 @@ export class Shutdown {
     );
   }
 
-  private async until(isDone: () => boolean, limitMs = this.budgetMs): Promise<void> {
+  private async waitUntil(isDone: () => boolean, limitMs = this.budgetMs): Promise<void> {
     if (isDone()) return;
     const { keeper, requests } = this.deps;
     keeper.onEnded = requests.onEnded = (): void => this.checks.forEach((check) => check());

@@ -1,5 +1,5 @@
 import type { Attributes, BatchObservableResult } from '@opentelemetry/api';
-import { LOSS } from '../shared/loss.js';
+import { LOSS_MESSAGES } from '../shared/loss.js';
 import type { Acquired, HoldEnd, LockMode, Refused } from '../shared/telemetry.js';
 import { errorType } from './error-type.js';
 import type { Instruments } from './instruments.js';
@@ -45,7 +45,7 @@ export class LockSeries {
     this.acquisitions = new SeriesMap(attributes, (own) => new Durations(instruments.acquireDuration, own));
     this.holds = new SeriesMap(attributes, (own) => new Durations(instruments.holdDuration, own));
     // Alerts on an increase need the 0 before it.
-    for (const reason of Object.keys(LOSS)) this.losses.of(reason, byReason);
+    for (const reason of Object.keys(LOSS_MESSAGES)) this.losses.of(reason, byReason);
     this.renewals.of('', none);
   }
 

@@ -1,7 +1,7 @@
 import type { MeterProvider, TracerProvider } from '@opentelemetry/api';
 import { inspect } from 'node:util';
 import { LockArgumentError } from '../shared/lock.errors.js';
-import { refuseUnknown } from '../shared/refuse.js';
+import { assertKnownOptions } from '../shared/refuse.js';
 
 /** Options of `openTelemetry`. */
 export interface OpenTelemetryOptions {
@@ -57,7 +57,7 @@ const CHECKS: Record<keyof OpenTelemetryOptions, readonly [isValid: (value: unkn
 
 /** @throws LockArgumentError that names the option and what it must be. */
 export function checkOptions(options: OpenTelemetryOptions): void {
-  refuseUnknown(options, Object.keys(CHECKS), OWNER);
+  assertKnownOptions(options, Object.keys(CHECKS), OWNER);
   for (const [name, value] of Object.entries(options)) {
     const [isValid, expected] = CHECKS[name as keyof OpenTelemetryOptions];
     if (value === undefined || isValid(value)) continue;

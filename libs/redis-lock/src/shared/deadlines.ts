@@ -10,7 +10,7 @@ export const LINGER_MS = 1_000;
 export class Deadline {
   /** @internal */
   link: Link<Deadline> | undefined;
-  private holdsOn = false;
+  private keepsAlive = false;
 
   /** @internal */
   constructor(
@@ -21,13 +21,13 @@ export class Deadline {
 
   /** From now on, the process doesn't end before it's over. */
   keepAlive(): void {
-    if (this.holdsOn || !this.link) return;
-    this.holdsOn = true;
+    if (this.keepsAlive || !this.link) return;
+    this.keepsAlive = true;
     this.list.keepAlive();
   }
 
   cancel(): void {
-    if (this.link?.remove() && this.holdsOn) this.list.letGo();
+    if (this.link?.remove() && this.keepsAlive) this.list.allowExit();
   }
 }
 
@@ -44,10 +44,10 @@ export class Deadlines {
   private readonly lists = new Map<number, DeadlineList>();
 
   /** Calls back after `ms`, counted from `since`, the time now in ms of the monotonic clock. */
-  in(ms: number, callback: () => void, since = time.now()): Deadline {
+  schedule(ms: number, callback: () => void, since = time.now()): Deadline {
     const length = Math.ceil(ms);
     let list = this.lists.get(length);
-    if (!list?.ticks) {
+    if (!list?.isTimerCurrent) {
       list = new DeadlineList(length, (ended) => {
         if (this.lists.get(length) === ended) this.lists.delete(length);
       });
@@ -60,9 +60,9 @@ export class Deadlines {
    * Settles like the promise, or rejects with `late()` after `ms`. If the promise is about to reject as well, its own
    * error wins, because it knows the reason.
    */
-  limit<T>(promise: Promise<T>, ms: number, late: () => Error): Promise<T> {
+  withTimeout<T>(promise: Promise<T>, ms: number, createError: () => Error): Promise<T> {
     return new Promise<T>((resolve, reject) => {
-      const deadline = this.in(ms, () => setTimeoutAfterIo(() => reject(late()), 1));
+      const deadline = this.schedule(ms, () => setTimeoutAfterIo(() => reject(createError()), 1));
       promise.then(
         (value) => {
           deadline.cancel();
@@ -86,21 +86,21 @@ export class Deadlines {
 /** Deadlines of the same length, so the first one added is the first to end. */
 class DeadlineList {
   private readonly deadlines = new LinkedList<Deadline>();
-  private readonly timers = time.setTimeout;
+  private readonly timerSource = time.setTimeout;
   private timer: NodeJS.Timeout;
   /** How many deadlines keep the process alive. */
-  private keeping = 0;
+  private keepAliveCount = 0;
 
   constructor(
     private readonly length: number,
-    private readonly whenEnded: (list: DeadlineList) => void,
+    private readonly onEnded: (list: DeadlineList) => void,
   ) {
     this.timer = this.wakeIn(length);
   }
 
   /** False once a test has switched to fake timers or back. The timer then belongs to a clock that stands still. */
-  get ticks(): boolean {
-    return this.timers === time.setTimeout;
+  get isTimerCurrent(): boolean {
+    return this.timerSource === time.setTimeout;
   }
 
   add(callback: () => void, since: number): Deadline {
@@ -110,11 +110,11 @@ class DeadlineList {
   }
 
   keepAlive(): void {
-    if (this.keeping++ === 0) this.timer.ref();
+    if (this.keepAliveCount++ === 0) this.timer.ref();
   }
 
-  letGo(): void {
-    if (--this.keeping === 0) this.timer.unref();
+  allowExit(): void {
+    if (--this.keepAliveCount === 0) this.timer.unref();
   }
 
   clear(): void {
@@ -124,7 +124,7 @@ class DeadlineList {
 
   private wakeIn(ms: number): NodeJS.Timeout {
     const timer = runOutsideContext(() => setTimeoutAfterIo(() => this.wake(), Math.min(ms, LINGER_MS)));
-    return this.keeping > 0 ? timer : timer.unref();
+    return this.keepAliveCount > 0 ? timer : timer.unref();
   }
 
   private wake(): void {
@@ -137,6 +137,6 @@ class DeadlineList {
       first.cancel();
       first.callback();
     }
-    this.whenEnded(this);
+    this.onEnded(this);
   }
 }

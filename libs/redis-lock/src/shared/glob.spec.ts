@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { literalIn, matchesGlob } from './glob.js';
+import { longestLiteralOf, matchesGlob } from './glob.js';
 
 test.each([
   ['order:7', 'order:7', true],
@@ -32,5 +32,5 @@ test('a pattern that makes regular expressions hang takes no time', () => {
 });
 
 test('the longest part without wildcards', () => {
-  expect(['order:*:paid?', '*', '?a*', 'order:7'].map(literalIn)).toEqual(['order:', '', 'a', 'order:7']);
+  expect(['order:*:paid?', '*', '?a*', 'order:7'].map(longestLiteralOf)).toEqual(['order:', '', 'a', 'order:7']);
 });

@@ -24,6 +24,6 @@ export function matchesGlob(text: string, pattern: string): boolean {
 }
 
 /** The longest part of a pattern without wildcards. Whatever looks like the pattern has it inside. */
-export function literalIn(pattern: string): string {
+export function longestLiteralOf(pattern: string): string {
   return pattern.split(/[*?]/).reduce((longest, part) => (part.length > longest.length ? part : longest), '');
 }

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 
 /** The holder of a key that has been released but stays locked until `minHold` is over. */
-export const RESTING = 'minHold';
+export const COOLDOWN_HOLDER = 'minHold';
 
 /** Who holds a key, according to the store's last answer. */
 export interface LockHolder {
@@ -20,14 +20,14 @@ export interface LockHolder {
 export function describeHolder(holder: LockHolder | undefined): string | undefined {
   if (!holder) return undefined;
   const remainingMs = Math.max(0, Math.round(holder.remainingMs));
-  if (holder.holder === RESTING) return `it is in its "minHold" cooldown for another ${remainingMs} ms`;
+  if (holder.holder === COOLDOWN_HOLDER) return `it is in its "minHold" cooldown for another ${remainingMs} ms`;
   const holds =
     holder.heldSince === undefined ? 'holds it' : `has held it since ${new Date(holder.heldSince).toISOString()}`;
   return `${holder.holder} ${holds}, with ${remainingMs} ms of its lease left`;
 }
 
 /** The remedy for a caller that wants a lock it already holds. */
-export const HOLDS_IT_ITSELF =
+export const ALREADY_HELD_REMEDY =
   'The caller already holds this lock. Set "reentrant: true", or do the inner work without a lock.';
 
 /** Why a caller timed out, and what to do about it. */
@@ -38,13 +38,13 @@ export interface TimeoutCause {
 }
 
 /** The remedy for a caller that timed out. */
-export function remedyOf(
+export function timeoutRemedy(
   key: string,
   holding: readonly string[],
   together: readonly string[],
   cause?: TimeoutCause,
 ): string {
-  if (holding.includes(key)) return HOLDS_IT_ITSELF;
+  if (holding.includes(key)) return ALREADY_HELD_REMEDY;
   if (cause?.isCertain) return cause.text;
   const hints = [holding.length > 0 && describeHolding(holding, together), cause?.text].filter(Boolean);
   const first = hints.length === 0 ? 'Raise' : `${hints.join(' ')} Or raise`;
@@ -52,13 +52,13 @@ export function remedyOf(
 }
 
 /** How many of the caller's keys a message names. */
-const NAMED = 3;
+const MAX_NAMED_KEYS = 3;
 
 /** Points a caller that holds other locks to the most likely cause: a deadlock. */
 function describeHolding(holding: readonly string[], together: readonly string[]): string {
-  const more = holding.length > NAMED ? ` and ${holding.length - NAMED} more` : '';
-  const names = holding.slice(0, NAMED).map((each) => `"${each}"`);
-  const all = together.length > NAMED + 1 ? '…' : together.map((each) => inspect(each)).join(', ');
+  const more = holding.length > MAX_NAMED_KEYS ? ` and ${holding.length - MAX_NAMED_KEYS} more` : '';
+  const names = holding.slice(0, MAX_NAMED_KEYS).map((each) => `"${each}"`);
+  const all = together.length > MAX_NAMED_KEYS + 1 ? '…' : together.map((each) => inspect(each)).join(', ');
   const remedy =
     together.length > 0
       ? `Take ${together.length === 2 ? 'both' : 'all'} at once with run([${all}], …)`

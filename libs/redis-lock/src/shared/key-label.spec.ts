@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { labelOf } from './key-label.js';
+import { stripKeyValues } from './key-label.js';
 
 test.each([
   ['order:7:9', 'order:<>:<>'],
@@ -13,5 +13,5 @@ test.each([
   ['catalogue:electronics', 'catalogue:electronics'],
   ['订单:7', '订单:<>'],
 ])('%s becomes %s', (key, label) => {
-  expect(labelOf(key)).toBe(label);
+  expect(stripKeyValues(key)).toBe(label);
 });

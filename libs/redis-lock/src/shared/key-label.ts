@@ -9,7 +9,7 @@ const LAST = /^(\D*[^\da-z])\d+$/i;
  * Returns a key without its values, for keys whose template nobody knows because they were passed as plain strings:
  * `order:7` becomes `order:<>`. Every lock needs this, so it must be quick.
  */
-export function labelOf(key: string): string {
+export function stripKeyValues(key: string): string {
   if (!hasDigit(key)) return key;
   const start = LAST.exec(key)?.[1];
   return start === undefined ? key.replace(VALUE, '<>') : `${start}<>`;

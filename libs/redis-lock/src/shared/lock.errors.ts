@@ -1,6 +1,6 @@
 import type { ErrorStatus } from './error-status.js';
-import { LOSS, type LockLossReason } from './loss.js';
-import { describeHolder, remedyOf, type LockHolder, type TimeoutCause } from './holder-text.js';
+import { LOSS_MESSAGES, type LockLossReason } from './loss.js';
+import { describeHolder, timeoutRemedy, type LockHolder, type TimeoutCause } from './holder-text.js';
 import { printable } from './printable.js';
 
 export type { LockLossReason };
@@ -110,7 +110,7 @@ export class LockTimeoutError extends LockError {
     super(
       `Lock "${key}" was not acquired within ${Math.round(waitedMs)} ms${who === undefined ? '' : `: ${who}`}; ` +
         `${waiting} ${waiting === 1 ? 'caller is waiting' : 'callers are waiting'} for it. ` +
-        `${remedyOf(key, holding, together, likelyCause)}`,
+        `${timeoutRemedy(key, holding, together, likelyCause)}`,
       key,
     );
   }
@@ -204,7 +204,7 @@ export class LockLostError extends LockError {
     readonly fencingToken: number,
     options: { cause?: unknown; result?: unknown; by?: string | undefined } = {},
   ) {
-    const [what, remedy] = LOSS[reason];
+    const [what, remedy] = LOSS_MESSAGES[reason];
     const who = options.by === undefined ? '' : ` by ${options.by}`;
     super(
       `Lock "${key}" (fencing token ${fencingToken}) was lost: ${what}${who}. Another caller may have run at the ` +

@@ -15,7 +15,7 @@ export const processWarnings: LockLogger = {
 const logged = new WeakSet<Error>();
 
 /** Marks an error whose reason is already in the log, and returns it. */
-export function asLogged<Reason extends Error>(error: Reason): Reason {
+export function markLogged<Reason extends Error>(error: Reason): Reason {
   logged.add(error);
   return error;
 }

@@ -12,7 +12,7 @@ export type LockLossReason =
   | 'shutdown';
 
 /** What an error says about each reason, and what to do about it. */
-export const LOSS: Record<LockLossReason, readonly [what: string, remedy: string]> = {
+export const LOSS_MESSAGES: Record<LockLossReason, readonly [what: string, remedy: string]> = {
   expired: [
     'its lease expired before it could be renewed',
     'Check for a slow Redis or a blocked event loop (see "watchdog" and "maxBlocked"), or raise "ttl". With ' +

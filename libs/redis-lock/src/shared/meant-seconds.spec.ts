@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import { CLIENT_OPTIONS, DEFAULTS, LOCK_OPTIONS } from '../client/options/option-table.js';
-import { warnOfSeconds } from './meant-seconds.js';
+import { warnIfMeantAsSeconds } from './meant-seconds.js';
 import { Warnings } from './warnings.js';
 
 function logged(...calls: object[]): string[] {
   const lines: string[] = [];
   const warnings = new Warnings({ warn: (line) => void lines.push(line) });
-  for (const options of calls) warnOfSeconds(warnings, options, 'pay');
+  for (const options of calls) warnIfMeantAsSeconds(warnings, options, 'pay');
   return lines;
 }
 

@@ -33,7 +33,7 @@ const OPTIONS = Object.entries(PLAUSIBLE_FROM).map(([name, plausibleFrom]) => {
  * @param owner the key, or the name of what was configured.
  * @throws LockWarningError
  */
-export function warnOfSeconds(warnings: Warnings, options: object | undefined, owner: string): void {
+export function warnIfMeantAsSeconds(warnings: Warnings, options: object | undefined, owner: string): void {
   if (options === undefined) return;
   for (const { name, field, nested, plausibleFrom } of OPTIONS) {
     const given = (options as Record<string, unknown>)[field];

@@ -2,13 +2,13 @@
  * Characters that a terminal obeys instead of showing: control characters, also those of 8 bits, separators of lines,
  * and marks that change the direction of what follows.
  */
-export const UNSEEN = /[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
+export const CONTROL_CHARACTERS = /[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
 const SHORT: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
 /** Makes a text safe for a terminal and a log: what it would obey is written as an escape, such as `\x1b`. */
 export function printable(text: string): string {
-  return text.replace(UNSEEN, (char) => {
+  return text.replace(CONTROL_CHARACTERS, (char) => {
     const code = char.charCodeAt(0).toString(16);
     return SHORT[char] ?? (code.length > 2 ? `\\u${code.padStart(4, '0')}` : `\\x${code.padStart(2, '0')}`);
   });

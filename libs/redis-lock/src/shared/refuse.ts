@@ -10,7 +10,7 @@ export function subjectOf(owner: string): string {
 }
 
 /** @throws LockArgumentError that names the option, its value and what it must be. */
-export function refuse(option: string, value: unknown, expected: string, lock: string): never {
+export function throwInvalidOption(option: string, value: unknown, expected: string, lock: string): never {
   throw new LockArgumentError(
     `${subjectOf(lock)}: option "${option}" must be ${expected} (got ${inspect(value, { depth: 0 })}).${unsetHint(value)}`,
     lock,
@@ -30,8 +30,8 @@ export function unsetHint(value: unknown): string {
  * @param path the path to nested options: `backoff.`
  * @throws LockArgumentError if the options aren't an object, or if one of them doesn't exist.
  */
-export function refuseUnknown(options: object, known: readonly string[], owner: string, path = ''): void {
-  refuseNoObject(options, owner);
+export function assertKnownOptions(options: object, known: readonly string[], owner: string, path = ''): void {
+  assertOptionsObject(options, owner);
   for (const name of Object.keys(options)) {
     if (!known.includes(name)) {
       throw new LockArgumentError(
@@ -43,7 +43,7 @@ export function refuseUnknown(options: object, known: readonly string[], owner: 
 }
 
 /** @throws LockArgumentError */
-export function refuseNoObject(options: unknown, owner: string): void {
+export function assertOptionsObject(options: unknown, owner: string): void {
   if (typeof options === 'object' && options !== null) return;
   throw new LockArgumentError(`${owner}: the options must be an object.`, owner);
 }

@@ -17,9 +17,9 @@ export function setTimeoutAfterIo(callback: () => void, ms: number): NodeJS.Time
  * Settles like the promise, or rejects with `late()` after `ms`. The promise itself goes on; keep it if you need its
  * late outcome.
  */
-export function withTimeout<T>(promise: Promise<T>, ms: number, late: () => Error): Promise<T> {
+export function withTimeout<T>(promise: Promise<T>, ms: number, createError: () => Error): Promise<T> {
   return new Promise<T>((resolve, reject) => {
-    const timer = setTimeoutAfterIo(() => reject(late()), ms);
+    const timer = setTimeoutAfterIo(() => reject(createError()), ms);
     promise.then(
       (value) => {
         time.clearTimeout(timer);

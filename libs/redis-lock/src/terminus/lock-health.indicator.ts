@@ -7,7 +7,7 @@ import { formatForRoot, getLockServiceToken } from '../nest/service/lock-service
 import type { LockService } from '../nest/service/lock.service.js';
 import type { LockHealth, LockProblem } from '../shared/health.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
-import { refuseUnknown } from '../shared/refuse.js';
+import { assertKnownOptions } from '../shared/refuse.js';
 import { SharedAnswers } from './shared-answers.js';
 import { sessionOfTerminus10 } from './terminus-10.js';
 
@@ -62,7 +62,7 @@ export class LockHealthIndicator {
     key: Key = 'locks' as Key,
     options: LockHealthCheckOptions = {},
   ): Promise<HealthIndicatorResult<Key>> {
-    refuseUnknown(options, ['timeout', 'instance'], 'isHealthy');
+    assertKnownOptions(options, ['timeout', 'instance'], 'isHealthy');
     const { instance, ...limit } = options;
     const locks = this.serviceOf(instance);
     const question = `${String(limit.timeout)} ${instance ?? ''}`;

@@ -2,7 +2,7 @@ import type { Moment } from '../shared/clock.js';
 import { LINGER_MS } from '../shared/deadlines.js';
 import type { Notices } from '../shared/warnings.js';
 import { time } from '../shared/time.js';
-import type { Standby, StandIn, WatchedLease } from '../engine/holding/standby.js';
+import type { Standby, StandbyLease, WatchedLease } from '../engine/holding/standby.js';
 import type { Login } from '../store/redis/ioredis/login.js';
 import type { ClientSource } from './messages.js';
 import { FIELD, type Slot } from './slots.js';
@@ -14,7 +14,7 @@ const BLOCKED_MS = 3 * LINGER_MS;
 /** What stands by for the locks of one client. If the thread can't run, it warns once, and everything goes on without. */
 export class ClientStandby implements Standby {
   private joined: { readonly thread: StandbyThread; readonly client: number } | undefined;
-  private isUseless = false;
+  private isDisabled = false;
 
   /** @param sourceOf returns undefined if there is nothing that another thread could connect to. */
   constructor(
@@ -24,7 +24,7 @@ export class ClientStandby implements Standby {
   ) {}
 
   start(): void {
-    if (this.joined || this.isUseless) return;
+    if (this.joined || this.isDisabled) return;
     try {
       const source = this.sourceOf();
       if (!source) throw new Error('the thread only supports "connection" and "nodes"');
@@ -34,17 +34,17 @@ export class ClientStandby implements Standby {
     }
   }
 
-  watch({ key, member, token, share }: WatchedLease): StandIn | undefined {
+  watch({ key, member, token, share }: WatchedLease): StandbyLease | undefined {
     // Nobody may have held a lock for a long time.
-    this.beat();
+    this.heartbeat();
     const { thread, client } = this.joined ?? {};
     const slot = thread?.slotFor(JSON.stringify({ client, key, member, token, share }));
-    return thread && slot && new SlotStandIn(thread, slot);
+    return thread && slot && new SlotLease(thread, slot);
   }
 
-  beat(): void {
+  heartbeat(): void {
     if (!this.joined) return;
-    const { silentMs, renewals } = this.joined.thread.beat();
+    const { silentMs, renewals } = this.joined.thread.heartbeat();
     if (silentMs < BLOCKED_MS || renewals === 0) return;
     this.warnings.warn(
       'EVENT_LOOP_BLOCKED',
@@ -56,13 +56,13 @@ export class ClientStandby implements Standby {
   async close(): Promise<void> {
     const { joined } = this;
     this.joined = undefined;
-    this.isUseless = true;
+    this.isDisabled = true;
     await joined?.thread.leave(joined.client);
   }
 
   private giveUp(reason: unknown): void {
-    if (this.isUseless) return;
-    this.isUseless = true;
+    if (this.isDisabled) return;
+    this.isDisabled = true;
     this.joined = undefined;
     this.warnings.warn(
       'WATCHDOG_UNAVAILABLE',
@@ -72,7 +72,7 @@ export class ClientStandby implements Standby {
   }
 }
 
-class SlotStandIn implements StandIn {
+class SlotLease implements StandbyLease {
   private isHeld = false;
   /** What the slot said when the lease ended. It may be another lease's by now. */
   private last: { readonly until: Moment | undefined; readonly isGone: boolean } | undefined;
@@ -102,12 +102,12 @@ class SlotStandIn implements StandIn {
     if (this.isHeld) return;
     this.isHeld = true;
     this.slot.hold();
-    this.thread.lookBy(at + lateMs);
+    this.thread.checkBy(at + lateMs);
   }
 
   end(): void {
     if (this.last) return;
     this.last = { until: this.until, isGone: this.isGone };
-    this.thread.putBack(this.slot);
+    this.thread.releaseSlot(this.slot);
   }
 }

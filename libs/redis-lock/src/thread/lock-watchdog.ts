@@ -9,7 +9,7 @@ import { PULSE, type ClientNode, type ClientSource, type Pulse, type ThreadMessa
 import { FIELD, slotsIn, type Slot } from './slots.js';
 
 /** How long the thread waits before it looks at the slots again, in ms. */
-const LOOK_MS = { min: 5, max: 1_000 };
+const CHECK_MS = { min: 5, max: 1_000 };
 
 /** How long a failed renewal rests, as a part of the lease, and at most, in ms. */
 const RETRY = { part: 1 / 15, maxMs: 1_000 };
@@ -28,7 +28,7 @@ let timer: NodeJS.Timeout | undefined;
 
 parentPort?.on('message', (message: ThreadMessage) => {
   if ('page' in message) slots.push(...slotsIn(message.page));
-  else if ('lookAt' in message) lookBy(message.lookAt);
+  else if ('lookAt' in message) checkBy(message.lookAt);
   else if ('opened' in message) clients.set(message.opened, open(message.opened, message.source, message.secrets));
   else if ('secret' in message) clients.get(message.client)?.receive(message.node, message.secret);
   else {
@@ -37,7 +37,7 @@ parentPort?.on('message', (message: ThreadMessage) => {
   }
 });
 
-look();
+checkSlots();
 
 function open(client: number, source: ClientSource, secrets: (Secret | undefined)[]): Client {
   const { connection, nodes, hasCredentials, maxBlockedMs, ...options } = source;
@@ -61,16 +61,16 @@ function open(client: number, source: ClientSource, secrets: (Secret | undefined
   return { store, maxBlockedMs, receive };
 }
 
-function lookBy(at: number): void {
+function checkBy(at: number): void {
   Atomics.store(pulse, PULSE.lookAt, BigInt(Math.floor(at)));
   time.clearTimeout(timer);
-  timer = time.setTimeout(look, Math.max(LOOK_MS.min, at - time.machineNow()));
+  timer = time.setTimeout(checkSlots, Math.max(CHECK_MS.min, at - time.machineNow()));
 }
 
 /** Renews what is late, and looks again when the next renewal would be. */
-function look(): void {
+function checkSlots(): void {
   const at = time.machineNow();
-  let next = at + LOOK_MS.max;
+  let next = at + CHECK_MS.max;
   // The owner may hold another slot while we look at them. From here on, it tells us.
   Atomics.store(pulse, PULSE.lookAt, BigInt(Math.floor(next)));
   const blockedMs = at - Number(Atomics.load(pulse, PULSE.beat));
@@ -91,7 +91,7 @@ function look(): void {
     batch.push([slot, { ...lease, leaseMs: slot.get(FIELD.leaseMs) }]);
   }
   for (const [{ store }, batch] of due) renew(store, batch);
-  lookBy(next);
+  checkBy(next);
 }
 
 function renew(store: LockStore, batch: readonly [Slot, RenewCommand][]): void {
@@ -99,28 +99,28 @@ function renew(store: LockStore, batch: readonly [Slot, RenewCommand][]): void {
   const sentAt = time.machineNow();
   const replies = store.renew(batch.map(([, command]) => command));
   batch.forEach(([slot, { leaseMs }], index) => {
-    const restMs = Math.min(RETRY.maxMs, leaseMs * RETRY.part);
-    const again = (ms: number): void => {
+    const retryMs = Math.min(RETRY.maxMs, leaseMs * RETRY.part);
+    const retryIn = (ms: number): void => {
       const late = time.machineNow() + ms;
       slot.set(FIELD.late, late);
-      if (late < Number(Atomics.load(pulse, PULSE.lookAt))) lookBy(late);
+      if (late < Number(Atomics.load(pulse, PULSE.lookAt))) checkBy(late);
     };
-    const renewed = (reply: RenewReply): void => {
+    const onReply = (reply: RenewReply): void => {
       if (reply.status === 'renewed') {
         const leftMs = reply.remainingMs - driftOf(reply.remainingMs) - elapsedSince(sent);
         slot.set(FIELD.untilWall, time.wallNow() + leftMs);
         slot.set(FIELD.until, time.machineNow() + leftMs);
-        again(leaseMs / 3);
+        retryIn(leaseMs / 3);
         Atomics.add(pulse, PULSE.renewals, 1n);
       }
       const isGone = reply.status === 'gone';
       // The owner finds out by itself that its lease has ended. Then nobody took the lock away.
-      const isOver = isGone && Math.max(slot.get(FIELD.ends), slot.get(FIELD.until)) <= sentAt;
-      if (isOver) again(Infinity);
-      slot.settle(isGone && !isOver);
+      const hasExpired = isGone && Math.max(slot.get(FIELD.ends), slot.get(FIELD.until)) <= sentAt;
+      if (hasExpired) retryIn(Infinity);
+      slot.settle(isGone && !hasExpired);
     };
-    replies[index]?.then(renewed, () => {
-      again(restMs);
+    replies[index]?.then(onReply, () => {
+      retryIn(retryMs);
       slot.settle(false);
     });
   });

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { time } from '../shared/time.js';
 import type { Login } from '../store/redis/ioredis/login.js';
-import { here } from './here.js';
+import { moduleUrl } from './here.js';
 import { PULSE, type ClientNode, type ClientSource, type Pulse, type ThreadMessage } from './messages.js';
 import { newPage, slotsIn, type Slot } from './slots.js';
 
@@ -28,7 +28,7 @@ export class StandbyThread {
   private readonly users = new Map<number, User>();
 
   private constructor() {
-    this.beat();
+    this.heartbeat();
     this.worker = new Worker(threadFile(), {
       workerData: this.pulse,
       // Flags such as --import, also in NODE_OPTIONS, would load what the application needs, and the thread doesn't.
@@ -62,14 +62,14 @@ export class StandbyThread {
     const thread = StandbyThread.current ?? new StandbyThread();
     const client = ++StandbyThread.clients;
     try {
-      thread.tell({ opened: client, source, secrets: logins.map((login) => login?.last) });
+      thread.post({ opened: client, source, secrets: logins.map((login) => login?.last) });
     } catch (error) {
       if (thread.users.size === 0) void thread.worker.terminate();
       throw error;
     }
     thread.users.set(client, { logins, onFailure });
     for (const [node, login] of logins.entries()) {
-      if (login) login.onSecret = (secret) => thread.tell({ client, node, secret });
+      if (login) login.onSecret = (secret) => thread.post({ client, node, secret });
     }
     StandbyThread.current = thread;
     return { thread, client };
@@ -78,7 +78,7 @@ export class StandbyThread {
   /** The last client ends the thread. */
   async leave(client: number): Promise<void> {
     if (!this.users.delete(client)) return;
-    this.tell({ closed: client });
+    this.post({ closed: client });
     if (this.users.size > 0) return;
     if (StandbyThread.current === this) StandbyThread.current = undefined;
     await this.worker.terminate();
@@ -94,27 +94,27 @@ export class StandbyThread {
     if (free.length === 0) {
       const page = newPage(textBytes);
       free.push(...slotsIn(page));
-      this.tell({ page });
+      this.post({ page });
     }
     const slot = free.pop();
     slot?.describe(text);
     return slot;
   }
 
-  putBack(slot: Slot): void {
+  releaseSlot(slot: Slot): void {
     const slots = slot.release() ? this.free : this.leaving;
     slots.get(slot.textBytes)?.push(slot);
   }
 
   /** Makes the thread look at the slots by then, in ms of `time.machineNow()`. It does so once a second by itself. */
-  lookBy(lookAt: number): void {
+  checkBy(lookAt: number): void {
     if (lookAt >= Number(Atomics.load(this.pulse, PULSE.lookAt))) return;
     Atomics.store(this.pulse, PULSE.lookAt, BigInt(Math.floor(lookAt)));
-    this.tell({ lookAt });
+    this.post({ lookAt });
   }
 
   /** This thread runs. Returns how long it hadn't said so, in ms, and how many leases were renewed in the meantime. */
-  beat(): { readonly silentMs: number; readonly renewals: number } {
+  heartbeat(): { readonly silentMs: number; readonly renewals: number } {
     const at = BigInt(Math.floor(time.machineNow()));
     const before = Atomics.exchange(this.pulse, PULSE.beat, at);
     return { silentMs: Number(at - before), renewals: Number(Atomics.exchange(this.pulse, PULSE.renewals, 0n)) };
@@ -137,14 +137,14 @@ export class StandbyThread {
     this.users.clear();
   }
 
-  private tell(message: ThreadMessage): void {
+  private post(message: ThreadMessage): void {
     this.worker.postMessage(message);
   }
 }
 
 /** In a user's bundle, `here` is undefined or another folder, where a file with a common name may be another program. */
 function threadFile(): URL {
-  const file = URL.canParse(here) ? new URL('./lock-watchdog.js', here) : undefined;
+  const file = URL.canParse(moduleUrl) ? new URL('./lock-watchdog.js', moduleUrl) : undefined;
   if (file && existsSync(file)) return file;
   throw new Error(
     'lock-watchdog.js was not found, probably because the app is bundled. Mark nestjs-redis-lock as external in your bundler.',

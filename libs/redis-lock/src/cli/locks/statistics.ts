@@ -1,6 +1,6 @@
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import { ageOf, placeOf } from './lock-columns.js';
-import { labelOf } from '../../shared/key-label.js';
+import { stripKeyValues } from '../../shared/key-label.js';
 
 /** The lock of a record, who set it, and for how long, in ms. */
 export interface Longest {
@@ -45,7 +45,7 @@ export class Tally {
     const { key, holders, waiters, waiting } = lock;
     this.locks++;
     this.waiting += waiting;
-    count(this.templates, labelOf(key), 1, waiting);
+    count(this.templates, stripKeyValues(key), 1, waiting);
     for (const holder of holders) count(this.processes, placeOf(holder), 1, 0);
     for (const waiter of waiters) count(this.processes, placeOf(waiter), 0, 1);
     const [holder] = [...holders].sort((a, b) => a.since - b.since);

@@ -1,8 +1,11 @@
-import { UNSEEN } from '../../shared/printable.js';
+import { CONTROL_CHARACTERS } from '../../shared/printable.js';
 
 export { printable } from '../../shared/printable.js';
 
 /** Writes a value as JSON of one line that is safe for a terminal, and reads back as the same value. */
 export function printableJson(value: unknown): string {
-  return JSON.stringify(value).replace(UNSEEN, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return JSON.stringify(value).replace(
+    CONTROL_CHARACTERS,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 }

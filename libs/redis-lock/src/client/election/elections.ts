@@ -2,7 +2,7 @@ import { Election, type ElectionOptions, type ElectionDeps } from './election.js
 import { resolveLockSettings } from '../options/lock-settings.js';
 import { type LockSettings } from '../../engine/model/settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuseNoObject } from '../../shared/refuse.js';
+import { assertOptionsObject } from '../../shared/refuse.js';
 
 /** Used instead of `Infinity`, which logs a warning after a minute. A leader is meant to keep its lock. */
 const NO_LIMIT_MS = Number.MAX_SAFE_INTEGER;
@@ -15,7 +15,7 @@ const CALLBACKS = ['onElected', 'onRevoked'];
  */
 export function resolveElectionSettings(options: ElectionOptions, defaults: LockSettings, key: string): LockSettings {
   const where = `Election "${key}"`;
-  refuseNoObject(options, where);
+  assertOptionsObject(options, where);
   const settings = resolveLockSettings(options, defaults, key, { at: 'election', where, extra: CALLBACKS });
   for (const name of ['onElected', 'onRevoked'] as const) {
     if (typeof options[name] === 'function' || (name === 'onRevoked' && options[name] === undefined)) continue;

@@ -20,29 +20,29 @@ interface IdempotentCall<T> {
 
 /** See LockClient.idempotent. */
 export async function runIdempotent<T>(
-  answers: StoredResults,
+  results: StoredResults,
   key: LockKey,
   settings: ResultSettings,
   { isClosing, acquire, complete, work }: IdempotentCall<T>,
 ): Promise<T> {
   // This call is part of another one with the same key, as with `super.pay(…)`. Only the outer result is stored.
-  if (answers.isInside(key)) return complete(await acquire(), work);
-  const known = isClosing ? undefined : await answers.find(key).catch(unlessUnavailable);
-  if (known) return known.value as T;
+  if (results.isInside(key)) return complete(await acquire(), work);
+  const stored = isClosing ? undefined : await results.find(key).catch(ignoreRetryable);
+  if (stored) return stored.value as T;
   const lock = await acquire();
-  const meanwhile = await answers.find(key).catch(async (error: unknown) => {
+  const storedMeanwhile = await results.find(key).catch(async (error: unknown) => {
     await lock.release();
     throw error;
   });
-  if (!meanwhile) return complete(lock, () => answers.work(lock, work, settings));
+  if (!storedMeanwhile) return complete(lock, () => results.runAndStore(lock, work, settings));
   await lock.release();
-  return meanwhile.value as T;
+  return storedMeanwhile.value as T;
 }
 
 /**
  * If Redis is briefly unreachable, the caller goes on to wait for the lock, and gets its error there. Lasting errors
  * are thrown at once.
  */
-function unlessUnavailable(error: unknown): undefined {
+function ignoreRetryable(error: unknown): undefined {
   if (!(error instanceof LockUnavailableError && error.retryable)) throw error;
 }

@@ -8,7 +8,7 @@ import type { LockKey } from '../key/lock-key.js';
 import type { ClientSettings } from '../../engine/model/settings.js';
 import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
-import { isRolledBack, recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
+import { isRolledBack, recordAfterCommit, onWorkReturned } from '../../engine/holding/after-commit.js';
 import type { Hold } from '../../engine/holding/hold.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { findScope, findScopeToEnter } from '../../engine/holding/scope.js';
@@ -36,7 +36,7 @@ export function exemptFromMaxBytes<T extends object>(result: T): T {
 /** The stored results of a client's idempotent calls. */
 export class StoredResults {
   /** The locks under which idempotent calls are working right now. */
-  private readonly working = new WeakSet<LockHandle>();
+  private readonly activeLocks = new WeakSet<LockHandle>();
   /** The results that wait for a commit, which later calls in the same transaction already get. */
   private readonly uncommitted = new WeakMap<Hold, { readonly scope: LockScope; readonly answer: string }>();
 
@@ -46,7 +46,7 @@ export class StoredResults {
   ) {}
 
   /** @throws LockArgumentError if the store can't keep results. */
-  refuseLacking({ text }: LockKey): void {
+  assertSupported({ text }: LockKey): void {
     if (!this.deps.settings.enabled || this.deps.store.answers) return;
     throw new LockArgumentError(
       `Idempotent call "${text}": this store cannot store results (Redlock "nodes" never can). Use a single ` +
@@ -57,7 +57,7 @@ export class StoredResults {
 
   /** Whether the caller is part of an idempotent call with this key, whose result will be stored. */
   isInside({ text }: LockKey): boolean {
-    return findScope(({ handle }) => handle.key === text && this.working.has(handle)) !== undefined;
+    return findScope(({ handle }) => handle.key === text && this.activeLocks.has(handle)) !== undefined;
   }
 
   /**
@@ -65,37 +65,37 @@ export class StoredResults {
    * @throws LockUnavailableError, LockAnswerNotKeptError
    */
   async find({ text }: LockKey): Promise<{ readonly value: unknown } | undefined> {
-    const answer = this.findUncommitted(text) ?? (await this.ask(text, (answers) => answers.read(text)));
+    const answer = this.findUncommitted(text) ?? (await this.send(text, (answers) => answers.read(text)));
     return answer === undefined ? undefined : { value: fromStoredText(answer, text) };
   }
 
   /** Runs the work of an idempotent call under its lock, and stores its result. */
-  async work<T>(
+  async runAndStore<T>(
     lock: ScopeHandle,
     work: (lock: LockHandle) => T | PromiseLike<T>,
     settings: ResultSettings,
   ): Promise<T> {
-    this.working.add(lock);
+    this.activeLocks.add(lock);
     try {
       const value = await work(lock);
-      workReturned(lock.scope);
-      await this.keep(lock, value, settings);
+      onWorkReturned(lock.scope);
+      await this.storeResult(lock, value, settings);
       return value;
     } finally {
-      this.working.delete(lock);
+      this.activeLocks.delete(lock);
     }
   }
 
-  private async keep(lock: ScopeHandle, value: unknown, { keepMs, maxBytes }: ResultSettings): Promise<void> {
+  private async storeResult(lock: ScopeHandle, value: unknown, { keepMs, maxBytes }: ResultSettings): Promise<void> {
     let answer: string | typeof TOO_LARGE;
     try {
       answer = toStoredText(value, exempt.has(value as object) ? Infinity : maxBytes);
     } catch (cause) {
-      await this.record(lock, notStoredText('notJson'), keepMs);
+      await this.writeAfterCommit(lock, notStoredText('notJson'), keepMs);
       throw new LockAnswerNotKeptError(lock.key, 'notJson', { cause, result: value });
     }
-    if (answer !== TOO_LARGE) return this.record(lock, answer, keepMs);
-    await this.record(lock, notStoredText('tooLarge'), keepMs);
+    if (answer !== TOO_LARGE) return this.writeAfterCommit(lock, answer, keepMs);
+    await this.writeAfterCommit(lock, notStoredText('tooLarge'), keepMs);
     this.deps.warnings.warn(
       'RESULT_TOO_LARGE',
       `The result of the idempotent call "${lock.key}" is larger than "maxBytes", ${maxBytes} bytes. It was ` +
@@ -103,7 +103,7 @@ export class StoredResults {
     );
   }
 
-  private async record(lock: ScopeHandle, answer: string, keepMs: number): Promise<void> {
+  private async writeAfterCommit(lock: ScopeHandle, answer: string, keepMs: number): Promise<void> {
     const { hold, scope } = lock;
     const result = { scope, answer };
     this.uncommitted.set(hold, result);
@@ -130,7 +130,7 @@ export class StoredResults {
     const { member, token } = hold.lease;
     while (!hold.checkLoss()) {
       try {
-        const isKept = await this.ask(key, (answers) => answers.keep({ key, member, token, answer, keepMs }));
+        const isKept = await this.send(key, (answers) => answers.keep({ key, member, token, answer, keepMs }));
         if (isKept === false) hold.lose('taken');
         return;
       } catch (error) {
@@ -141,7 +141,7 @@ export class StoredResults {
   }
 
   /** Returns undefined if nothing is ever stored (`enabled: false`). */
-  private async ask<T>(key: string, question: (answers: LockAnswers) => Promise<T>): Promise<T | undefined> {
-    return this.engine.ask(key, async ({ answers }) => answers && question(answers));
+  private async send<T>(key: string, command: (answers: LockAnswers) => Promise<T>): Promise<T | undefined> {
+    return this.engine.send(key, async ({ answers }) => answers && command(answers));
   }
 }

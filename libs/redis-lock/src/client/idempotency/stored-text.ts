@@ -13,7 +13,7 @@ const REASONS: readonly AnswerNotKeptReason[] = ['tooLarge', 'notJson'];
  * @throws TypeError that names the part of the result that JSON can't represent.
  */
 export function toStoredText(value: unknown, maxBytes = Infinity): string | typeof TOO_LARGE {
-  return boundedJson(value, maxBytes, refuseOthers) ?? '';
+  return boundedJson(value, maxBytes, assertJsonValue) ?? '';
 }
 
 /** The text that is stored if the result can't be. */
@@ -35,7 +35,7 @@ export function fromStoredText(text: string, key: string): unknown {
 }
 
 /** JSON can't represent these values: it turns them into null or {}, or leaves them out. */
-function refuseOthers(name: string, original: unknown, value: unknown): void {
+function assertJsonValue(name: string, original: unknown, value: unknown): void {
   const isLost =
     typeof value === 'function' ||
     typeof value === 'symbol' ||

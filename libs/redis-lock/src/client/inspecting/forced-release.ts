@@ -37,7 +37,7 @@ export function reportForced(
   const released = forced.released.map(({ member }) => member);
   if (released.length > 0 || removed.length > 0 || reply.reopened) {
     warnings.warn('FORCE_RELEASED', forcedWarning(text, by, forced));
-    events.tell('forced', { key: text, template, by, released, removed });
+    events.emitSafely('forced', { key: text, template, by, released, removed });
   }
   return forced;
 }

@@ -13,7 +13,7 @@ import { reportForced, type ForcedRelease } from './forced-release.js';
 import { detailsOf, type LockDetails } from './lock-details.js';
 import { listLocks, type LockPage } from './lock-page.js';
 import { statsOf, type LockStats } from './lock-stats.js';
-import { warnOfSeconds } from '../../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
 
 const SHUTDOWN: LockProblem = {
   reason: 'shutdown',
@@ -89,7 +89,7 @@ export abstract class LockInspector extends LockRunner {
    */
   async health(options: HealthOptions = {}): Promise<LockHealth> {
     const { timeoutMs } = resolveHealthOptions(options, this.deps.settings.commandTimeoutMs);
-    warnOfSeconds(this.warnings, options, 'health');
+    warnIfMeantAsSeconds(this.warnings, options, 'health');
     if (!this.engine.isShuttingDown) return this.engine.health.check(timeoutMs);
     return { status: 'down', roundTripMs: undefined, problems: [SHUTDOWN] };
   }

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { labelOf } from '../../shared/key-label.js';
+import { stripKeyValues } from '../../shared/key-label.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 
 /** The longest key, in bytes of UTF-8. */
@@ -35,7 +35,7 @@ export class LockKey {
    */
   get label(): string {
     const { text, plainFrom } = this;
-    return plainFrom === undefined ? this.template : text.slice(0, plainFrom) + labelOf(text.slice(plainFrom));
+    return plainFrom === undefined ? this.template : text.slice(0, plainFrom) + stripKeyValues(text.slice(plainFrom));
   }
 
   /**

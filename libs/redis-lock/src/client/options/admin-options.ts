@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { processName } from '../../shared/process-name.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuse, refuseUnknown } from '../../shared/refuse.js';
+import { throwInvalidOption, assertKnownOptions } from '../../shared/refuse.js';
 
 /** Options for listing locks. */
 export interface ListOptions {
@@ -38,7 +38,7 @@ const MAX_PATTERN_LENGTH = 2_048;
 
 /** @throws LockArgumentError */
 export function resolveListOptions(options: ListOptions): { match: string; limit: number; cursor: string | undefined } {
-  refuseUnknown(options, ['match', 'limit', 'cursor'], 'list');
+  assertKnownOptions(options, ['match', 'limit', 'cursor'], 'list');
   const { match = '*', limit = 100, cursor } = options;
   if (typeof match !== 'string' || match === '') refuseListed('match', match, "a pattern such as 'order:*'");
   if (match.length > MAX_PATTERN_LENGTH) {
@@ -54,13 +54,13 @@ export function resolveListOptions(options: ListOptions): { match: string; limit
 
 /** @throws LockArgumentError */
 export function resolveForceOptions(options: ForceReleaseOptions, lock: string): { member?: string; by: string } {
-  refuseUnknown(options, ['member', 'by'], `Lock "${lock}"`);
+  assertKnownOptions(options, ['member', 'by'], `Lock "${lock}"`);
   const { member, by = processName() } = options;
   if (typeof by !== 'string' || by === '' || !by.isWellFormed())
-    refuse('by', by, 'a name that identifies the caller', lock);
+    throwInvalidOption('by', by, 'a name that identifies the caller', lock);
   if (member === undefined) return { by };
   if (typeof member !== 'string' || !/^\S+$/.test(member))
-    refuse('member', member, 'a member returned by "inspect"', lock);
+    throwInvalidOption('member', member, 'a member returned by "inspect"', lock);
   return { member, by };
 }
 

@@ -1,5 +1,5 @@
 import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
-import { refuseUnknown } from '../../shared/refuse.js';
+import { assertKnownOptions } from '../../shared/refuse.js';
 
 /** Options for remembering fencing tokens. */
 export interface FenceOptions {
@@ -13,7 +13,7 @@ export interface FenceOptions {
 
 /** @throws LockArgumentError */
 export function resolveFenceOptions(options: FenceOptions, where: string): { readonly keepMs: number } {
-  refuseUnknown(options, ['keep'], where);
+  assertKnownOptions(options, ['keep'], where);
   const { keep = '14d' } = options;
   return { keepMs: parseDuration(keep, 'keep', where, RETENTION) };
 }

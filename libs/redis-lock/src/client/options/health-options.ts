@@ -1,5 +1,5 @@
 import { parseDuration, type Duration } from '../../shared/duration.js';
-import { refuseUnknown } from '../../shared/refuse.js';
+import { assertKnownOptions } from '../../shared/refuse.js';
 
 /** Options of a health check. */
 export interface HealthOptions {
@@ -12,7 +12,7 @@ export interface HealthOptions {
 
 /** @throws LockArgumentError */
 export function resolveHealthOptions(options: HealthOptions, commandTimeoutMs: number): { readonly timeoutMs: number } {
-  refuseUnknown(options, ['timeout'], 'health');
+  assertKnownOptions(options, ['timeout'], 'health');
   const { timeout = commandTimeoutMs } = options;
   return { timeoutMs: parseDuration(timeout, 'timeout', 'health', { min: 1 }) };
 }

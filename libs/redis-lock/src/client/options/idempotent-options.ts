@@ -3,7 +3,7 @@ import type { AccessOptions, LockOptions } from './lock-options.js';
 import type { LockKey } from '../key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseMisplaced } from './option-table.js';
-import { refuse, refuseNoObject } from '../../shared/refuse.js';
+import { throwInvalidOption, assertOptionsObject } from '../../shared/refuse.js';
 
 /** Options of an idempotent call: those of its lock, and how its result is stored. */
 export interface IdempotentOptions extends AccessOptions {
@@ -47,11 +47,11 @@ export function splitIdempotentOptions(
 ): ResultSettings & { readonly lockOptions: LockOptions } {
   const lock = String(key);
   refuseSeveral(key, `Idempotent call "${lock}"`);
-  refuseNoObject(options, `Lock "${lock}"`);
+  assertOptionsObject(options, `Lock "${lock}"`);
   const { keep = DEFAULT_KEEP_MS, maxBytes = DEFAULT_MAX_BYTES, ...lockOptions } = options;
   refuseMisplaced(lockOptions, 'idempotent', `Lock "${lock}"`, lock);
   if (!Number.isSafeInteger(maxBytes) || maxBytes < 1 || maxBytes > MOST_BYTES) {
-    refuse('maxBytes', maxBytes, `a whole number from 1 to ${MOST_BYTES}`, lock);
+    throwInvalidOption('maxBytes', maxBytes, `a whole number from 1 to ${MOST_BYTES}`, lock);
   }
   return { keepMs: parseDuration(keep, 'keep', lock, RETENTION), maxBytes, lockOptions };
 }

@@ -1,5 +1,5 @@
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuse, subjectOf } from '../../shared/refuse.js';
+import { throwInvalidOption, subjectOf } from '../../shared/refuse.js';
 import type { RunOptions } from './lock-options.js';
 
 /** Which run a call shares; see {@link RunOptions.coalesce}. */
@@ -7,10 +7,11 @@ export type CoalesceMode = NonNullable<RunOptions['coalesce']>;
 
 /** @throws LockArgumentError for an invalid `coalesce`, and for a lock that several runs could hold at once. */
 export function checkCoalesce({ coalesce, permits, mode }: RunOptions, lock: string): CoalesceMode {
-  if (coalesce !== 'running' && coalesce !== 'next') refuse('coalesce', coalesce, "'running' or 'next'", lock);
+  if (coalesce !== 'running' && coalesce !== 'next')
+    throwInvalidOption('coalesce', coalesce, "'running' or 'next'", lock);
   const why = 'with "coalesce", which needs an exclusive lock';
-  if (permits !== undefined) refuse('permits', permits, `omitted ${why}`, lock);
-  if (mode === 'read') refuse('mode', mode, `'write' or omitted ${why}`, lock);
+  if (permits !== undefined) throwInvalidOption('permits', permits, `omitted ${why}`, lock);
+  if (mode === 'read') throwInvalidOption('mode', mode, `'write' or omitted ${why}`, lock);
   return coalesce;
 }
 

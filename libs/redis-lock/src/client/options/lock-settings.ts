@@ -1,5 +1,5 @@
 import type { ClientSettings, LockSettings } from '../../engine/model/settings.js';
-import { refuse, refuseNoObject, refuseUnknown } from '../../shared/refuse.js';
+import { throwInvalidOption, assertOptionsObject, assertKnownOptions } from '../../shared/refuse.js';
 import type { LockStore } from '../../store/lock-store.js';
 import { refuseCoalesce } from './lock-coalescing.js';
 import type { LockClientDefaults, LockOptions } from './lock-options.js';
@@ -25,10 +25,10 @@ export function resolveClientSettings(
   owner: string,
   extra: readonly string[] = [],
 ): ClientSettings {
-  refuseNoObject(options, owner);
+  assertOptionsObject(options, owner);
   refuseMisplaced(options, 'client', owner);
   refuseCoalesce(options, owner);
-  refuseUnknown(givenIn(options), [...namesAt('client'), ...Object.keys(CLIENT_OPTIONS), ...extra], owner);
+  assertKnownOptions(givenIn(options), [...namesAt('client'), ...Object.keys(CLIENT_OPTIONS), ...extra], owner);
   const settings: Record<string, unknown> = { lock: settingsOf(options, DEFAULT_SETTINGS, owner) };
   for (const [name, option] of Object.entries(CLIENT_OPTIONS)) {
     const { [name as keyof typeof CLIENT_OPTIONS]: value = option.default } = options;
@@ -65,12 +65,12 @@ export function resolveLockSettings(
 ): LockSettings {
   if (options === undefined) return defaults;
   const { at = 'call', where = `Lock "${lock}"`, extra = NONE } = given ?? {};
-  refuseNoObject(options, where);
+  assertOptionsObject(options, where);
   if (given) refuseMisplaced(options, at, where, lock);
   const names = namesAt(at);
   if (!Object.keys(options).every((name) => names.has(name) || extra.includes(name))) {
     if (!extra.includes('coalesce')) refuseCoalesce(options, where, lock);
-    refuseUnknown(givenIn(options), [...names, ...extra], where);
+    assertKnownOptions(givenIn(options), [...names, ...extra], where);
   }
   return settingsOf(options, defaults, lock);
 }
@@ -95,9 +95,10 @@ function settingsOf(options: LockOptions, defaults: LockSettings, lock: string):
   const { minHoldMs, maxHoldMs, renew, ttlMs } = settings as unknown as LockSettings;
   // A renewal that fails must leave time for another one.
   if (typeof renew === 'number' && renew > ttlMs / 2) {
-    refuse('renew', renew, `at most ${ttlMs / 2} ms, half of "ttl"`, lock);
+    throwInvalidOption('renew', renew, `at most ${ttlMs / 2} ms, half of "ttl"`, lock);
   }
-  if (minHoldMs > maxHoldMs) refuse('minHold', minHoldMs, `at most ${maxHoldMs} ms, the value of "maxHold"`, lock);
+  if (minHoldMs > maxHoldMs)
+    throwInvalidOption('minHold', minHoldMs, `at most ${maxHoldMs} ms, the value of "maxHold"`, lock);
   return settings as unknown as LockSettings;
 }
 
@@ -110,10 +111,15 @@ export function refuseUnsupported(
   const { unsupported } = store;
   if (fair && unsupported?.includes('fair')) {
     const why = 'false, because this store has no wait queue (Redlock "nodes" never do)';
-    refuse('fair', fair, why, lock);
+    throwInvalidOption('fair', fair, why, lock);
   }
   if (share) refusePermits(store, lock);
   if (replicas && unsupported?.includes('replicas')) {
-    refuse('replicas', replicas, 'false, because Redlock already writes the lock to a majority of nodes', lock);
+    throwInvalidOption(
+      'replicas',
+      replicas,
+      'false, because Redlock already writes the lock to a majority of nodes',
+      lock,
+    );
   }
 }

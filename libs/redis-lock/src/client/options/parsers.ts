@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { parseDuration, type DurationRule } from '../../shared/duration.js';
 import { flagFromText, numberFromText } from '../../shared/from-text.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuse, refuseUnknown, subjectOf, unsetHint } from '../../shared/refuse.js';
+import { throwInvalidOption, assertKnownOptions, subjectOf, unsetHint } from '../../shared/refuse.js';
 import type { BackoffRange } from '../../shared/backoff.js';
 import type { ReplicaDemand } from '../../store/lock-store.js';
 
@@ -19,7 +19,7 @@ export function duration(rule: DurationRule): Parse<number> {
 
 export const flag: Parse<boolean> = (value, option, lock) => {
   const read = flagFromText(value);
-  return typeof read === 'boolean' ? read : refuse(option, value, 'true or false', lock);
+  return typeof read === 'boolean' ? read : throwInvalidOption(option, value, 'true or false', lock);
 };
 
 /** The shortest time between two renewals, in ms. */
@@ -35,13 +35,15 @@ export const waiters: Parse<number> = (value, option, lock) => {
   const read = numberFromText(value);
   return read === Infinity || (Number.isSafeInteger(read) && Number(read) >= 0)
     ? Number(read)
-    : refuse(option, value, 'a non-negative integer or Infinity', lock);
+    : throwInvalidOption(option, value, 'a non-negative integer or Infinity', lock);
 };
 
 function either<const Choice extends string>(one: Choice, other: Choice): Parse<Choice> {
   return (value, option, lock) => {
     const read = typeof value === 'string' ? value.trim() : value;
-    return read === one || read === other ? (read as Choice) : refuse(option, value, `'${one}' or '${other}'`, lock);
+    return read === one || read === other
+      ? (read as Choice)
+      : throwInvalidOption(option, value, `'${one}' or '${other}'`, lock);
   };
 }
 
@@ -54,7 +56,7 @@ export const watchdog: Parse<'main' | 'thread'> = either('main', 'thread');
 export const abortSignal: Parse<AbortSignal> = (value, option, lock) => {
   const signal = value as AbortSignal;
   const usable = typeof signal === 'object' && signal !== null && 'aborted' in signal && 'addEventListener' in signal;
-  return usable ? signal : refuse(option, value, 'an AbortSignal', lock);
+  return usable ? signal : throwInvalidOption(option, value, 'an AbortSignal', lock);
 };
 
 /** How long to wait for replicas if `timeout` isn't set, in ms. */
@@ -62,12 +64,13 @@ export const REPLICAS_TIMEOUT_MS = 100;
 
 export const replicas: Parse<ReplicaDemand | undefined> = (value, option, lock) => {
   if (flagFromText(value) === false) return undefined;
-  if (typeof value !== 'object' || value === null) return refuse(option, value, 'false or { ack, timeout }', lock);
-  refuseUnknown(value, ['ack', 'timeout'], subjectOf(lock), `${option}.`);
+  if (typeof value !== 'object' || value === null)
+    return throwInvalidOption(option, value, 'false or { ack, timeout }', lock);
+  assertKnownOptions(value, ['ack', 'timeout'], subjectOf(lock), `${option}.`);
   const { ack: given, timeout = REPLICAS_TIMEOUT_MS } = value as { ack?: unknown; timeout?: unknown };
   const ack = numberFromText(given);
   if (ack !== 'quorum' && !(Number.isSafeInteger(ack) && Number(ack) >= 1)) {
-    return refuse(`${option}.ack`, ack, "a positive integer or 'quorum'", lock);
+    return throwInvalidOption(`${option}.ack`, ack, "a positive integer or 'quorum'", lock);
   }
   const timeoutMs = parseDuration(timeout, `${option}.timeout`, lock, { min: 1 });
   return { ack: ack as ReplicaDemand['ack'], timeoutMs };
@@ -85,7 +88,7 @@ export const prefix: Parse<string> = (value, option, client) => {
 export const BACKOFF = { initial: 50, max: 1_000 } as const;
 
 export const backoff: Parse<BackoffRange> = (value, option, client) => {
-  refuseUnknown(value as object, Object.keys(BACKOFF), client, `${option}.`);
+  assertKnownOptions(value as object, Object.keys(BACKOFF), client, `${option}.`);
   const { initial = BACKOFF.initial, max = BACKOFF.max } = value as Record<keyof typeof BACKOFF, unknown>;
   const initialMs = parseDuration(initial, `${option}.initial`, client, { min: 1 });
   return { initialMs, maxMs: Math.max(initialMs, parseDuration(max, `${option}.max`, client, { min: 1 })) };
@@ -94,7 +97,7 @@ export const backoff: Parse<BackoffRange> = (value, option, client) => {
 export const SHUTDOWN = { drain: 10_000 } as const;
 
 export const shutdown: Parse<number> = (value, option, client) => {
-  refuseUnknown(value as object, Object.keys(SHUTDOWN), client, `${option}.`);
+  assertKnownOptions(value as object, Object.keys(SHUTDOWN), client, `${option}.`);
   const { drain = SHUTDOWN.drain } = value as Record<keyof typeof SHUTDOWN, unknown>;
   return parseDuration(drain, `${option}.drain`, client, { min: 0 });
 };

@@ -2,7 +2,7 @@ import type { LockStore, Share } from '../../store/lock-store.js';
 import type { LockOptions } from './lock-options.js';
 import { numberFromText } from '../../shared/from-text.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuse } from '../../shared/refuse.js';
+import { throwInvalidOption } from '../../shared/refuse.js';
 import { MAX_PERMITS, READER, WRITER } from '../../engine/model/shares.js';
 
 /** @throws LockArgumentError if the store doesn't support semaphores and read/write locks. */
@@ -18,17 +18,17 @@ export function refusePermits(store: Partial<LockStore>, lock: string): void {
 /** @throws LockArgumentError if `permits`, `take` or `mode` is invalid, or if they contradict each other. */
 export function permitsOf({ permits, take, mode }: LockOptions, lock: string): Share | undefined {
   if (mode !== undefined) {
-    if (mode !== 'read' && mode !== 'write') refuse('mode', mode, "'read' or 'write'", lock);
-    if (permits !== undefined) refuse('permits', permits, 'omitted when "mode" is set', lock);
-    if (take !== undefined) refuse('take', take, 'omitted when "mode" is set', lock);
+    if (mode !== 'read' && mode !== 'write') throwInvalidOption('mode', mode, "'read' or 'write'", lock);
+    if (permits !== undefined) throwInvalidOption('permits', permits, 'omitted when "mode" is set', lock);
+    if (take !== undefined) throwInvalidOption('take', take, 'omitted when "mode" is set', lock);
     return mode === 'read' ? READER : WRITER;
   }
   if (permits === undefined) {
-    if (take !== undefined) refuse('take', take, 'omitted unless "permits" is set', lock);
+    if (take !== undefined) throwInvalidOption('take', take, 'omitted unless "permits" is set', lock);
     return undefined;
   }
   const wanted = take === undefined ? 1 : numberFromText(take);
-  if (!isCount(wanted)) refuse('take', take, 'a positive integer', lock);
+  if (!isCount(wanted)) throwInvalidOption('take', take, 'a positive integer', lock);
   if (typeof permits === 'function') return new LiveShare(wanted, permits, lock);
   return { permits: wanted, limit: checkPermits(permits, lock, wanted) };
 }
@@ -40,9 +40,10 @@ export function permitsOf({ permits, take, mode }: LockOptions, lock: string): S
 export function checkPermits(given: unknown, lock: string, take = 1): number {
   const permits = numberFromText(given);
   if (!isCount(permits) || permits > MAX_PERMITS) {
-    refuse('permits', permits, `a whole number from 1 to ${MAX_PERMITS}`, lock);
+    throwInvalidOption('permits', permits, `a whole number from 1 to ${MAX_PERMITS}`, lock);
   }
-  if (take > permits) refuse('take', take, `a whole number from 1 to ${permits}, the value of "permits"`, lock);
+  if (take > permits)
+    throwInvalidOption('take', take, `a whole number from 1 to ${permits}, the value of "permits"`, lock);
   return permits;
 }
 

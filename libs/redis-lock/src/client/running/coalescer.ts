@@ -57,7 +57,9 @@ export class Coalescer {
     const leave = (error: unknown): void => {
       if (!run.remove(caller)) return;
       if (run.callers.size === 0) this.pendingByKey.delete(key.text);
-      caller.refuse(isLockError(error) ? this.engine.refused({ key, settings }, error, elapsedSince(asked)) : error);
+      caller.refuse(
+        isLockError(error) ? this.engine.reportRefusal({ key, settings }, error, elapsedSince(asked)) : error,
+      );
     };
     run.callers.add(caller);
     const forgetSignal = watchSignal(key, settings, leave);
@@ -101,7 +103,7 @@ export class Coalescer {
   }
 
   private follow<T>(run: SharedRun, caller: RunCaller, { key, settings }: CoalescedCall<T>): StartedRun<T> {
-    this.engine.monitor.coalesced(key, settings);
+    this.engine.monitor.onCoalesced(key, settings);
     run.callers.add(caller);
     let forgetSignal: (() => void) | undefined;
     const outcome = new Promise<T>((resolve, reject) => {

@@ -3,7 +3,7 @@ import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { AccessOptions, LockOptions } from '../options/lock-options.js';
 import { refuseMisplaced } from '../options/option-table.js';
-import { refuseNoObject } from '../../shared/refuse.js';
+import { assertOptionsObject } from '../../shared/refuse.js';
 import type { TryRunResult } from './try-run.js';
 
 /**
@@ -46,7 +46,7 @@ export class LockAccess<Options extends AccessOptions = AccessOptions> {
   /** @throws LockArgumentError for an option that is already set. */
   private with(options: Options | undefined): LockOptions {
     if (options === undefined) return this.kind;
-    refuseNoObject(options, `Lock "${this.key}"`);
+    assertOptionsObject(options, `Lock "${this.key}"`);
     refuseMisplaced(options, 'mode' in this.kind ? 'readWrite' : 'semaphore', `Lock "${this.key}"`, this.key);
     return { ...options, ...this.kind };
   }

@@ -16,7 +16,7 @@ import { refuseUnsupported, resolveLockSettings, type Given } from '../options/l
 import { refusePermits } from '../options/permit-options.js';
 import { TaskNames } from './task-names.js';
 import { orNotObtained, type TryRunResult } from './try-run.js';
-import { warnOfSeconds } from '../../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
 
 /** Work that runs under a lock. */
 export type LockedWork<T> = (lock: LockHandle) => T | PromiseLike<T>;
@@ -54,7 +54,7 @@ export class LockRunner {
     this.events = new LockEventEmitter(deps.warnings);
     this.engine = new LockEngine(deps, this.events);
     this.tryDefaults = { ...deps.settings.lock, waitMs: 0, optional: true };
-    this.warnings.emitTo((warning) => this.events.tell('warning', warning));
+    this.warnings.emitTo((warning) => this.events.emitSafely('warning', warning));
     // If nobody listens by then, they're kept for Nest, whose providers start to listen later.
     void Promise.resolve().then(() => this.events.listenerCount('warning') > 0 && this.warnings.emitEarly());
   }
@@ -149,7 +149,7 @@ export class LockRunner {
    * @internal
    */
   askAgain(name: LockKey): void {
-    this.engine.askAgain(name);
+    this.engine.pollWaiters(name);
   }
 
   /**
@@ -195,7 +195,7 @@ export class LockRunner {
   /** @internal */
   protected check(settings: LockSettings, options: object | undefined, name: string): void {
     refuseUnsupported(this.deps.store, settings, name);
-    warnOfSeconds(this.warnings, options, name);
+    warnIfMeantAsSeconds(this.warnings, options, name);
   }
 
   /**
@@ -204,7 +204,7 @@ export class LockRunner {
    */
   async ask<T>(key: string, question: (store: LockStore) => Promise<T>, once = false): Promise<T> {
     if (this.closing) throw new LockShutdownError(key);
-    return this.engine.ask(key, question, once);
+    return this.engine.send(key, question, once);
   }
 
   private acquireChecked({ key, settings }: CheckedCall): Promise<LockHandle> {

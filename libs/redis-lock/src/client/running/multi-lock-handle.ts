@@ -12,7 +12,7 @@ export class MultiLockHandle extends LockHandle {
 
   constructor(private readonly handles: readonly ScopeHandle[]) {
     super();
-    for (const handle of handles) handle.belongTo(this);
+    for (const handle of handles) handle.setMultiKeyHandle(this);
   }
 
   override get key(): string {

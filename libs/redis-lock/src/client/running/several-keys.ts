@@ -1,5 +1,5 @@
 import type { LockEngine } from '../../engine/lock-engine.js';
-import { timedOut } from '../../engine/refusals.js';
+import { lockTimeoutError } from '../../engine/refusals.js';
 import { elapsedSince, now } from '../../shared/clock.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockSettings } from '../../engine/model/settings.js';
@@ -107,7 +107,10 @@ export class SeveralKeys {
     this.hasWaited = true;
     try {
       const waitMs = Math.min(remainingMs, limitMs);
-      this.held.set(key, await this.engine.acquire(key, { ...this.settings, firstAsked: this.started, waitMs }, true));
+      this.held.set(
+        key,
+        await this.engine.acquire(key, { ...this.settings, firstRequestedAt: this.started, waitMs }, true),
+      );
       return true;
     } catch (refusal) {
       if (limitMs < remainingMs && isWorthWaiting(refusal)) return false;
@@ -142,7 +145,7 @@ export class SeveralKeys {
     // The error only knows how long the caller waited for that key.
     const whole =
       error instanceof LockTimeoutError ? this.timedOut(key, error.holder, error.waiting, error.likelyCause) : error;
-    return this.engine.refused({ key, settings: this.settings }, whole, this.waitedMs);
+    return this.engine.reportRefusal({ key, settings: this.settings }, whole, this.waitedMs);
   }
 
   private timedOut(
@@ -152,7 +155,7 @@ export class SeveralKeys {
     cause?: TimeoutCause,
   ): LockTimeoutError {
     const { settings, keys, waitedMs } = this;
-    return timedOut({ key, settings, keys }, this.engine.holdsAround(), waitedMs, holder, waiting, cause);
+    return lockTimeoutError({ key, settings, keys }, this.engine.holdsAround(), waitedMs, holder, waiting, cause);
   }
 }
 

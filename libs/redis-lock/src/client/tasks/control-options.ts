@@ -3,7 +3,7 @@ import { isDate } from 'node:util/types';
 import { processName } from '../../shared/process-name.js';
 import { parseDuration, RETENTION } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuseUnknown } from '../../shared/refuse.js';
+import { assertKnownOptions } from '../../shared/refuse.js';
 import { time } from '../../shared/time.js';
 import { isTime } from './task-record.js';
 
@@ -63,7 +63,7 @@ export function resolvePauseOptions(options: PauseTaskOptions, key: string): { u
 
 /** @throws LockArgumentError */
 export function resolveBy(options: ResumeTaskOptions, others: readonly string[], call: string, key: string): string {
-  refuseUnknown(options, [...others, 'by'], call);
+  assertKnownOptions(options, [...others, 'by'], call);
   const { by = processName() } = options;
   if (typeof by === 'string' && by !== '' && by.length <= BY_LENGTH && by.isWellFormed()) return by;
   return refuse(call, 'by', by, `a name of up to ${BY_LENGTH} characters`, key);

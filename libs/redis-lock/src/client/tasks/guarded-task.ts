@@ -2,8 +2,8 @@ import { findScope } from '../../engine/holding/scope.js';
 import { runOutsideContext } from '../../shared/async-context.js';
 import { parseDuration, type Duration } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { warnOfSeconds } from '../../shared/meant-seconds.js';
-import { refuseNoObject } from '../../shared/refuse.js';
+import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
+import { assertOptionsObject } from '../../shared/refuse.js';
 import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { isCronTime, Schedule } from './schedule.js';
@@ -47,7 +47,7 @@ export function guardTask<Args extends unknown[], Result>(
   if (typeof work !== 'function') {
     throw new LockArgumentError(`${where}: the work must be a function; the options come last.`, where);
   }
-  refuseNoObject(guardOptions, where);
+  assertOptionsObject(guardOptions, where);
   const { every, job, ...options } = guardOptions;
   const task = new TaskDefinition(name, options, where);
   const intervalMs = every === undefined ? undefined : parseDuration(every, 'every', where, { min: 1 });
@@ -55,7 +55,7 @@ export function guardTask<Args extends unknown[], Result>(
   if (job !== undefined && typeof job !== 'function') {
     throw new LockArgumentError(`${where}: option "job" must be a function that returns the CronJob.`, where);
   }
-  warnOfSeconds(locks.warnings, { every }, where);
+  warnIfMeantAsSeconds(locks.warnings, { every }, where);
   let firedBy: CronJobLike | undefined;
   const registeredJob = (): CronJobLike | undefined => (every === undefined ? locks.tasks.findJob?.(name) : undefined);
   // Once the task has been replaced, the job with its name belongs to its successor.

@@ -11,7 +11,7 @@ const PAUSES = { initialMs: 20, maxMs: 500 };
  * Makes a single attempt that all nodes make at the same moment. On Redlock, each may get a minority of the servers and
  * be told that the lock is busy. So a node that then finds it free tries again, after a random pause.
  */
-export async function despiteSplitVote<T>(locks: LockRunner, { text }: LockKey, acquire: () => Promise<T>): Promise<T> {
+export async function retryOnSplitVote<T>(locks: LockRunner, { text }: LockKey, acquire: () => Promise<T>): Promise<T> {
   for (let round = 0; ; round++) {
     try {
       return await acquire();

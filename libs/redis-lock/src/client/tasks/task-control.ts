@@ -13,7 +13,7 @@ import {
   type RunTaskOptions,
 } from './control-options.js';
 import { namesIn, TASK_KEYS, TASK_PREFIX, taskKey } from './task-keys.js';
-import { BRIEF, TaskLedger } from './task-ledger.js';
+import { BRIEF_LOCK, TaskLedger } from './task-ledger.js';
 import { TaskPeers, type StartedTask } from './task-peers.js';
 import { paused, resumed, type TaskSettings } from './task-settings.js';
 import { readStatus, type TaskStatus } from './task-status.js';
@@ -102,7 +102,7 @@ export class TaskControl {
     this.refuseWithoutRecords(call);
     await this.find(call, name);
     // Long enough for the lease of a node that has died with the lock.
-    await new TaskLedger(this.locks, name).changeSettings(edit, 2 * BRIEF.ttlMs);
+    await new TaskLedger(this.locks, name).changeSettings(edit, 2 * BRIEF_LOCK.ttlMs);
     await this.peers.announceChange(name);
     return this.find(call, name);
   }

@@ -20,7 +20,7 @@ import {
 import { NO_SETTINGS, parseSettings, type TaskSettings } from './task-settings.js';
 
 /** A lock that is held for a few commands. If its node dies, it delays the task no longer than this lease. */
-export const BRIEF = {
+export const BRIEF_LOCK = {
   ttlMs: 4_000,
   waitMs: 0,
   minHoldMs: 0,
@@ -75,12 +75,10 @@ export class TaskLedger {
     const keepMs = retentionFor(neededMs);
     if (!answers) return this.writeHistory(record, keepMs);
     const command = { key, member: hold.lease.member, token: hold.lease.token, answer: JSON.stringify(record), keepMs };
-    const writing = engine.ask(key, async () => answers.keep(command));
+    const writing = engine.send(key, async () => answers.keep(command));
     // Work that has finished in time must not lose its lock over this.
     const late = (): Error => new LockUnavailableError(key, 'the record was not written in time');
-    return withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late).catch(
-      () => false,
-    );
+    return withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late).catch(() => false);
   }
 
   /**
@@ -91,7 +89,7 @@ export class TaskLedger {
   async changeSettings(change: (settings: TaskSettings) => TaskSettings, waitMs: number): Promise<void> {
     const { locks } = this;
     const key = settingsKey(this.name);
-    const lock = await locks.takeTick(LockKey.of(key), { ...BRIEF, waitMs });
+    const lock = await locks.takeTick(LockKey.of(key), { ...BRIEF_LOCK, waitMs });
     try {
       const before = (await this.readSettings()) ?? NO_SETTINGS;
       const settings = change(before);
@@ -100,7 +98,7 @@ export class TaskLedger {
       const pauseEnds = settings.pauses.map(({ until }) => until ?? Infinity);
       const keepMs = retentionFor(Math.max(settings.declared?.nextTick ?? 0, ...pauseEnds) - time.wallNow());
       const command = { key, member, token, answer: JSON.stringify(settings), keepMs };
-      const isKept = await locks.engine.ask(key, async ({ answers }) => answers?.keep(command));
+      const isKept = await locks.engine.send(key, async ({ answers }) => answers?.keep(command));
       if (!isKept) throw new LockLostError(key, 'taken', token);
     } finally {
       await lock.release();
@@ -114,7 +112,7 @@ export class TaskLedger {
   private async readText(key: string): Promise<string | undefined> {
     const { engine, deps } = this.locks;
     const { answers } = deps.store;
-    return answers && engine.ask(key, async () => answers.read(key));
+    return answers && engine.send(key, async () => answers.read(key));
   }
 
   /** The runs that are stored without a record. No decision depends on them, so a failure only leaves them out. */
@@ -122,7 +120,7 @@ export class TaskLedger {
     const { engine, deps } = this.locks;
     if (!deps.store.readTrace) return undefined;
     const key = historyKey(this.name);
-    return parseHistory(await engine.ask(key, async (store) => store.readTrace?.(key), true).catch(() => undefined));
+    return parseHistory(await engine.send(key, async (store) => store.readTrace?.(key), true).catch(() => undefined));
   }
 
   /** Nothing orders these writes, so they leave out a run until it has ended. */

@@ -4,10 +4,10 @@ import { time } from '../../shared/time.js';
 import { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { TICK_WINDOW_MS } from './schedule.js';
-import { despiteSplitVote } from './split-vote.js';
+import { retryOnSplitVote } from './split-vote.js';
 import type { TaskDefinition } from './task-definition.js';
 import { tickKey } from './task-keys.js';
-import { BRIEF } from './task-ledger.js';
+import { BRIEF_LOCK } from './task-ledger.js';
 import { cooldownOf, type Timing } from './task-timing.js';
 
 /** A run that this node tries to start. */
@@ -42,8 +42,8 @@ export class TaskLocks {
   async takeTick(tick: number, due: Due): Promise<ScopeHandle> {
     const { locks } = this;
     const key = LockKey.of(tickKey(this.task.name, tick));
-    const lease = this.recovers ? BRIEF : { ...BRIEF, ttlMs: TICK_WINDOW_MS };
-    return despiteSplitVote(locks, key, async () => locks.takeTick(key, { ...lease, retryMs: retryMsOf(due) }));
+    const lease = this.recovers ? BRIEF_LOCK : { ...BRIEF_LOCK, ttlMs: TICK_WINDOW_MS };
+    return retryOnSplitVote(locks, key, async () => locks.takeTick(key, { ...lease, retryMs: retryMsOf(due) }));
   }
 
   /** Releases the lock of a tick that has started. If it can't stay closed, the record still excludes who reads it. */
@@ -70,7 +70,7 @@ export class TaskLocks {
     const acquire = async (within = wait): Promise<ScopeHandle> =>
       locks.acquireTask(task.key, { ...options, wait: within }, cooldown, retryMsOf(due));
     const isInterval = isTimed(due) && due.tick === undefined;
-    return (isInterval ? despiteSplitVote(locks, task.key, acquire) : acquire()).catch(async (error: unknown) => {
+    return (isInterval ? retryOnSplitVote(locks, task.key, acquire) : acquire()).catch(async (error: unknown) => {
       // The outage has outlasted `wait`, but not the tick.
       if (wait !== 0 && mayRetry(due, error)) return acquire(0);
       throw error;

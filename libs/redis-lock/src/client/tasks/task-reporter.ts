@@ -42,7 +42,7 @@ export class TaskReporter {
   ) {}
 
   ran(isSuccess: boolean): void {
-    this.locks.engine.monitor.taskDue({ template: this.key.template, outcome: isSuccess ? 'run' : 'failed' });
+    this.locks.engine.monitor.onTaskDue({ template: this.key.template, outcome: isSuccess ? 'run' : 'failed' });
   }
 
   /** @param isDirect whether the application has made the call, and so counts on its work. */
@@ -61,8 +61,8 @@ export class TaskReporter {
           'whether it ran, instead of a direct call or "runOnInit". If a second job calls the task, remove that job.',
       );
     }
-    locks.engine.monitor.taskDue({ template, outcome: 'skipped', code });
-    locks.events.tell('skipped', { key: text, template, code, tick, ...(isPaused && { paused: true }) });
+    locks.engine.monitor.onTaskDue({ template, outcome: 'skipped', code });
+    locks.events.emitSafely('skipped', { key: text, template, code, tick, ...(isPaused && { paused: true }) });
   }
 
   problems(problems: readonly TaskProblem[]): void {
@@ -71,8 +71,8 @@ export class TaskReporter {
     for (const problem of problems) {
       const { kind, ...details } = problem;
       locks.warnings.warn(CODES[kind], `${this.called} ${describe(problem)}`);
-      locks.engine.monitor.taskProblem({ template, kind, count: problem.kind === 'missed' ? problem.count : 1 });
-      locks.events.tell(kind, { key: text, template, ...details });
+      locks.engine.monitor.onTaskProblem({ template, kind, count: problem.kind === 'missed' ? problem.count : 1 });
+      locks.events.emitSafely(kind, { key: text, template, ...details });
     }
   }
 
@@ -88,7 +88,7 @@ export class TaskReporter {
       this.pausedUntil = pause && (pause.until ?? Infinity);
     }
     const paused = this.pausedUntil === undefined ? {} : { pausedUntil: this.pausedUntil };
-    this.locks.engine.monitor.taskRecorded({ template: this.key.template, lastSuccess, missed, runs, ...paused });
+    this.locks.engine.monitor.onTaskRecorded({ template: this.key.template, lastSuccess, missed, runs, ...paused });
   }
 }
 

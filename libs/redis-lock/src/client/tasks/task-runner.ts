@@ -1,17 +1,17 @@
 import { asCall } from '../../engine/model/lock-handle.js';
 import { isRetryable } from '../../engine/commands/retries.js';
-import { recordAfterCommit, workReturned } from '../../engine/holding/after-commit.js';
+import { recordAfterCommit, onWorkReturned } from '../../engine/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
-import { warnOfSeconds } from '../../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { findTask, runsByLock } from './current-task.js';
 import { TICK_WINDOW_MS } from './schedule.js';
 import { TaskDeclaration } from './task-declaration.js';
 import type { TaskDefinition } from './task-definition.js';
 import { TaskJob, type CronJobLike, type LocalView, type TaskCall } from './task-job.js';
-import { BRIEF, type TaskState } from './task-ledger.js';
+import { BRIEF_LOCK, type TaskState } from './task-ledger.js';
 import { isTimed, TaskLocks, type Due } from './task-locks.js';
 import type { Recovery } from './task-options.js';
 import { chooseRun, planTask } from './task-plan.js';
@@ -75,7 +75,7 @@ export class TaskRunner {
   register(isReplaceable = false): void {
     const { locks, task, source } = this;
     // Before any timer starts, and not at a tick, where nobody would handle the error.
-    warnOfSeconds(locks.warnings, task.given, task.key.text);
+    warnIfMeantAsSeconds(locks.warnings, task.given, task.key.text);
     locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
     if (task.recovery && !this.recovery && locks.deps.settings.enabled) {
       throw new LockArgumentError(
@@ -150,7 +150,7 @@ export class TaskRunner {
     const { tick } = call;
     const view = tick === undefined ? undefined : job.view;
     if (recovery && view && tick !== undefined) {
-      const startBy = Math.max(tick + recovery.graceMs, time.wallNow() + BRIEF.ttlMs);
+      const startBy = Math.max(tick + recovery.graceMs, time.wallNow() + BRIEF_LOCK.ttlMs);
       view.fired = { firstTick: view.fired?.firstTick ?? tick, tick, startBy };
     }
     if (!call.isDirect) this.declaration.countCall();
@@ -251,7 +251,7 @@ export class TaskRunner {
       try {
         lock.assertHeld();
         result = await work();
-        workReturned(lock.scope);
+        onWorkReturned(lock.scope);
       } catch (cause) {
         await end({ cause });
         throw cause;
@@ -302,7 +302,7 @@ export class TaskRunner {
       if ('lock' in started)
         this.finish(started, this.source.work).catch((error: unknown) => this.reporter.failed(error));
     } else {
-      const lock = await locks.takeTick(task.key, BRIEF);
+      const lock = await locks.takeTick(task.key, BRIEF_LOCK);
       try {
         await this.begin(lock, undefined, undefined, view);
       } finally {

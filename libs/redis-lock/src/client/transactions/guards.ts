@@ -27,7 +27,7 @@ export function enlistStatement(
 
 function guardsOf(running: readonly LockScope[], transaction: Transaction | undefined): LockScope[] {
   // A statement without a transaction matters only to a call that is inside one, or takes turns with one that may be.
-  const scopes = running.filter((scope) => transaction ?? scope.through ?? Enlistment.find(scope));
+  const scopes = running.filter((scope) => transaction ?? scope.parent ?? Enlistment.find(scope));
   // `acquire` sets no context, so its handle guards whatever the transaction around it sends.
   for (const scope of transaction?.entered ?? []) {
     if (scope.running && !scope.isCall && !scope.hold.settings.internal) scopes.push(scope);

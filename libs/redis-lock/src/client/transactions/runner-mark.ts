@@ -17,7 +17,7 @@ export class RunnerMark implements Mark {
     return watched?.hasStarted && watched.transaction.isOpen ? watched.transaction : undefined;
   }
 
-  get isOver(): boolean {
+  get isExpired(): boolean {
     return this.starting ? !this.starting.transaction.isOpen : this.runner.isReleased;
   }
 }

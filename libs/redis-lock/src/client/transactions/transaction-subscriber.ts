@@ -1,4 +1,4 @@
-import { leaveMark, openTransactions } from '../../engine/holding/scope.js';
+import { addMark, openTransactions } from '../../engine/holding/scope.js';
 import { Transaction } from '../../engine/holding/transaction.js';
 import type { SqlDatabase } from './database.js';
 import { enlistStatement } from './guards.js';
@@ -36,7 +36,7 @@ export class TransactionSubscriber {
   /** A helper that connects before it starts the transaction leaves only this mark with its caller. */
   onRunnerCreated(runner: QueryRunnerLike): void {
     this.hookCheck.hasSeen.runner = true;
-    leaveMark(new RunnerMark(runner, this.open));
+    addMark(new RunnerMark(runner, this.open));
     if (this.justCreated.push(runner) === 1) void Promise.resolve().then(() => (this.justCreated.length = 0));
   }
 
@@ -53,7 +53,7 @@ export class TransactionSubscriber {
     // With a callback, the mark only hides older ones, which a watched transaction can do without.
     if (isAnnounced && !this.holdsLocks) return;
     const isPrivate = this.holdsLocks && !this.justCreated.includes(queryRunner);
-    leaveMark(new RunnerMark(queryRunner, this.open, watched, isPrivate));
+    addMark(new RunnerMark(queryRunner, this.open, watched, isPrivate));
   }
 
   afterTransactionStart({ queryRunner }: TransactionEvent): void {
@@ -67,7 +67,7 @@ export class TransactionSubscriber {
     const watched = this.unsettled(queryRunner);
     if (!watched || watched.depth > 1) return undefined;
     const { transaction, checking } = watched;
-    if (!checking && !transaction.misuse && transaction.needed.size === 0) return undefined;
+    if (!checking && !transaction.misuse && transaction.requiredHolds.size === 0) return undefined;
     return Promise.resolve(checking).then(async () => transaction.verify());
   }
 
@@ -101,7 +101,7 @@ export class TransactionSubscriber {
       return undefined;
     }
     // A rejection would go unhandled where this hook isn't awaited, so a commit in SQL can't wait for the store.
-    if (statement.kind === 'commit' && watched.depth === 0) watched.transaction.assertMayCommit();
+    if (statement.kind === 'commit' && watched.depth === 0) watched.transaction.assertCanCommit();
     watched.onStatement(statement, query);
     return watched.checking;
   }

@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
 import { runOutsideContext } from '../../shared/async-context.js';
-import { labelOf } from '../../shared/key-label.js';
+import { stripKeyValues } from '../../shared/key-label.js';
 import { clientOf } from '../../store/layout.js';
 import type { Frame, LockRow } from '../frames.js';
 import { addedUp } from '../reporting/hot-key-log.js';
@@ -56,7 +56,7 @@ export class Board {
     reporter?: Reporter,
   ) {
     const rowFor = (lock: LockDetails, before: LockRow | undefined): LockRow => ({
-      ...rowOf(lock, { template: labelOf(lock.key), before }),
+      ...rowOf(lock, { template: stripKeyValues(lock.key), before }),
       ...this.waitingFor(lock),
     });
     this.openLocks = new OpenLocks({

@@ -1,6 +1,6 @@
 import type { CanActivate, ModuleMetadata, Type } from '@nestjs/common';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuse, refuseUnknown } from '../../shared/refuse.js';
+import { throwInvalidOption, assertKnownOptions } from '../../shared/refuse.js';
 
 /** Options of `LockDashboardModule.forRoot`. */
 export interface LockDashboardOptions {
@@ -59,15 +59,16 @@ const KNOWN = [
 
 /** @throws LockArgumentError that names the option and what it must be. */
 export function checkDashboardOptions(options: LockDashboardOptions): void {
-  refuseUnknown(options, KNOWN, OWNER);
+  assertKnownOptions(options, KNOWN, OWNER);
   const { path, guards, insecure = false, actions = false, taskActions = false, by } = options;
-  if (typeof path !== 'string') refuse('path', path, 'a string such as "locks"', OWNER);
-  if (typeof insecure !== 'boolean') refuse('insecure', insecure, 'true or false', OWNER);
-  if (typeof actions !== 'boolean') refuse('actions', actions, 'true or false', OWNER);
-  if (typeof taskActions !== 'boolean') refuse('taskActions', taskActions, 'true or false', OWNER);
-  if (by !== undefined && typeof by !== 'function') refuse('by', by, 'a function that returns a name', OWNER);
+  if (typeof path !== 'string') throwInvalidOption('path', path, 'a string such as "locks"', OWNER);
+  if (typeof insecure !== 'boolean') throwInvalidOption('insecure', insecure, 'true or false', OWNER);
+  if (typeof actions !== 'boolean') throwInvalidOption('actions', actions, 'true or false', OWNER);
+  if (typeof taskActions !== 'boolean') throwInvalidOption('taskActions', taskActions, 'true or false', OWNER);
+  if (by !== undefined && typeof by !== 'function')
+    throwInvalidOption('by', by, 'a function that returns a name', OWNER);
   if (guards !== undefined && !(Array.isArray(guards) && guards.every(isGuard))) {
-    refuse('guards', guards, 'a list of guards', OWNER);
+    throwInvalidOption('guards', guards, 'a list of guards', OWNER);
   }
   if (insecure || (guards && guards.length > 0)) return;
   throw new LockArgumentError(

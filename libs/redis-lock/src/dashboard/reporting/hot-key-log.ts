@@ -16,7 +16,7 @@ export class HotKeyLog {
 
   waited(key: string, ms: number): void {
     this.forget();
-    this.current.waited(key, ms);
+    this.current.record(key, ms);
   }
 
   rows(): HotKeyRow[] {

@@ -36,7 +36,7 @@ export class Reporter implements ClientTelemetry {
 
   constructor(private readonly client: LockClient) {
     this.historyCopy = new HistoryCopy(client.deps.store);
-    client.engine.monitor.join(this);
+    client.engine.monitor.addTelemetry(this);
     this.subscription = client.deps.store.peers?.listen([EVERYBODY], { heard: (message) => this.answer(message) });
   }
 

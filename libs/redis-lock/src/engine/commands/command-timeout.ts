@@ -5,17 +5,18 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
  * The store's answer, or LockUnavailableError after `limitMs`, which defaults to `commandTimeout`. The command may have
  * run anyway.
  */
-export type InTime = <T>(key: string, answer: Promise<T>, limitMs?: number) => Promise<T>;
+export type WithCommandTimeout = <T>(key: string, reply: Promise<T>, limitMs?: number) => Promise<T>;
 
-export function answersInTime(deadlines: Deadlines, commandTimeoutMs: number): InTime {
-  return (key, answer, limitMs = commandTimeoutMs) => deadlines.limit(answer, limitMs, () => notAnswered(key, limitMs));
+export function createCommandTimeout(deadlines: Deadlines, commandTimeoutMs: number): WithCommandTimeout {
+  return (key, reply, limitMs = commandTimeoutMs) =>
+    deadlines.withTimeout(reply, limitMs, () => commandTimeoutError(key, limitMs));
 }
 
-export function notAnswered(key: string, limitMs: number): LockUnavailableError {
+export function commandTimeoutError(key: string, limitMs: number): LockUnavailableError {
   return new LockUnavailableError(key, `Redis did not respond within ${Math.round(limitMs)} ms`);
 }
 
 /**
  * The store counts as unreachable when a command has been unanswered for more than this part of the command timeout.
  */
-export const UNREACHABLE = 0.5;
+export const UNREACHABLE_FRACTION = 0.5;

@@ -1,6 +1,6 @@
 import type { Deadlines } from '../../shared/deadlines.js';
 import type { LockStore } from '../../store/lock-store.js';
-import type { InTime } from './command-timeout.js';
+import type { WithCommandTimeout } from './command-timeout.js';
 import type { Releases } from './releases.js';
 import type { ClientSettings } from '../model/settings.js';
 
@@ -10,7 +10,7 @@ export interface EngineDeps {
   readonly settings: ClientSettings;
   /** The time limits of commands. */
   readonly deadlines: Deadlines;
-  readonly inTime: InTime;
+  readonly inTime: WithCommandTimeout;
   readonly releases: Releases;
   /** Returns the name of a new member of this client. */
   readonly newMember: () => string;

@@ -3,7 +3,7 @@ import { waitFor } from '../../../../../test/support/wait-for.js';
 import { Deadlines } from '../../shared/deadlines.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { LockStore } from '../../store/lock-store.js';
-import { answersInTime } from './command-timeout.js';
+import { createCommandTimeout } from './command-timeout.js';
 import { Releases } from './releases.js';
 import type { ClientSettings } from '../model/settings.js';
 
@@ -20,7 +20,7 @@ function away(commandTimeoutMs: number): { releases: Releases; attempts: () => n
     },
   } as unknown as LockStore;
   const settings = { commandTimeoutMs, backoff: { initialMs: HOUR, maxMs: HOUR } } as ClientSettings;
-  const inTime = answersInTime(new Deadlines(), commandTimeoutMs);
+  const inTime = createCommandTimeout(new Deadlines(), commandTimeoutMs);
   return { releases: new Releases({ store, settings, inTime }), attempts: () => attempts };
 }
 
@@ -44,7 +44,7 @@ test('what stops does not wait for a back-off', async () => {
 
 test('what stops during an attempt starts no back-off after it', async () => {
   const { releases, attempts } = away(HOUR);
-  releases.inBackground({ key: 'order', member: 'a#1', minHoldMs: 0, leaseMs: HOUR });
+  releases.releaseInBackground({ key: 'order', member: 'a#1', minHoldMs: 0, leaseMs: HOUR });
   await releases.stop();
   expect(attempts()).toBe(1);
 });

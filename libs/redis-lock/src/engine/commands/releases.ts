@@ -11,7 +11,7 @@ import type {
   Successor,
 } from '../../store/lock-store.js';
 import type { ReleaseOutcome } from '../model/lock-handle.js';
-import type { InTime } from './command-timeout.js';
+import type { WithCommandTimeout } from './command-timeout.js';
 import type { ClientSettings } from '../model/settings.js';
 import { time } from '../../shared/time.js';
 
@@ -29,11 +29,11 @@ interface HeldLease {
 export interface QueuedSuccessor {
   readonly successor: Successor;
   /** The store's answer; undefined if the release queued nobody. */
-  heard(reply: AcquireReply | undefined): void;
+  onReply(reply: AcquireReply | undefined): void;
   /** The answer is overdue, but may still come. */
-  overdue(error: unknown): void;
+  onTimeout(error: unknown): void;
   /** The command failed, so there won't be an answer. */
-  unheard(error: unknown): void;
+  onFailure(error: unknown): void;
 }
 
 /** What the store may still hold for a member, until its lease ends. */
@@ -44,14 +44,14 @@ interface Leftover extends Omit<ReleaseCommand, 'successor'> {
 /** The first attempt of a release, which came to nothing. */
 interface FailedRelease {
   readonly error: unknown;
-  readonly sent: Moment;
+  readonly sentAt: Moment;
   /** Whether the lease was still running then. */
   readonly wasRunning: boolean;
 }
 
 /** Releases leases in the store, and retries until it answers. */
 export class Releases {
-  private readonly repeating = new Set<Promise<ReleaseOutcome>>();
+  private readonly pendingRetries = new Set<Promise<ReleaseOutcome>>();
   private readonly pauses = new Set<() => void>();
   private stopped = false;
 
@@ -59,82 +59,82 @@ export class Releases {
     private readonly deps: {
       readonly store: LockStore;
       readonly settings: ClientSettings;
-      readonly inTime: InTime;
+      readonly inTime: WithCommandTimeout;
     },
   ) {}
 
   /**
    * Releases a lease. Takes at most `commandTimeout` and never rejects. Without an answer by then, the outcome is
    * `unknown` and the release is retried in the background.
-   * @param behind returns the caller to queue in the same step.
-   * @param over hears the outcome before the successor hears the answer, and returns what it means to the holder.
-   * @param sent the time now.
+   * @param getSuccessor returns the caller to queue in the same step.
+   * @param onOutcome hears the outcome before the successor hears the answer, and returns what it means to the holder.
+   * @param sentAt the time now.
    */
   release(
     lease: HeldLease,
     minHoldMs: number,
-    behind: (() => QueuedSuccessor | undefined) | undefined,
-    over: (outcome: ReleaseOutcome) => ReleaseOutcome,
-    sent = now(),
+    getSuccessor: (() => QueuedSuccessor | undefined) | undefined,
+    onOutcome: (outcome: ReleaseOutcome) => ReleaseOutcome,
+    sentAt = now(),
   ): Promise<ReleaseOutcome> {
     const { key, member, token, share } = lease;
-    const wasRunning = lease.remainingAt(sent) > 0;
-    const successor = behind?.();
+    const wasRunning = lease.remainingAt(sentAt) > 0;
+    const successor = getSuccessor?.();
     const { store, settings, inTime } = this.deps;
     const reply = store.release({ key, member, token, share, minHoldMs, successor: successor?.successor });
     return inTime(key, reply).then(
       (answer) => {
-        const outcome = over(answer.status);
-        successor?.heard(answer.successor);
+        const outcome = onOutcome(answer.status);
+        successor?.onReply(answer.successor);
         return outcome;
       },
       async (error: unknown) => {
-        if (successor) hearLate(successor, reply, error);
-        const repeated = this.repeat(
+        if (successor) forwardLateReply(successor, reply, error);
+        const retried = this.retry(
           { key, member, token, share, minHoldMs, leaseMs: lease.leaseMs },
-          { error, sent, wasRunning },
+          { error, sentAt, wasRunning },
         );
-        const leftMs = settings.commandTimeoutMs - elapsedSince(sent);
-        return over(leftMs > 0 ? await inTime(key, repeated, leftMs).catch(unknown) : 'unknown');
+        const leftMs = settings.commandTimeoutMs - elapsedSince(sentAt);
+        return onOutcome(leftMs > 0 ? await inTime(key, retried, leftMs).catch(unknown) : 'unknown');
       },
     );
   }
 
   /** Releases what an abandoned acquire may have left in the store, in the background. */
-  inBackground(leftover: Leftover): void {
-    void this.repeat(leftover);
+  releaseInBackground(leftover: Leftover): void {
+    void this.retry(leftover);
   }
 
   /** Waits for the attempts that are under way, and starts no more. */
   async stop(): Promise<void> {
     this.stopped = true;
     for (const end of this.pauses) end();
-    await Promise.all(this.repeating);
+    await Promise.all(this.pendingRetries);
   }
 
-  private repeat(leftover: Leftover, first?: FailedRelease): Promise<ReleaseOutcome> {
+  private retry(leftover: Leftover, first?: FailedRelease): Promise<ReleaseOutcome> {
     if (this.stopped) return unknown();
-    const task = runOutsideContext(() => this.untilAnswered(leftover, first));
-    this.repeating.add(task);
-    return task.finally(() => this.repeating.delete(task));
+    const task = runOutsideContext(() => this.retryUntilReply(leftover, first));
+    this.pendingRetries.add(task);
+    return task.finally(() => this.pendingRetries.delete(task));
   }
 
   /**
    * Retries until the store answers or the lease must have ended. *Lost* counts as released if an earlier attempt,
    * whose answer never came, may have freed a lease that was still running.
    */
-  private async untilAnswered(
+  private async retryUntilReply(
     { leaseMs, ...command }: Leftover,
     first: FailedRelease | undefined,
   ): Promise<ReleaseOutcome> {
     const { store, settings, inTime } = this.deps;
-    const since = first?.sent ?? now();
+    const since = first?.sentAt ?? now();
     let failure = first?.error;
-    let mayHaveFreedIt = false;
+    let mayHaveReleased = false;
     for (let attempt = 0; elapsedSince(since) < leaseMs + settings.commandTimeoutMs; attempt++) {
       if (failure !== undefined) {
         if (failure instanceof LockUnavailableError && !failure.retryable) return 'unknown';
-        mayHaveFreedIt ||= !(failure instanceof LockUnavailableError) || failure.mayHaveRun;
+        mayHaveReleased ||= !(failure instanceof LockUnavailableError) || failure.mayHaveRun;
         // Somebody still waits for the outcome until `commandTimeout` is over.
         const leftMs = settings.commandTimeoutMs - elapsedSince(since);
         const pauseMs = backoffDelay(attempt, settings.backoff);
@@ -143,7 +143,7 @@ export class Releases {
       }
       try {
         const { status } = await inTime(command.key, store.release(command));
-        return status === 'lost' && mayHaveFreedIt && first?.wasRunning ? 'released' : status;
+        return status === 'lost' && mayHaveReleased && first?.wasRunning ? 'released' : status;
       } catch (error) {
         failure = error;
       }
@@ -167,12 +167,12 @@ export class Releases {
 }
 
 /** The successor hears the answer, however late. */
-function hearLate(next: QueuedSuccessor, reply: Promise<ReleaseReply>, error: unknown): void {
+function forwardLateReply(next: QueuedSuccessor, reply: Promise<ReleaseReply>, error: unknown): void {
   reply.then(
-    ({ successor }) => next.heard(successor),
-    (failure: unknown) => next.unheard(failure),
+    ({ successor }) => next.onReply(successor),
+    (failure: unknown) => next.onFailure(failure),
   );
-  next.overdue(error);
+  next.onTimeout(error);
 }
 
 async function unknown(): Promise<'unknown'> {

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
 import { laterBy, now } from '../../shared/clock.js';
-import { notAnswered } from './command-timeout.js';
-import { Retries } from './retries.js';
+import { commandTimeoutError } from './command-timeout.js';
+import { RetryPolicy } from './retries.js';
 
 test('After a blocked event loop, a call is resent once, and a tick whose time is up is not', () => {
   const started = laterBy(-10_000, now());
-  const error = notAnswered('order', 1_000);
-  const call = new Retries(1_000, started);
-  expect([call.pauseAfter(error), call.pauseAfter(error)]).toEqual([expect.any(Number), undefined]);
-  expect(new Retries(1_000, started, 900).pauseAfter(error)).toBeUndefined();
+  const error = commandTimeoutError('order', 1_000);
+  const call = new RetryPolicy(1_000, started);
+  expect([call.nextDelayMs(error), call.nextDelayMs(error)]).toEqual([expect.any(Number), undefined]);
+  expect(new RetryPolicy(1_000, started, 900).nextDelayMs(error)).toBeUndefined();
 });

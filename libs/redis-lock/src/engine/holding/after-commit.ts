@@ -15,17 +15,17 @@ const PARTLY_COMMITTED =
 /**
  * Records the work that has just succeeded under a lock, once no transaction can undo it, and before the lock ends.
  * If a transaction has to end first, it resolves at once, and a later failure to record is logged.
- * @throws what {@link workReturned} throws, and what `record` throws if it runs at once.
+ * @throws what {@link onWorkReturned} throws, and what `record` throws if it runs at once.
  */
 export async function recordAfterCommit(scope: LockScope, record: Recorder): Promise<void> {
   const enlistment = Enlistment.find(scope);
   if (!enlistment) return record(true);
-  workReturned(scope);
+  onWorkReturned(scope);
   if (isRolledBack(scope)) {
     if (hasCommitted(enlistment)) warnOfMissingRecord(scope, PARTLY_COMMITTED);
     return record(false);
   }
-  const awaited = awaitedBy(enlistment);
+  const awaited = transactionToAwait(enlistment);
   if (!awaited) return record(true);
   awaited.whenSettled(async () =>
     runOutsideContext(async () => recordAfterCommit(scope, record)).catch((error: unknown) =>
@@ -39,19 +39,19 @@ export async function recordAfterCommit(scope: LockScope, record: Recorder): Pro
  * is more to do before {@link recordAfterCommit}.
  * @throws LockWarningError if such a transaction is only watched, and the warning is set to `'throw'`.
  */
-export function workReturned(scope: LockScope): void {
+export function onWorkReturned(scope: LockScope): void {
   const enlistment = Enlistment.find(scope);
-  markReturn(scope);
-  if (!enlistment || awaitedBy(enlistment)) return;
-  for (const transaction of dependenciesOf(enlistment)) {
+  markWorkReturned(scope);
+  if (!enlistment || transactionToAwait(enlistment)) return;
+  for (const transaction of transactionsThatCanUndo(enlistment)) {
     if (transaction.isSettled) continue;
     enlistment.hasWarned = true;
     warnOfEarlyRecord(scope, transaction);
   }
 }
 
-/** Like {@link workReturned}, where the lock is known to outlast the transactions. */
-export function markReturn(scope: LockScope): void {
+/** Like {@link onWorkReturned}, where the lock is known to outlast the transactions. */
+export function markWorkReturned(scope: LockScope): void {
   const enlistment = Enlistment.find(scope);
   if (enlistment) enlistment.returnedAt ??= nextStep();
 }
@@ -59,14 +59,14 @@ export function markReturn(scope: LockScope): void {
 /** Whether a rollback has undone the work under a lock. */
 export function isRolledBack(scope: LockScope): boolean {
   const enlistment = Enlistment.find(scope);
-  return enlistment !== undefined && dependenciesOf(enlistment).some((each) => hasUndone(each, enlistment));
+  return enlistment !== undefined && transactionsThatCanUndo(enlistment).some((each) => hasUndone(each, enlistment));
 }
 
 /**
  * The transactions that can undo the work. If it has written, those are the ones it has changed rows in, and those
  * whose statements nobody sees. Otherwise its result only makes sense together with the transaction around it.
  */
-function dependenciesOf({ footprint, enclosing }: Enlistment): Transaction[] {
+function transactionsThatCanUndo({ footprint, enclosing }: Enlistment): Transaction[] {
   const innermost = enclosing.findLastIndex(({ mayBeSavepoint }) => !mayBeSavepoint);
   const around = enclosing.slice(Math.max(0, innermost));
   return footprint.hasWritten
@@ -75,10 +75,12 @@ function dependenciesOf({ footprint, enclosing }: Enlistment): Transaction[] {
 }
 
 /** The transaction to wait for. One that is only watched can be waited for only while another one keeps the lock. */
-function awaitedBy(enlistment: Enlistment): Transaction | undefined {
-  const open = dependenciesOf(enlistment).filter(({ isSettled }) => !isSettled);
+function transactionToAwait(enlistment: Enlistment): Transaction | undefined {
+  const open = transactionsThatCanUndo(enlistment).filter(({ isSettled }) => !isSettled);
   if (open.length === 0) return undefined;
-  return open.find(({ holdsLocks }) => holdsLocks) ?? enlistment.keepers.find(({ isSettled }) => !isSettled);
+  return (
+    open.find(({ holdsLocks }) => holdsLocks) ?? enlistment.keepingTransactions.find(({ isSettled }) => !isSettled)
+  );
 }
 
 /** A rollback that began and ended inside the work is the work's own business. */

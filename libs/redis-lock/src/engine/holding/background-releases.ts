@@ -35,17 +35,17 @@ export class BackgroundReleases {
 
   /**
    * Resolves once the releases of a key have ended. Undefined if there are none.
-   * @param mayQueue the caller needs to wait only if another does, which it must not overtake.
+   * @param canQueue the caller needs to wait only if another does, which it must not overtake.
    */
-  of(key: string, mayQueue = false): Promise<unknown> | undefined {
+  pendingFor(key: string, canQueue = false): Promise<unknown> | undefined {
     const pending = this.byKey.get(key);
-    if (!pending || (mayQueue && !pending.isAwaited)) return undefined;
+    if (!pending || (canQueue && !pending.isAwaited)) return undefined;
     pending.isAwaited = true;
     return pending.ended;
   }
 
   /** Waits for those that are under way, which takes `commandTimeout` at most. */
-  async finish(): Promise<void> {
+  async waitForAll(): Promise<void> {
     await Promise.all([...this.byKey.values()].map(async ({ ended }) => ended));
   }
 }

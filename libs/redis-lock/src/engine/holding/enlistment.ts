@@ -8,7 +8,7 @@ import type { Database, Transaction } from './transaction.js';
 import { warnOfEarlyRelease } from './transaction-warnings.js';
 
 /** Each write of a transaction is compared with this many of its `releasedReaders` at most. */
-const MOST_READERS = 16;
+const MAX_READERS = 16;
 
 const enlistments = new WeakMap<LockScope, Enlistment>();
 
@@ -32,7 +32,7 @@ export class Enlistment {
   private presumed: readonly Transaction[] = [];
   private endedAt = Infinity;
   /** The last call that re-entered the lock through this scope and sent statements. */
-  private lastTurn: Enlistment | undefined;
+  private lastNestedCall: Enlistment | undefined;
   /** A transaction of the call before it, whose uncommitted changes this call's statements couldn't see. */
   private bypassed: Transaction | undefined;
 
@@ -72,7 +72,7 @@ export class Enlistment {
     const started = newest?.isPrivate ? newest.transaction : undefined;
     if (started) started.isStarterKnown = true;
     this.enclosing = started ? [started, ...this.around] : this.around;
-    for (const { holdsLocks, needed } of this.enclosing) {
+    for (const { holdsLocks, requiredHolds: needed } of this.enclosing) {
       if (holdsLocks && onLost === 'throw') needed.add(this.scope.hold);
     }
   }
@@ -81,22 +81,22 @@ export class Enlistment {
   onStatement(database: Database, transaction: Transaction | undefined, effect: Effect, sql: string): void {
     if (transaction && !this.footprint.has(transaction)) this.join(transaction);
     this.footprint.add(transaction, effect, sql);
-    for (const other of this.previousTurn?.footprint.transactions ?? []) {
+    for (const other of this.previousNestedCall?.footprint.transactions ?? []) {
       if (!other.isSettled && other.database === database && !this.isIn(other)) this.bypassed = other;
     }
   }
 
   /** Whether another holder of the lock may have committed changes since a step. */
   mayHaveChangedSince(step: number, transaction: Transaction): boolean {
-    const { through, enteredAt } = this.scope;
+    const { parent: through, enteredAt } = this.scope;
     if (!through) return step < enteredAt;
-    const previous = this.previousTurn;
+    const previous = this.previousNestedCall;
     const isChanged = previous && !previous.isIn(transaction) && step < previous.committedAt;
     return isChanged || Enlistment.of(through).mayHaveChangedSince(step, transaction);
   }
 
   /** The transactions that the lock has to outlast. The last one is the easiest for later calls to find. */
-  get keepers(): Transaction[] {
+  get keepingTransactions(): Transaction[] {
     return [...this.footprint.transactions, ...this.enclosing].filter((each) => each.holdsLocks && each.isOpen);
   }
 
@@ -106,31 +106,32 @@ export class Enlistment {
    */
   end(reopen: () => LockScope): boolean {
     const { scope, bypassed } = this;
-    const { hold, through } = scope;
+    const { hold, parent: through } = scope;
     this.endedAt = nextStep();
     for (const { entered } of this.presumed) entered.delete(scope);
-    if (through && this.footprint.hasStatements) Enlistment.of(through).lastTurn = this;
+    if (through && this.footprint.hasStatements) Enlistment.of(through).lastNestedCall = this;
     if (hold.checkLoss()) return false;
-    this.enclosing = this.enclosing.filter((each) => !this.isMistaken(each));
+    this.enclosing = this.enclosing.filter((each) => !this.isWrongMark(each));
     if (bypassed && !this.isIn(bypassed)) warnOfEarlyRelease(scope, bypassed, 'passed');
-    const keeper = this.keepers.findLast((each) => !this.isKeptByParent(each));
+    const keeper = this.keepingTransactions.findLast((each) => !this.isKeptByParent(each));
     if (keeper) {
       hold.keptBy = this.around.includes(keeper) ? 'callback' : this.presumed.includes(keeper) ? 'mark' : 'statement';
       keeper.keep(this.passTo(reopen()));
       return true;
     }
-    if (hold.entries === 0 && !this.hasWarned) this.checkRelease();
+    if (hold.entries === 0 && !this.hasWarned) this.warnIfReleasedEarly();
     return false;
   }
 
-  private checkRelease(): void {
+  private warnIfReleasedEarly(): void {
     const { scope, footprint } = this;
     const open = footprint.transactions.filter(({ isSettled }) => !isSettled);
     for (const each of open) warnOfEarlyRelease(scope, each, each.beganAt < scope.enteredAt ? 'inside' : 'unawaited');
-    if (open.length > 0 || footprint.hasWritten || footprint.looseReads.length === 0) return;
+    if (open.length > 0 || footprint.hasWritten || footprint.readsOutsideTransaction.length === 0) return;
     // An entity listener has no manager, so it reads through the pool what its transaction is about to write.
     for (const { releasedReaders } of this.presumed) {
-      if (releasedReaders.length < MOST_READERS) releasedReaders.push({ scope, reads: footprint.looseReads });
+      if (releasedReaders.length < MAX_READERS)
+        releasedReaders.push({ scope, reads: footprint.readsOutsideTransaction });
     }
   }
 
@@ -139,11 +140,11 @@ export class Enlistment {
     if (this.returnedAt === undefined) this.footprint.forgetEnded(enteredAt);
     // `enter` has already gone by the options of the call, which may differ from those of the hold.
     if (transaction.beganAt > enteredAt || this.enclosing.includes(transaction)) return;
-    if (transaction.holdsLocks && hold.settings.onLost === 'throw') transaction.needed.add(hold);
+    if (transaction.holdsLocks && hold.settings.onLost === 'throw') transaction.requiredHolds.add(hold);
   }
 
   /** Code that has started several transactions has the mark of the last one, whichever of them a call uses. */
-  private isMistaken(marked: Transaction): boolean {
+  private isWrongMark(marked: Transaction): boolean {
     const { footprint, scope } = this;
     const isOther = ({ database, beganAt }: Transaction): boolean =>
       database === marked.database && beganAt < scope.enteredAt;
@@ -155,8 +156,8 @@ export class Enlistment {
   }
 
   /** The call that had the turn before this one, if this is a nested call. */
-  private get previousTurn(): Enlistment | undefined {
-    return this.scope.through && enlistments.get(this.scope.through)?.lastTurn;
+  private get previousNestedCall(): Enlistment | undefined {
+    return this.scope.parent && enlistments.get(this.scope.parent)?.lastNestedCall;
   }
 
   /** When others could first see all that it has changed. */
@@ -167,18 +168,18 @@ export class Enlistment {
 
   /** A parent that was entered in the same transaction sees to it that the lock lasts. */
   private isKeptByParent(transaction: Transaction): boolean {
-    const { through, hold } = this.scope;
+    const { parent: through, hold } = this.scope;
     if (!through) return false;
     if (transaction.scopesOf(hold.key.text).includes(through)) return true;
-    const keepers = enlistments.get(through)?.keepers;
+    const keepers = enlistments.get(through)?.keepingTransactions;
     return through.running && through.enteredAt > transaction.beganAt && keepers?.includes(transaction) === true;
   }
 
   private passTo(scope: LockScope): LockScope {
     this.scope.passTo(scope);
     const { footprint, enclosing, around, hasWarned } = this;
-    const lastTurn = footprint.hasStatements ? this : this.lastTurn;
-    Object.assign(Enlistment.of(scope), { footprint, enclosing, around, hasWarned, lastTurn });
+    const lastNestedCall = footprint.hasStatements ? this : this.lastNestedCall;
+    Object.assign(Enlistment.of(scope), { footprint, enclosing, around, hasWarned, lastTurn: lastNestedCall });
     return scope;
   }
 }

@@ -4,7 +4,7 @@ import type { Transaction } from './transaction.js';
 export type Effect = 'read' | 'query' | 'write';
 
 /** How many reads outside a transaction are remembered. */
-const MOST_READS = 8;
+const MAX_READS = 8;
 
 /** Where the work under a lock has sent its statements. */
 export class Footprint {
@@ -14,7 +14,7 @@ export class Footprint {
   /** Whether it has written something that no open transaction can undo. */
   hasCommitted = false;
   /** Its first reads outside a transaction, as SQL. */
-  readonly looseReads: string[] = [];
+  readonly readsOutsideTransaction: string[] = [];
   /** Its transactions, and whether it has done more than read in each. */
   private readonly used = new Map<Transaction, boolean>();
 
@@ -36,7 +36,7 @@ export class Footprint {
     this.hasWritten ||= effect === 'write';
     if (transaction) this.used.set(transaction, effect !== 'read' || this.used.get(transaction) === true);
     else if (effect === 'write') this.hasCommitted = true;
-    else if (this.looseReads.length < MOST_READS) this.looseReads.push(sql);
+    else if (this.readsOutsideTransaction.length < MAX_READS) this.readsOutsideTransaction.push(sql);
   }
 
   /** Drops the transactions that began after a step and have ended. A leader's work has any number of them. */

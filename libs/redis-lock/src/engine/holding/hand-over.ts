@@ -13,24 +13,27 @@ const HAND_OVER_MS = 50;
  * extended beyond that or be about to, and must not have been offered to others to join. The limits on count and time
  * let other processes in.
  */
-export function mayHandOver({ lease, settings: from, minHoldMs, extending }: Hold, to: LockSettings): boolean {
+export function canHandOver(
+  { lease, settings: from, minHoldMs, pendingExtensions: extending }: Hold,
+  to: LockSettings,
+): boolean {
   return (
     minHoldMs === 0 &&
     extending === 0 &&
     !lease.serialized &&
     isSameShare(lease.share, to.share) &&
     lease.handOvers < reservedAfter(lease) &&
-    isPassable(lease, from, to) &&
-    time.now() - lease.since.monotonic < HAND_OVER_MS
+    isReusable(lease, from, to) &&
+    time.now() - lease.acquiredAt.monotonic < HAND_OVER_MS
   );
 }
 
 /** Whether a reader may share the lease of another reader in its process that asked for it before. */
-export function mayShareLease(lease: Lease, from: LockSettings, to: LockSettings): boolean {
-  return from.minHoldMs === 0 && lease.handOvers < RESERVED_SHARE_TOKENS && isPassable(lease, from, to);
+export function canShareLease(lease: Lease, from: LockSettings, to: LockSettings): boolean {
+  return from.minHoldMs === 0 && lease.handOvers < RESERVED_SHARE_TOKENS && isReusable(lease, from, to);
 }
 
-function isPassable(lease: Lease, from: LockSettings, to: LockSettings): boolean {
+function isReusable(lease: Lease, from: LockSettings, to: LockSettings): boolean {
   return (
     from.renew !== false &&
     from.renew === to.renew &&
@@ -52,17 +55,17 @@ function isSameDemand(one: ReplicaDemand | undefined, other: ReplicaDemand | und
 
 /**
  * Whether a lease fits the next caller. It may have been requested by a caller that has since left.
- * @param longestAskedMs the longest lease that anybody requested for it.
+ * @param longestRequestedMs the longest lease that anybody requested for it.
  */
-export function fitsNextCaller(lease: Lease, next: LockSettings, longestAskedMs: number): boolean {
+export function fitsNextCaller(lease: Lease, next: LockSettings, longestRequestedMs: number): boolean {
   const isAcknowledged = !next.replicas || isSameDemand(lease.replicas, next.replicas);
-  return isAcknowledged && !isTooLong(lease, longestAskedMs, leaseOf(next));
+  return isAcknowledged && !isTooLong(lease, longestRequestedMs, leaseOf(next));
 }
 
 /**
  * Whether a lease was requested by somebody else, for longer. A confirmed grant always lasts at least as long as it
  * promised.
  */
-function isTooLong({ confirmed, leaseMs }: Lease, longestAskedMs: number, wantedMs: number): boolean {
-  return confirmed && longestAskedMs > wantedMs && leaseMs > Math.max(wantedMs, GRANT_CONFIRM_MS);
+function isTooLong({ confirmed, leaseMs }: Lease, longestRequestedMs: number, wantedMs: number): boolean {
+  return confirmed && longestRequestedMs > wantedMs && leaseMs > Math.max(wantedMs, GRANT_CONFIRM_MS);
 }

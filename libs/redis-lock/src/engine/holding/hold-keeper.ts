@@ -7,11 +7,11 @@ import { MultiMap } from '../../shared/multi-map.js';
 import type { LockEventEmitter, LockEvents } from '../model/lock-events.js';
 import type { ReleaseOutcome } from '../model/lock-handle.js';
 import type { EngineDeps } from '../commands/engine-deps.js';
-import type { Asked, Monitor } from '../observing/monitor.js';
+import type { ObservedRequest, Monitor } from '../observing/monitor.js';
 import type { ForcedNotice } from '../../store/lock-store.js';
 import { Enlistment } from './enlistment.js';
 import { Hold, type HoldOwner, type Lease, type Successors } from './hold.js';
-import type { Lateness } from './lateness.js';
+import type { RenewalLag } from './lateness.js';
 import { LeaseCommands } from './lease-commands.js';
 import { LockScope } from './lock-scope.js';
 import { OverlapWarnings } from './overlap-warnings.js';
@@ -20,10 +20,10 @@ import type { Standby } from './standby.js';
 import { Watchdog } from './watchdog.js';
 
 /** Hears how a release ended, and returns what that means to the holder. */
-type Over = (outcome: ReleaseOutcome) => ReleaseOutcome;
+type OutcomeHandler = (outcome: ReleaseOutcome) => ReleaseOutcome;
 
 /** A caller that has got what it waited for. */
-export interface Waiter extends Asked {
+export interface Waiter extends ObservedRequest {
   readonly started: Moment;
 }
 
@@ -58,26 +58,26 @@ export class HoldKeeper implements HoldOwner {
   }
 
   /** Starts keeping a lock that a caller has just acquired or joined, which was `at`. */
-  keep(asked: Waiter, lease: Lease, fencingToken: number, at: Moment, successors?: Successors): ScopeHandle {
-    const hold = new Hold(this, asked.key, lease, fencingToken, asked.settings, at, asked.started);
-    const waitedMs = elapsedUntil(at, asked.started);
+  startHold(request: Waiter, lease: Lease, fencingToken: number, at: Moment, successors?: Successors): ScopeHandle {
+    const hold = new Hold(this, request.key, lease, fencingToken, request.settings, at, request.started);
+    const waitedMs = elapsedUntil(at, request.started);
     const wasHandedOver = lease.hold !== undefined;
-    const path = wasHandedOver ? 'handed_over' : asked.waitsFor ? 'queued' : 'immediate';
-    hold.report = this.deps.monitor.acquired(asked, lease, { path, waitedMs, fencingToken });
+    const path = wasHandedOver ? 'handed_over' : request.waitsFor ? 'queued' : 'immediate';
+    hold.report = this.deps.monitor.onAcquired(request, lease, { path, waitedMs, fencingToken });
     // The message of a grant can be read before the reply to the release that made it.
-    successors?.released?.('released');
+    successors?.settleRelease?.('released');
     lease.hold = hold;
     hold.successors = successors;
     hold.link = this.holds.add(hold);
     this.byMember?.add(lease.member, hold);
-    if (wasHandedOver) this.watchdog.handedOver(lease);
+    if (wasHandedOver) this.watchdog.onHandOver(lease);
     else if (this.isEnabled) this.watchdog.watch(lease, hold);
-    this.tell('acquired', hold, { waitedMs });
-    return this.open(hold);
+    this.emit('acquired', hold, { waitedMs });
+    return this.openScope(hold);
   }
 
   /** Enters a hold, as its first scope or through a scope that is already inside. */
-  open(hold: Hold, through?: LockScope): ScopeHandle {
+  openScope(hold: Hold, through?: LockScope): ScopeHandle {
     hold.entries++;
     const scope = new LockScope(hold, through);
     const handle = new ScopeHandle(scope, this.commands, this.leaveScope);
@@ -91,8 +91,8 @@ export class HoldKeeper implements HoldOwner {
     this.overlaps.check(scope);
     hold.entries--;
     if (!scope.isCall) Enlistment.beforeRelease(scope);
-    if (Enlistment.find(scope)?.end(() => this.open(hold, scope.through).scope)) return Promise.resolve('kept');
-    scope.through?.inner.leave();
+    if (Enlistment.find(scope)?.end(() => this.openScope(hold, scope.parent).scope)) return Promise.resolve('kept');
+    scope.parent?.inner.leave();
     if (hold.entries > 0) return Promise.resolve(hold.checkLoss() ? 'lost' : 'released');
     return this.release(hold);
   };
@@ -103,8 +103,8 @@ export class HoldKeeper implements HoldOwner {
   }
 
   /** How late renewals are right now. */
-  lateness(): Lateness {
-    return this.watchdog.lateness();
+  renewalLag(): RenewalLag {
+    return this.watchdog.renewalLag();
   }
 
   loseAll(): void {
@@ -112,7 +112,7 @@ export class HoldKeeper implements HoldOwner {
   }
 
   /** All holds, except those for the library's own use. */
-  *all(): Generator<Hold> {
+  *visibleHolds(): Generator<Hold> {
     for (const hold of this.holds) if (!hold.settings.silent) yield hold;
   }
 
@@ -122,7 +122,7 @@ export class HoldKeeper implements HoldOwner {
   }
 
   /** Ends what a member holds, because somebody took it away. Returns false if it holds nothing. */
-  takenAway({ member, by }: ForcedNotice): boolean {
+  onForcedRelease({ member, by }: ForcedNotice): boolean {
     if (!this.byMember) {
       this.byMember = new MultiMap();
       for (const hold of this.holds) this.byMember.add(hold.lease.member, hold);
@@ -138,90 +138,96 @@ export class HoldKeeper implements HoldOwner {
     const isLast = lease.leaveGroup();
     if (isLast && error.reason !== 'taken') {
       const { member, token, share, leaseMs } = lease;
-      this.deps.releases.inBackground({ key: key.text, member, token, share, minHoldMs, leaseMs });
+      this.deps.releases.releaseInBackground({ key: key.text, member, token, share, minHoldMs, leaseMs });
     }
-    this.ended(hold);
-    if (isLast) lease.whenEnded?.();
+    this.onHoldEnded(hold);
+    if (isLast) lease.onEnded?.();
     const { heldMs } = hold;
     this.warnings.warn('LOCK_LOST', `${error.message} It was held for ${Math.round(heldMs)} ms.`);
-    this.deps.monitor.lost(key);
-    hold.report?.ended({ outcome: 'lost', heldMs, loss: error });
-    this.tell('lost', hold, { heldMs, reason: error.reason, cause: error.cause });
+    this.deps.monitor.onLost(key);
+    hold.report?.onEnded({ outcome: 'lost', heldMs, loss: error });
+    this.emit('lost', hold, { heldMs, reason: error.reason, cause: error.cause });
   }
 
   onRenewalFailed(hold: Hold, cause: unknown): void {
-    hold.report?.renewalFailed(cause);
-    this.tell('renewalFailed', hold, { remainingMs: hold.remainingMs, cause });
+    hold.report?.onRenewalFailed(cause);
+    this.emit('renewalFailed', hold, { remainingMs: hold.remainingMs, cause });
   }
 
   onHeldLong(hold: Hold): void {
     const { heldMs } = hold;
-    this.deps.monitor.heldLong(hold.key, heldMs);
-    this.tell('heldLong', hold, { heldMs });
+    this.deps.monitor.onHeldLong(hold.key, heldMs);
+    this.emit('heldLong', hold, { heldMs });
   }
 
   private release(hold: Hold): Promise<ReleaseOutcome> {
     if (hold.isLost) return Promise.resolve('lost');
     const { lease, successors } = hold;
-    const passOn = successors?.passOn(hold);
-    if (passOn) {
+    const handOver = successors?.prepareHandOver(hold);
+    if (handOver) {
       hold.end();
       this.remove(hold);
-      this.tellReleased(hold, 'released');
-      passOn();
+      this.reportReleased(hold, 'released');
+      handOver();
       return Promise.resolve('released');
     }
     if (lease.group && hold.checkLoss()) return Promise.resolve('lost');
     this.watchdog.unwatch(lease);
-    if (!lease.leaveGroup()) return Promise.resolve(this.leaveToOthers(hold));
+    if (!lease.leaveGroup()) return Promise.resolve(this.leaveSharedLease(hold));
     const at = now();
     const wasHeld = hold.remainingAt(at) > 0;
-    const over = (outcome: ReleaseOutcome): ReleaseOutcome => {
+    const onOutcome = (outcome: ReleaseOutcome): ReleaseOutcome => {
       if (!hold.link) return hold.isLost ? 'lost' : outcome;
-      if (successors) successors.released = undefined;
-      lease.whenEnded?.();
+      if (successors) successors.settleRelease = undefined;
+      lease.onEnded?.();
       // Redis didn't answer, so the clock decides.
       if (outcome === 'lost' || (outcome === 'unknown' && !wasHeld)) {
         hold.lose(hold.remainingMs > 0 ? 'taken' : 'expired');
         return 'lost';
       }
       hold.end();
-      this.ended(hold);
-      if (outcome === 'kept') successors?.rests();
-      this.tellReleased(hold, outcome);
+      this.onHoldEnded(hold);
+      if (outcome === 'kept') successors?.onCooldown();
+      this.reportReleased(hold, outcome);
       return outcome;
     };
-    if (successors && wasHeld && !lease.share) successors.released = over;
-    if (hold.keepMs === 0 && !isInContext()) return this.send(hold, over, at);
-    return runOutsideContext(() => (hold.keepMs > 0 ? this.handOff(hold, over, at) : this.send(hold, over, at)));
+    if (successors && wasHeld && !lease.share) successors.settleRelease = onOutcome;
+    if (hold.keepMs === 0 && !isInContext()) return this.sendRelease(hold, onOutcome, at);
+    return runOutsideContext(() =>
+      hold.keepMs > 0 ? this.handOff(hold, onOutcome, at) : this.sendRelease(hold, onOutcome, at),
+    );
   }
 
-  private send({ lease, minHoldMs, successors }: Hold, over: Over, at: Moment): Promise<ReleaseOutcome> {
-    return this.deps.releases.release(lease, minHoldMs, successors?.behind(lease), over, at);
+  private sendRelease(
+    { lease, minHoldMs, successors }: Hold,
+    onOutcome: OutcomeHandler,
+    at: Moment,
+  ): Promise<ReleaseOutcome> {
+    return this.deps.releases.release(lease, minHoldMs, successors?.prepareSuccessor(lease), onOutcome, at);
   }
 
   /** Leaves the lock closed for others to join. If somebody has already joined, it's released like any other. */
-  private async handOff(hold: Hold, over: Over, at: Moment): Promise<ReleaseOutcome> {
+  private async handOff(hold: Hold, onOutcome: OutcomeHandler, at: Moment): Promise<ReleaseOutcome> {
     const isKept = await this.commands.handOff(hold);
-    if (isKept === false) return this.send(hold, over, at);
+    if (isKept === false) return this.sendRelease(hold, onOutcome, at);
     // If it couldn't be handed off, it ends with its lease.
-    return over(isKept ? 'kept' : 'unknown');
+    return onOutcome(isKept ? 'kept' : 'unknown');
   }
 
   /** Other callers in this process still hold what the store granted to all of them. */
-  private leaveToOthers(hold: Hold): ReleaseOutcome {
+  private leaveSharedLease(hold: Hold): ReleaseOutcome {
     hold.end();
-    this.ended(hold);
-    this.tellReleased(hold, 'released');
+    this.onHoldEnded(hold);
+    this.reportReleased(hold, 'released');
     return 'released';
   }
 
   /** The hold is over in this process, so the next caller may ask the store. */
-  private ended(hold: Hold): void {
+  private onHoldEnded(hold: Hold): void {
     const { successors } = hold;
     if (!hold.link) return;
     this.remove(hold);
-    successors?.freed(hold.lease);
+    successors?.onLeaseEnded(hold.lease);
     this.onEnded?.();
   }
 
@@ -232,24 +238,24 @@ export class HoldKeeper implements HoldOwner {
     else this.byMember?.delete(hold.lease.member, hold);
   }
 
-  private tellReleased(hold: Hold, outcome: 'released' | 'kept' | 'unknown'): void {
-    if (!hold.report && !this.isHeard('released', hold)) return;
+  private reportReleased(hold: Hold, outcome: 'released' | 'kept' | 'unknown'): void {
+    if (!hold.report && !this.hasListeners('released', hold)) return;
     const { heldMs } = hold;
-    hold.report?.ended({ outcome, heldMs, loss: undefined });
-    this.tell('released', hold, { heldMs, outcome });
+    hold.report?.onEnded({ outcome, heldMs, loss: undefined });
+    this.emit('released', hold, { heldMs, outcome });
   }
 
-  private tell<Name extends 'acquired' | 'released' | 'lost' | 'renewalFailed' | 'heldLong'>(
+  private emit<Name extends 'acquired' | 'released' | 'lost' | 'renewalFailed' | 'heldLong'>(
     name: Name,
     hold: Hold,
     more: Omit<LockEvents[Name][0], 'key' | 'template' | 'fencingToken'>,
   ): void {
-    if (!this.isHeard(name, hold)) return;
+    if (!this.hasListeners(name, hold)) return;
     const event = { key: hold.key.text, template: hold.key.template, fencingToken: hold.token, ...more };
-    this.deps.events.tell(name, event as LockEvents[Name][0]);
+    this.deps.events.emitSafely(name, event as LockEvents[Name][0]);
   }
 
-  private isHeard(name: keyof LockEvents, { settings }: Hold): boolean {
+  private hasListeners(name: keyof LockEvents, { settings }: Hold): boolean {
     return !settings.silent && this.deps.events.listenerCount(name) > 0;
   }
 }

@@ -9,7 +9,7 @@ import type { QueuedSuccessor } from '../commands/releases.js';
 import type { HoldReport } from '../observing/reports.js';
 import type { LockSettings } from '../model/settings.js';
 import type { HeapEntry } from '../../shared/min-heap.js';
-import type { StandIn } from './standby.js';
+import type { StandbyLease } from './standby.js';
 import { GRANT_CONFIRM_MS, type AcquiredReply, type ReplicaDemand, type Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-ranges.js';
 
@@ -18,21 +18,21 @@ import { reservedAfter } from '../../store/token-ranges.js';
 /** The callers of this process that wait for a key it holds. */
 export interface Successors {
   /** Set while a release is under way. The next one of them that has the lock knows how that ended, and says so. */
-  released: ((outcome: ReleaseOutcome) => unknown) | undefined;
+  settleRelease: ((outcome: ReleaseOutcome) => unknown) | undefined;
   /**
    * Returns a function that hands the lease over to the next caller, without the store. Undefined if that isn't
    * allowed, or if nobody is waiting.
    */
-  passOn(hold: Hold): (() => void) | undefined;
+  prepareHandOver(hold: Hold): (() => void) | undefined;
   /**
    * Returns a function that picks the caller to queue in the step that releases the lease. Undefined if nobody is
    * waiting, or if grants can't be delivered.
    */
-  behind(lease: Lease): (() => QueuedSuccessor | undefined) | undefined;
+  prepareSuccessor(lease: Lease): (() => QueuedSuccessor | undefined) | undefined;
   /** The lease has ended. */
-  freed(lease: Lease): void;
+  onLeaseEnded(lease: Lease): void;
   /** The key stays closed for a while, and waiters in the store don't know until when. */
-  rests(): void;
+  onCooldown(): void;
 }
 
 /** What the watchdog knows about a lease. Moments are in ms of the monotonic clock. */
@@ -42,9 +42,9 @@ export interface Watch extends HeapEntry {
   renewAt: number;
   /** When the renewal that is under way or is being retried was due. */
   dueAt?: number | undefined;
-  failing: boolean;
+  isFailing: boolean;
   /** When the renewal was sent that is under way. */
-  pending: Moment | undefined;
+  pendingSince: Moment | undefined;
   warnAt: number;
   giveUpAt: number;
 }
@@ -60,9 +60,9 @@ export class Lease {
   /** What the watchdog knows about it. */
   watch: Watch | undefined;
   /** Renews it while this thread is blocked. */
-  standIn: StandIn | undefined;
+  standbyLease: StandbyLease | undefined;
   /** Set by the contender that acquired it. Called when it's released or lost by the last of its holders. */
-  whenEnded: (() => void) | undefined;
+  onEnded: (() => void) | undefined;
   /** What the replicas have confirmed. */
   replicas: ReplicaDemand | undefined;
   /** Whether it was handed to others as a text, so that its token must stay. */
@@ -70,7 +70,7 @@ export class Lease {
   /** The holders that share its member and token. */
   group: LeaseGroup | undefined;
   /** How often it was handed over or shared in this process. */
-  private passed = 0;
+  private handOverCount = 0;
   /** The answer that last set the lease. It tells how many servers hold the lock. */
   private reply: { readonly nodes?: () => number } | undefined;
 
@@ -84,7 +84,7 @@ export class Lease {
     /** The length that was last set, in ms. */
     public leaseMs: number,
     /** When this process acquired it. */
-    readonly since: Moment,
+    readonly acquiredAt: Moment,
     /** Whether the store keeps it for its whole length. Until then, it's a grant that expires unless it's renewed. */
     public confirmed = true,
     /** The share of a semaphore or read/write lock; absent for a plain lock. */
@@ -115,13 +115,13 @@ export class Lease {
 
   /** How often it was handed over or shared in this process. */
   get handOvers(): number {
-    return this.passed;
+    return this.handOverCount;
   }
 
   /** The fencing token of the next holder in this process. Readers share one if no numbers are reserved. */
   nextToken(): number {
-    this.passed++;
-    return this.token + Math.min(this.passed, reservedAfter(this));
+    this.handOverCount++;
+    return this.token + Math.min(this.handOverCount, reservedAfter(this));
   }
 
   /** The same lease for one more holder, who renews it separately. */
@@ -131,7 +131,7 @@ export class Lease {
     copy.group = this.group;
     copy.replicas = this.replicas;
     copy.reply = this.reply;
-    copy.whenEnded = this.whenEnded;
+    copy.onEnded = this.onEnded;
     return copy;
   }
 
@@ -160,7 +160,7 @@ export class Lease {
     const remainingMs = this.leaseMs - driftOf(this.leaseMs) - elapsedUntil(at, this.from);
     if (remainingMs > 0) return remainingMs;
     // After a blocked event loop, only the other thread knows.
-    const until = this.standIn?.until;
+    const until = this.standbyLease?.until;
     return until ? Math.max(0, Math.min(until.monotonic - at.monotonic, until.wall - at.wall)) : 0;
   }
 
@@ -169,7 +169,7 @@ export class Lease {
   }
 
   /** The store has confirmed the lease, in answer to a command sent at `from`. This never shortens it. */
-  renewed(from: Moment, reply: { readonly remainingMs: number; readonly nodes?: () => number }, at = now()): void {
+  onRenewed(from: Moment, reply: { readonly remainingMs: number; readonly nodes?: () => number }, at = now()): void {
     const { remainingMs: leaseMs } = reply;
     this.confirmed = true;
     this.reply = reply;
@@ -182,7 +182,7 @@ export class Lease {
 
 /** Holders in one process that share what the store granted to the first of them. The last one to leave releases it. */
 export class LeaseGroup {
-  private inside = 1;
+  private holderCount = 1;
 
   constructor(private readonly lease: Lease) {
     lease.group = this;
@@ -191,15 +191,15 @@ export class LeaseGroup {
   /** Adds a holder, and returns its lease and fencing token. */
   add(at: Moment): { readonly lease: Lease; readonly token: number } {
     const { lease } = this;
-    this.inside++;
+    this.holderCount++;
     const token = lease.nextToken();
     return { lease: lease.copy(at), token };
   }
 
   /** Removes a holder, and returns whether it was the last one. */
   leave(): boolean {
-    this.inside--;
-    return this.inside === 0;
+    this.holderCount--;
+    return this.holderCount === 0;
   }
 }
 
@@ -232,7 +232,7 @@ export class Hold {
   /** How long the key stays closed after its release for others to join, in ms. */
   keepMs = 0;
   /** How many commands that set its lease are under way. */
-  extending = 0;
+  pendingExtensions = 0;
   /** The callers that want the key next, while this process holds it. */
   successors: Successors | undefined;
   /** Undefined if nobody wants to hear about it. */
@@ -278,10 +278,10 @@ export class Hold {
   /** The loss, once the lock is lost. Looks at the clock, and loses a lease that has ended before any timer does. */
   checkLoss(at = now()): LockLostError | undefined {
     if (this.state === 'held' && this.remainingAt(at) === 0) {
-      const isTaken = this.lease.standIn?.isGone;
+      const isTaken = this.lease.standbyLease?.isGone;
       // After a blocked event loop, both the lease and `maxHold` may be over. The first to end is the reason.
-      const isHeldOut = this.lease.remainingAt(laterBy(this.settings.maxHoldMs, this.acquiredAt)) > 0;
-      this.lose(isHeldOut ? 'maxHold' : isTaken ? 'taken' : 'expired');
+      const reachedMaxHold = this.lease.remainingAt(laterBy(this.settings.maxHoldMs, this.acquiredAt)) > 0;
+      this.lose(reachedMaxHold ? 'maxHold' : isTaken ? 'taken' : 'expired');
     }
     return this.loss;
   }

@@ -19,7 +19,7 @@ export interface HandedOffLock {
 const TEXT = /^lock:1:([1-9]\d{0,15}):(\d{1,2}):(.+)$/s;
 
 /** The text that hands over a lock. */
-export function handOffText({ key, token, fencingToken }: HandedOffLock): string {
+export function toHandOffText({ key, token, fencingToken }: HandedOffLock): string {
   return `lock:1:${token}:${fencingToken - token}:${key.text}`;
 }
 
@@ -47,10 +47,10 @@ export async function joinLease(
   { ttlMs: leaseMs, replicas }: LockSettings,
 ): Promise<Lease> {
   const member = newMember();
-  let sent = now();
+  let sentAt = now();
   let commands = 0;
   const join = async (): Promise<RenewReply> => {
-    sent = now();
+    sentAt = now();
     commands++;
     let reply = await inTime(key, store.join?.({ key, member, token, leaseMs }) ?? GONE);
     if (reply.status === 'renewed' && replicas) {
@@ -63,12 +63,12 @@ export async function joinLease(
     const reply = await withRetries(settings.commandTimeoutMs, join);
     if (reply.status === 'gone') throw new LockLostError(key, 'taken', fencingToken);
     const at = now();
-    const lease = Lease.ofReply(key, member, sent, { ...reply, token }, at);
+    const lease = Lease.ofReply(key, member, sentAt, { ...reply, token }, at);
     if (lease.remainingAt(at) > 0) return lease;
     throw new LockUnavailableError(key, 'its lease expired before the reply arrived; raise "ttl"');
   } catch (error) {
     if (error instanceof LockUnavailableError && (error.mayHaveRun || commands > 1)) {
-      releases.inBackground({ key, member, token, share: undefined, minHoldMs: 0, leaseMs });
+      releases.releaseInBackground({ key, member, token, share: undefined, minHoldMs: 0, leaseMs });
     }
     throw error;
   }

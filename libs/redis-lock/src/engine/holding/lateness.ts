@@ -2,7 +2,7 @@ import type { Lease } from './hold.js';
 import { time } from '../../shared/time.js';
 
 /** How late the renewals of a client are. */
-export interface Lateness {
+export interface RenewalLag {
   /** How overdue the most urgent renewal is, in ms; 0 if none is. */
   readonly lagMs: number;
   /** How many leases are in danger: overdue by more than a third of their length, or their last renewal failed. */
@@ -10,7 +10,7 @@ export interface Lateness {
 }
 
 /** Reads the clock, so it's right even if a blocked event loop hasn't run any timers. */
-export function latenessOf(leases: Iterable<Lease>): Lateness {
+export function measureRenewalLag(leases: Iterable<Lease>): RenewalLag {
   const at = time.now();
   let lagMs = 0;
   let endangered = 0;
@@ -18,7 +18,7 @@ export function latenessOf(leases: Iterable<Lease>): Lateness {
     if (!hold || !watch) continue;
     const lag = at - (watch.dueAt ?? watch.renewAt);
     lagMs = Math.max(lagMs, lag);
-    if (watch.failing || lag > hold.settings.ttlMs / 3) endangered++;
+    if (watch.isFailing || lag > hold.settings.ttlMs / 3) endangered++;
   }
   return { lagMs, endangered };
 }

@@ -1,15 +1,15 @@
 import { now } from '../../shared/clock.js';
 import { parseDuration } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuseUnknown } from '../../shared/refuse.js';
-import { handOffText } from './joining.js';
+import { assertKnownOptions } from '../../shared/refuse.js';
+import { toHandOffText } from './joining.js';
 import type { SerializeOptions } from '../model/lock-handle.js';
 import type { EngineDeps } from '../commands/engine-deps.js';
 import { withRetries } from '../commands/retries.js';
 import { isWriter, READER, WRITER } from '../model/shares.js';
 import type { Hold } from './hold.js';
 import type { Watchdog } from './watchdog.js';
-import { warnOfSeconds } from '../../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
 import type { Warnings } from '../../shared/warnings.js';
 
 /** The commands to the store about locks that are held. */
@@ -20,7 +20,7 @@ export class LeaseCommands {
   ) {}
 
   /** Whether the store guarantees that tokens grow. */
-  get fences(): boolean {
+  get supportsFencing(): boolean {
     return !this.deps.store.unsupported?.includes('fencing');
   }
 
@@ -38,26 +38,26 @@ export class LeaseCommands {
 
   private async extendOnce(hold: Hold, leaseMs: number): Promise<void> {
     const { key, lease } = hold;
-    const sent = now();
+    const sentAt = now();
     const { member, token, share } = lease;
     const [reply] = this.deps.store.renew([{ key: key.text, member, token, share, leaseMs }]);
-    hold.extending++;
-    const settled = (): unknown => hold.extending--;
+    hold.pendingExtensions++;
+    const settled = (): unknown => hold.pendingExtensions--;
     reply?.then(settled, settled);
     const answer = reply && (await this.deps.inTime(key.text, reply));
     if (answer?.status !== 'renewed') lease.hold?.lose('taken');
-    else lease.renewed(sent, answer);
+    else lease.onRenewed(sentAt, answer);
     hold.throwIfLost();
     // A shorter extension doesn't replace the next renewal.
-    if (!hold.settings.renew || leaseMs >= hold.settings.ttlMs) this.watchdog.leaseChanged(lease);
+    if (!hold.settings.renew || leaseMs >= hold.settings.ttlMs) this.watchdog.onLeaseChanged(lease);
   }
 
   /** See LockHandle.downgrade. */
   async downgrade(hold: Hold): Promise<void> {
     const { key, lease, settings } = hold;
     if (!isWriter(settings.share))
-      throw notDowngraded(key.text, 'it is not a write lock; acquire it with mode "write"');
-    if (hold.entries > 1) throw notDowngraded(key.text, 'nested calls still hold the write lock');
+      throw downgradeError(key.text, 'it is not a write lock; acquire it with mode "write"');
+    if (hold.entries > 1) throw downgradeError(key.text, 'nested calls still hold the write lock');
     const { member, token } = lease;
     // Set this first, so that no call enters as the writer from now on.
     lease.share = READER;
@@ -69,14 +69,14 @@ export class LeaseCommands {
   /** See LockHandle.serialize. */
   serialize(hold: Hold, options: SerializeOptions): string {
     const { key, lease } = hold;
-    refuseUnknown(options, ['keep'], `Lock "${key.text}"`);
+    assertKnownOptions(options, ['keep'], `Lock "${key.text}"`);
     const { keep } = options;
-    const why = this.whyNotSerialized(hold);
+    const why = this.reasonNotToSerialize(hold);
     if (why) throw new LockArgumentError(`Lock "${key.text}" cannot be handed off: ${why}.`, key.text);
     if (keep !== undefined) hold.keepMs = parseDuration(keep, 'keep', key.text, { min: 1 });
-    warnOfSeconds(this.deps.warnings, options, key.text);
+    warnIfMeantAsSeconds(this.deps.warnings, options, key.text);
     lease.serialized = true;
-    return handOffText({ key, token: lease.token, fencingToken: hold.token });
+    return toHandOffText({ key, token: lease.token, fencingToken: hold.token });
   }
 
   /**
@@ -92,13 +92,13 @@ export class LeaseCommands {
     }
   }
 
-  private whyNotSerialized({ lease, minHoldMs }: Hold): string | undefined {
+  private reasonNotToSerialize({ lease, minHoldMs }: Hold): string | undefined {
     if (!this.deps.store.join) return 'this store does not support joining locks (Redlock "nodes" never do)';
     if (lease.share) return 'semaphores and read/write locks cannot be joined; let the other process acquire its own';
     return minHoldMs > 0 ? 'it uses "minHold"; remove that option' : undefined;
   }
 }
 
-function notDowngraded(key: string, why: string): LockArgumentError {
+function downgradeError(key: string, why: string): LockArgumentError {
   return new LockArgumentError(`Lock "${key}" cannot be downgraded: ${why}.`, key);
 }

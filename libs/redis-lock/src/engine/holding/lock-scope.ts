@@ -10,10 +10,10 @@ import { nextStep } from './steps.js';
  */
 export class LockScope {
   running = true;
-  private turns: Mutex | undefined;
+  private mutex: Mutex | undefined;
   handle!: LockHandle;
   /** The handle of all locks that were acquired together with this one. */
-  together: LockHandle | undefined;
+  multiKeyHandle: LockHandle | undefined;
   /** Whether it ends with a call. If not, somebody keeps its handle. */
   isCall = false;
   caller: Caller | undefined;
@@ -30,24 +30,24 @@ export class LockScope {
   constructor(
     readonly hold: Hold,
     /** The scope through which this one entered the hold. */
-    readonly through: LockScope | undefined,
+    readonly parent: LockScope | undefined,
   ) {
-    if (through) through.nested = this;
+    if (parent) parent.nested = this;
   }
 
   /** Calls that enter the hold from within this scope take turns here. */
   get inner(): Mutex {
-    return (this.turns ??= new Mutex());
+    return (this.mutex ??= new Mutex());
   }
 
   get hasNestedCall(): boolean {
-    return this.turns?.busy ?? false;
+    return this.mutex?.isLocked ?? false;
   }
 
   /** Lets another scope take its place. Nested calls that still run keep their turn. */
   passTo(successor: LockScope): void {
     successor.isKept = true;
-    successor.turns = this.inner;
+    successor.mutex = this.inner;
     successor.caller = this.caller;
     successor.enteredAt = this.enteredAt;
   }

@@ -12,16 +12,16 @@ export interface Mark {
   /** Whether it was left after an `await`, and so reaches only the code that started the transaction. */
   readonly isPrivate: boolean;
   /** Whether it can never lead to a transaction again. */
-  readonly isOver: boolean;
+  readonly isExpired: boolean;
 }
 
 /** How many marks a context remembers. */
-const MOST_MARKS = 8;
+const MAX_MARKS = 8;
 
 /** Adds a mark, and drops old ones: a loop that never awaits its work would collect them forever. */
 export function withMark(marks: readonly Mark[], mark: Mark): readonly Mark[] {
-  const live = marks.filter(({ isOver }) => !isOver);
-  if (live.length >= MOST_MARKS) {
+  const live = marks.filter(({ isExpired: isOver }) => !isOver);
+  if (live.length >= MAX_MARKS) {
     const idle = live.findIndex(({ transaction }) => !transaction);
     live.splice(Math.max(0, idle), 1);
   }

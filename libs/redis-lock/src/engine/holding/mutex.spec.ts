@@ -39,7 +39,7 @@ describe('Mutex', () => {
     const next = gate.enter(patience(), late);
     impatient.stop(new LockAbortedError('order', undefined));
     await expect(givesUp).rejects.toBeInstanceOf(LockAbortedError);
-    expect(gate.waiting).toBe(1);
+    expect(gate.waiterCount).toBe(1);
     gate.leave();
     await next;
     expect(gate).toMatchObject({ busy: true, waiting: 0 });
@@ -64,6 +64,6 @@ describe('Mutex', () => {
     const impatient = patience();
     impatient.stop(new LockAbortedError('order', undefined));
     await expect(gate.enter(impatient, late)).rejects.toBeInstanceOf(LockAbortedError);
-    expect(gate.busy).toBe(false);
+    expect(gate.isLocked).toBe(false);
   });
 });

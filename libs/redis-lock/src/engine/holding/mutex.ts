@@ -2,11 +2,11 @@ import { LinkedList, type Link } from '../../shared/linked-list.js';
 import type { LockError } from '../../shared/lock.errors.js';
 
 /** A caller that waits for its turn, and may give up. */
-interface Entrant {
+interface MutexWaiter {
   /** @throws the error that ended the wait. */
-  throwIfOver(): void;
+  throwIfStopped(): void;
   /** Settles like the promise, or rejects with the error that ends the wait first. */
-  race<T>(promise: Promise<T>, late: (waitedMs: number) => LockError): Promise<T>;
+  race<T>(promise: Promise<T>, createTimeoutError: (waitedMs: number) => LockError): Promise<T>;
 }
 
 interface Turn {
@@ -21,21 +21,21 @@ export class Mutex {
   private readonly queue = new LinkedList<Turn>();
 
   /** How many callers are queued, without the one inside. */
-  get waiting(): number {
+  get waiterCount(): number {
     return this.queue.size;
   }
 
   /** Whether somebody is inside. */
-  get busy(): boolean {
+  get isLocked(): boolean {
     return this.taken;
   }
 
   /**
-   * @param late returns the error for a caller whose deadline has passed.
+   * @param createTimeoutError returns the error for a caller whose deadline has passed.
    * @throws the error that ended the wait. The caller is then out of the queue.
    */
-  async enter(caller: Entrant, late: (waitedMs: number) => LockError): Promise<void> {
-    caller.throwIfOver();
+  async enter(caller: MutexWaiter, createTimeoutError: (waitedMs: number) => LockError): Promise<void> {
+    caller.throwIfStopped();
     if (!this.taken) {
       this.taken = true;
       return;
@@ -44,7 +44,7 @@ export class Mutex {
     const granted = new Promise<void>((resolve) => (turn = { granted: false, grant: resolve }));
     turn.link = this.queue.add(turn);
     try {
-      await caller.race(granted, late);
+      await caller.race(granted, createTimeoutError);
     } catch (error) {
       turn.link.remove();
       if (turn.granted) this.leave();

@@ -13,7 +13,7 @@ export class OverlapWarnings {
   check(scope: LockScope): void {
     // When an Observable is unsubscribed from, nested ones end right after it, in the same step.
     if (scope.hasNestedCall) void Promise.resolve().then(() => this.onOutlived(scope));
-    const { through: parent, caller } = scope;
+    const { parent: parent, caller } = scope;
     if (parent && !scope.isKept && (parent.isOutlived || caller?.isListener?.())) this.report(scope, parent);
   }
 
@@ -43,6 +43,6 @@ export class OverlapWarnings {
           { once },
         );
     // A timer calls a scheduled task, and wouldn't handle its rejection.
-    if (error && (parent.through || !hold.settings.internal)) parent.misuse ??= error;
+    if (error && (parent.parent || !hold.settings.internal)) parent.misuse ??= error;
   }
 }

@@ -30,7 +30,7 @@ export class ScopeHandle extends LockHandle {
   }
 
   override get fencingToken(): number {
-    if (this.commands.fences) return this.scope.hold.token;
+    if (this.commands.supportsFencing) return this.scope.hold.token;
     throw new LockArgumentError(
       `Lock "${this.key}": fencing tokens are disabled by "fencing: false". Remove that option to use them.`,
       this.key,
@@ -65,7 +65,7 @@ export class ScopeHandle extends LockHandle {
   }
 
   override inScope<T>(work: () => T): T {
-    const { hold, through } = this.scope;
+    const { hold, parent: through } = this.scope;
     // A nested call belongs to what is around it.
     const report = through ? undefined : hold.report;
     return runInScope(this.scope, report ? () => report.run(work) : work);
@@ -74,12 +74,12 @@ export class ScopeHandle extends LockHandle {
   override markAsCall(caller: Caller | undefined): void {
     this.scope.isCall = true;
     this.scope.caller ??= caller;
-    if (!this.scope.through) this.hold.isCall = true;
+    if (!this.scope.parent) this.hold.isCall = true;
   }
 
   /** Makes it part of several locks that were acquired together. */
-  belongTo(all: LockHandle): void {
-    this.scope.together = all;
+  setMultiKeyHandle(all: LockHandle): void {
+    this.scope.multiKeyHandle = all;
   }
 
   /** Releases a lock under which no work was done, so `minHold` doesn't apply and no transaction keeps it. */

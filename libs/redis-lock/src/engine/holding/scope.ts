@@ -50,7 +50,7 @@ export function findScopeToEnter(key: string, matches: (scope: LockScope) => boo
     // A kept scope still has the turn in its parent, so nobody could enter there.
     const turns = found?.inner;
     found =
-      transaction.scopesOf(key).find((kept) => matches(kept) && (!turns || kept.through?.inner === turns)) ?? found;
+      transaction.scopesOf(key).find((kept) => matches(kept) && (!turns || kept.parent?.inner === turns)) ?? found;
   }
   return found;
 }
@@ -110,7 +110,7 @@ export function runInTransaction<T>(transaction: Transaction, work: () => T): T 
 }
 
 /** Adds a mark to the context of the caller, for the rest of its work. */
-export function leaveMark(mark: Mark): void {
+export function addMark(mark: Mark): void {
   const frame = nextFrame();
   enterContext({ ...frame, marks: withMark(frame.marks, mark) });
 }

@@ -9,14 +9,14 @@ export interface Standby {
   /** Gets ready, without waiting for that. Call it while Redis is being asked for a lock. */
   start(): void;
   /** Begins to stand by for a lease. Undefined if it can't. */
-  watch(lease: WatchedLease): StandIn | undefined;
+  watch(lease: WatchedLease): StandbyLease | undefined;
   /** This thread still runs. If it doesn't say so for `maxBlocked`, no lease is renewed for it any more. */
-  beat(): void;
+  heartbeat(): void;
   close(): Promise<void>;
 }
 
 /** Stands by for one lease. */
-export interface StandIn {
+export interface StandbyLease {
   /**
    * Until when the lease is certain to last after what the other thread has done for it. Undefined if it has done
    * nothing, or found that the lock is gone.

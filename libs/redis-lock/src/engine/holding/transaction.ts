@@ -45,7 +45,7 @@ export class Transaction {
   /** The locks inside it that have ended after reading on another connection, with the SQL of those reads. */
   readonly releasedReaders: { readonly scope: LockScope; readonly reads: readonly string[] }[] = [];
   /** The locks whose loss must prevent the commit. */
-  readonly needed = new Set<Hold>();
+  readonly requiredHolds = new Set<Hold>();
   /** A warning that is set to `'throw'`. It prevents the commit. */
   misuse: Error | undefined;
   private readonly byKey = new Map<string, LockScope[]>();
@@ -83,17 +83,17 @@ export class Transaction {
     this.records.push(record);
   }
 
-  /** Like {@link assertMayCommit}, but asks the store first. If it doesn't answer, the clock decides. */
+  /** Like {@link assertCanCommit}, but asks the store first. If it doesn't answer, the clock decides. */
   async verify(): Promise<void> {
-    const asked = [...this.scopes()].filter(({ hold }) => this.needed.has(hold));
+    const required = [...this.scopes()].filter(({ hold }) => this.requiredHolds.has(hold));
     // A lease is never shortened, so this only asks.
-    await Promise.allSettled(asked.map(async ({ handle }) => handle.extend(1)));
-    this.assertMayCommit();
+    await Promise.allSettled(required.map(async ({ handle }) => handle.extend(1)));
+    this.assertCanCommit();
   }
 
   /** @throws LockLostError if a lock that it needs was lost, or its {@link misuse}. */
-  assertMayCommit(): void {
-    for (const hold of this.needed) hold.throwIfLost();
+  assertCanCommit(): void {
+    for (const hold of this.requiredHolds) hold.throwIfLost();
     if (this.misuse) throw this.misuse;
   }
 

@@ -4,7 +4,7 @@ import { now, type Moment } from '../../shared/clock.js';
 import { LINGER_MS } from '../../shared/deadlines.js';
 import type { Hold, Lease, Watch } from './hold.js';
 import type { Standby } from './standby.js';
-import { latenessOf, type Lateness } from './lateness.js';
+import { measureRenewalLag, type RenewalLag } from './lateness.js';
 import { MinHeap } from '../../shared/min-heap.js';
 import { LONG_HOLD_MS, leaseOf, type LockSettings } from '../model/settings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
@@ -33,17 +33,17 @@ const LISTEN_AFTER_MS = 1_000;
 export class Watchdog {
   private readonly leases = new LinkedList<Lease>();
   /** The same leases, by when they need a look. */
-  private readonly agenda = new MinHeap<Watch>();
+  private readonly byDueTime = new MinHeap<Watch>();
   private timer: NodeJS.Timeout | undefined;
   private wakeAt = Infinity;
   /** The `setTimeout` that started the timer. If a test switches to fake timers or back, the old ones don't fire. */
-  private timers = time.setTimeout;
+  private timerSource = time.setTimeout;
 
-  /** @param heldOn called again and again while a lock is held for more than a second. */
+  /** @param openInbox called again and again while a lock is held for more than a second. */
   constructor(
     private readonly store: LockStore,
     private readonly monitor: Monitor,
-    private readonly heldOn: () => void,
+    private readonly openInbox: () => void,
     private readonly standby: Standby | undefined,
   ) {}
 
@@ -56,27 +56,27 @@ export class Watchdog {
       priority: Infinity,
       sequence: 0,
       position: -1,
-      renewAt: lease.confirmed ? renewalOf(settings, at) : confirmationOf(lease, settings, acquiredAt),
-      failing: false,
-      pending: undefined,
-      warnAt: warningOf(settings, at),
+      renewAt: lease.confirmed ? nextRenewalAt(settings, at) : confirmationAt(lease, settings, acquiredAt),
+      isFailing: false,
+      pendingSince: undefined,
+      warnAt: longHoldWarningAt(settings, at),
       giveUpAt: at + settings.maxHoldMs,
     };
     lease.watch = watch;
-    if (settings.renew !== false) lease.standIn = this.standby?.watch(lease);
-    this.tellStandIn(lease, acquiredAt);
-    this.plan(watch, acquiredAt);
+    if (settings.renew !== false) lease.standbyLease = this.standby?.watch(lease);
+    this.updateStandby(lease, acquiredAt);
+    this.schedule(watch, acquiredAt);
   }
 
   unwatch(lease: Lease): void {
     lease.watch?.link.remove();
-    if (lease.watch) this.agenda.delete(lease.watch);
-    lease.standIn?.end();
+    if (lease.watch) this.byDueTime.delete(lease.watch);
+    lease.standbyLease?.end();
     lease.watch = undefined;
   }
 
-  lateness(): Lateness {
-    return latenessOf(this.leases);
+  renewalLag(): RenewalLag {
+    return measureRenewalLag(this.leases);
   }
 
   close(): void {
@@ -84,41 +84,41 @@ export class Watchdog {
   }
 
   /** The lease has a new holder, who asked for the same length. */
-  handedOver(lease: Lease): void {
+  onHandOver(lease: Lease): void {
     const { watch, hold } = lease;
     if (!watch || !hold) return;
     const { settings } = hold;
     const at = now();
-    watch.warnAt = warningOf(settings, at.monotonic);
+    watch.warnAt = longHoldWarningAt(settings, at.monotonic);
     watch.giveUpAt = at.monotonic + settings.maxHoldMs;
-    this.tellStandIn(lease, at);
-    this.plan(watch, at);
+    this.updateStandby(lease, at);
+    this.schedule(watch, at);
   }
 
   /** The lease was set `at` this moment, so the next renewal is due a third of it later. */
-  leaseChanged(lease: Lease, at = now()): void {
+  onLeaseChanged(lease: Lease, at = now()): void {
     const { watch, hold } = lease;
     if (!watch || !hold) return;
     watch.dueAt = undefined;
-    watch.renewAt = renewalOf(hold.settings, at.monotonic);
-    this.tellStandIn(lease, at);
-    this.plan(watch, at);
+    watch.renewAt = nextRenewalAt(hold.settings, at.monotonic);
+    this.updateStandby(lease, at);
+    this.schedule(watch, at);
   }
 
   /** Half of a lease is left when a renewal counts as late. That leaves time for two more. */
-  private tellStandIn(lease: Lease, at: Moment): void {
-    const { standIn, watch, hold } = lease;
+  private updateStandby(lease: Lease, at: Moment): void {
+    const { standbyLease: standIn, watch, hold } = lease;
     if (!standIn || !watch || !hold) return;
-    standIn.set(lease.remainingAt(at) / 2, renewedLease(lease, hold), watch.giveUpAt - at.monotonic);
+    standIn.set(lease.remainingAt(at) / 2, renewalLengthMs(lease, hold), watch.giveUpAt - at.monotonic);
   }
 
-  private plan(watch: Watch, at: Moment): void {
-    this.agenda.set(watch, nextOf(watch, at));
+  private schedule(watch: Watch, at: Moment): void {
+    this.byDueTime.set(watch, nextCheckAt(watch, at));
     this.wakeBy(watch.priority);
   }
 
   private wakeBy(at: number): void {
-    if (at >= this.wakeAt && this.timers === time.setTimeout) return;
+    if (at >= this.wakeAt && this.timerSource === time.setTimeout) return;
     this.wakeAt = at;
     time.clearTimeout(this.timer);
     this.sleep();
@@ -126,36 +126,36 @@ export class Watchdog {
 
   private sleep(): void {
     const ms = Math.min(LINGER_MS, Math.max(1, Math.ceil(this.wakeAt - time.now())));
-    this.timers = time.setTimeout;
+    this.timerSource = time.setTimeout;
     runOutsideContext(() => {
       this.timer = time.setTimeout(() => this.wake(), ms).unref();
     });
   }
 
   private wake(): void {
-    this.standby?.beat();
+    this.standby?.heartbeat();
     const { first } = this.leases;
-    if (first && time.now() - first.since.monotonic > LISTEN_AFTER_MS) this.heldOn();
+    if (first && time.now() - first.acquiredAt.monotonic > LISTEN_AFTER_MS) this.openInbox();
     if (this.leases.size > 0 && time.now() < this.wakeAt) return this.sleep();
     this.wakeAt = Infinity;
-    if (this.leases.size > 0) this.tick();
+    if (this.leases.size > 0) this.checkDueLeases();
   }
 
   /** Looks at the leases whose time has come. Those that don't fit in one batch are first at the next tick. */
-  private tick(): void {
+  private checkDueLeases(): void {
     const at = now();
-    const seen: Watch[] = [];
+    const checked: Watch[] = [];
     const due: Lease[] = [];
-    for (let watch = this.agenda.first; watch && due.length < MAX_BATCH; watch = this.agenda.first) {
+    for (let watch = this.byDueTime.first; watch && due.length < MAX_BATCH; watch = this.byDueTime.first) {
       if (watch.priority > at.monotonic && !isRenewalDue(watch, at)) break;
-      this.agenda.delete(watch);
-      seen.push(watch);
+      this.byDueTime.delete(watch);
+      checked.push(watch);
       if (this.check(watch, at)) due.push(watch.lease);
     }
-    for (const watch of seen) if (watch.lease.watch === watch) this.agenda.set(watch, nextOf(watch, at));
+    for (const watch of checked) if (watch.lease.watch === watch) this.byDueTime.set(watch, nextCheckAt(watch, at));
     const batch = due.filter(({ watch }) => watch);
     if (batch.length > 0) this.renew(batch);
-    const { first } = this.agenda;
+    const { first } = this.byDueTime;
     if (first) this.wakeBy(due.length < MAX_BATCH ? first.priority : 0);
   }
 
@@ -177,90 +177,90 @@ export class Watchdog {
   }
 
   private retryLater(hold: Hold, watch: Watch, at: number): void {
-    if (watch.pending) {
+    if (watch.pendingSince) {
       const error = new LockUnavailableError(hold.key.text, 'a renewal timed out');
-      this.tellRenewed(hold, error);
-      this.failed(hold, watch, error);
+      this.reportRenewal(hold, error);
+      this.markFailing(hold, watch, error);
     }
     watch.dueAt ??= watch.renewAt;
     watch.renewAt = at + Math.min(RETRY_MS.max, Math.max(RETRY_MS.min, hold.settings.ttlMs / 15));
   }
 
   private renew(due: readonly Lease[]): void {
-    const sent = now();
+    const sentAt = now();
     const replies = this.store.renew(
       due.map((lease) => {
         const { key, member, token, share, hold } = lease;
-        return { key, member, token, share, leaseMs: renewedLease(lease, hold) };
+        return { key, member, token, share, leaseMs: renewalLengthMs(lease, hold) };
       }),
     );
     due.forEach((lease, index) => {
       const { watch } = lease;
-      if (watch) watch.pending = sent;
+      if (watch) watch.pendingSince = sentAt;
       replies[index]?.then(
-        (answer) => {
+        (reply) => {
           if (!watch || lease.watch !== watch) return;
-          if (answer.status === 'gone') return lease.hold?.lose('taken');
+          if (reply.status === 'gone') return lease.hold?.lose('taken');
           const at = now();
-          lease.renewed(sent, answer, at);
-          watch.failing = false;
-          watch.pending = undefined;
-          if (lease.hold) this.tellRenewed(lease.hold);
-          this.leaseChanged(lease, at);
+          lease.onRenewed(sentAt, reply, at);
+          watch.isFailing = false;
+          watch.pendingSince = undefined;
+          if (lease.hold) this.reportRenewal(lease.hold);
+          this.onLeaseChanged(lease, at);
         },
         (error: unknown) => {
-          if (!watch || lease.watch !== watch || watch.pending !== sent) return;
-          watch.pending = undefined;
+          if (!watch || lease.watch !== watch || watch.pendingSince !== sentAt) return;
+          watch.pendingSince = undefined;
           if (!lease.hold) return;
-          this.tellRenewed(lease.hold, error);
-          this.failed(lease.hold, watch, error);
+          this.reportRenewal(lease.hold, error);
+          this.markFailing(lease.hold, watch, error);
         },
       );
     });
   }
 
-  private tellRenewed({ key, settings, report }: Hold, error?: unknown): void {
-    this.monitor.renewed(key, settings, report, error);
+  private reportRenewal({ key, settings, report }: Hold, error?: unknown): void {
+    this.monitor.onRenewal(key, settings, report, error);
   }
 
-  private failed(hold: Hold, watch: Watch, cause: unknown): void {
-    if (watch.failing) return;
-    watch.failing = true;
+  private markFailing(hold: Hold, watch: Watch, cause: unknown): void {
+    if (watch.isFailing) return;
+    watch.isFailing = true;
     hold.owner.onRenewalFailed(hold, cause);
   }
 }
 
 /** Renewals due soon are sent along, so that many locks wake the process only a few times in between. */
-function isRenewalDue({ lease: { hold }, pending, renewAt }: Watch, at: Moment): boolean {
-  const soon = pending || !hold?.settings.renew ? 0 : pauseOf(hold.settings) / 10;
+function isRenewalDue({ lease: { hold }, pendingSince: pending, renewAt }: Watch, at: Moment): boolean {
+  const soon = pending || !hold?.settings.renew ? 0 : renewalIntervalMs(hold.settings) / 10;
   return renewAt <= at.monotonic + soon;
 }
 
-function renewalOf(settings: LockSettings, at: number): number {
-  return at + pauseOf(settings);
+function nextRenewalAt(settings: LockSettings, at: number): number {
+  return at + renewalIntervalMs(settings);
 }
 
 /** The time between two renewals, in ms. */
-function pauseOf({ renew, ttlMs }: LockSettings): number {
+function renewalIntervalMs({ renew, ttlMs }: LockSettings): number {
   if (renew === true) return ttlMs / 3;
   return renew === false ? Infinity : renew;
 }
 
 /** A fixed lease begins at once, so its grant is confirmed right away. */
-function confirmationOf(lease: Lease, { renew }: LockSettings, at: Moment): number {
+function confirmationAt(lease: Lease, { renew }: LockSettings, at: Moment): number {
   return at.monotonic + (renew ? Math.min(CONFIRM_AFTER_MS, lease.remainingAt(at) / 2) : 0);
 }
 
-function renewedLease({ confirmed }: Lease, hold: Hold | undefined): number {
+function renewalLengthMs({ confirmed }: Lease, hold: Hold | undefined): number {
   if (!hold) return 1;
   return confirmed ? hold.settings.ttlMs : leaseOf(hold.settings);
 }
 
-function warningOf({ maxHoldMs }: LockSettings, at: number): number {
+function longHoldWarningAt({ maxHoldMs }: LockSettings, at: number): number {
   // To the full second: the process wakes once for those of a whole second.
   return maxHoldMs === Infinity ? Math.ceil((at + LONG_HOLD_MS) / 1_000) * 1_000 : Infinity;
 }
 
-function nextOf({ lease, renewAt, warnAt, giveUpAt }: Watch, at: Moment): number {
+function nextCheckAt({ lease, renewAt, warnAt, giveUpAt }: Watch, at: Moment): number {
   return Math.min(at.monotonic + lease.remainingAt(at), renewAt, warnAt, giveUpAt);
 }

@@ -81,18 +81,18 @@ export class LockEventEmitter extends EventEmitter<LockEvents> {
   }
 
   /** @internal */
-  tell<Name extends keyof LockEvents>(name: Name, event: LockEvents[Name][0]): void {
+  emitSafely<Name extends keyof LockEvents>(name: Name, event: LockEvents[Name][0]): void {
     for (const listener of this.rawListeners(name)) {
       try {
         const result: unknown = Reflect.apply(listener, this, [event]);
-        if (result instanceof Promise) result.catch((error: unknown) => this.complain(name, error));
+        if (result instanceof Promise) result.catch((error: unknown) => this.reportListenerError(name, error));
       } catch (error) {
-        this.complain(name, error);
+        this.reportListenerError(name, error);
       }
     }
   }
 
-  private complain(name: string, error: unknown): void {
+  private reportListenerError(name: string, error: unknown): void {
     const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
     const message = `A listener for the lock event "${name}" threw: ${what}`;
     // Emitting it would call the same listener again.

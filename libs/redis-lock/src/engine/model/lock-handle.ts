@@ -25,7 +25,7 @@ export interface SerializeOptions {
 /** A lock that you hold, or several that you acquired together. A call that re-enters a lock gets its own handle. */
 export abstract class LockHandle implements AsyncDisposable {
   private controller: AbortController | undefined;
-  private forgetLoss: (() => void) | undefined;
+  private removeLossListener: (() => void) | undefined;
   private released: Promise<ReleaseOutcome> | undefined;
 
   /** The key, as you named it. Several keys are joined by `, `. */
@@ -109,7 +109,7 @@ export abstract class LockHandle implements AsyncDisposable {
     if (!this.controller) {
       const controller = new AbortController();
       this.controller = controller;
-      this.forgetLoss = this.onLost((error) => controller.abort(error));
+      this.removeLossListener = this.onLost((error) => controller.abort(error));
     }
     return this.controller.signal;
   }
@@ -196,7 +196,7 @@ export abstract class LockHandle implements AsyncDisposable {
    * keys, it returns the worst of their outcomes.
    */
   release(): Promise<ReleaseOutcome> {
-    this.released ??= this.forgetLoss ? this.leave().finally(this.forgetLoss) : this.leave();
+    this.released ??= this.removeLossListener ? this.leave().finally(this.removeLossListener) : this.leave();
     return this.released;
   }
 

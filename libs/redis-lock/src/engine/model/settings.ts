@@ -31,7 +31,7 @@ export interface LockSettings {
   /** Whether it's a lock for the library's own use, which emits no events. */
   readonly silent?: boolean;
   /** When the caller first asked, if this is one of several requests that it makes. */
-  readonly firstAsked?: Moment;
+  readonly firstRequestedAt?: Moment;
   /** How long a caller that doesn't queue resends a failed command, in ms; see `Retries`. */
   readonly retryMs?: number | undefined;
 }

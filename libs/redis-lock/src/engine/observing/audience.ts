@@ -1,13 +1,13 @@
 import type { ClientTelemetry } from '../../shared/telemetry.js';
-import { diagnosticsChannels } from './channels.js';
-import { together } from './together.js';
+import { createChannelTelemetry } from './channels.js';
+import { combineTelemetry } from './together.js';
 
 /** Everybody who hears about the locks of a client. */
-export class Audience {
+export class TelemetryListeners {
   /** Those who always listen; undefined if nobody does. */
   telemetry: ClientTelemetry | undefined;
   /** The same, together with the diagnostics channels. */
-  everybody: ClientTelemetry;
+  withChannels: ClientTelemetry;
   /** Whether one of them hears about the commands of the store. */
   wantsCommands = false;
   private readonly all: ClientTelemetry[] = [];
@@ -17,14 +17,14 @@ export class Audience {
     client: string,
     private readonly complain: (error: unknown) => void,
   ) {
-    this.channels = diagnosticsChannels(client);
-    this.everybody = together([this.channels], complain);
+    this.channels = createChannelTelemetry(client);
+    this.withChannels = combineTelemetry([this.channels], complain);
   }
 
-  join(telemetry: ClientTelemetry): void {
+  add(telemetry: ClientTelemetry): void {
     this.all.push(telemetry);
-    this.telemetry = this.all.length > 1 ? together([...this.all], this.complain) : telemetry;
-    this.everybody = together([this.channels, ...this.all], this.complain);
+    this.telemetry = this.all.length > 1 ? combineTelemetry([...this.all], this.complain) : telemetry;
+    this.withChannels = combineTelemetry([this.channels, ...this.all], this.complain);
     this.wantsCommands ||= telemetry.answered !== undefined;
   }
 }

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { channel, tracingChannel } from 'node:diagnostics_channel';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
-import { diagnosticsChannels } from './channels.js';
+import { createChannelTelemetry } from './channels.js';
 
 type Message = Record<string, unknown>;
 
@@ -85,7 +85,7 @@ describe('Diagnostics channels', () => {
     channel('nestjs-redis-lock:tick').subscribe(hear);
     leave.push(() => channel('nestjs-redis-lock:tick').unsubscribe(hear));
     const problem = { template: 'scheduler:report', kind: 'missed', count: 2 } as const;
-    diagnosticsChannels('default').taskProblem?.(problem);
+    createChannelTelemetry('default').taskProblem?.(problem);
     expect(heard).toEqual([{ client: 'default', ...problem }]);
   });
 });

@@ -16,12 +16,12 @@ const tick = channel('nestjs-redis-lock:tick');
 const command = channel('nestjs-redis-lock:command');
 
 /** Whether anybody listens to what locks do. */
-export function areLocksHeard(): boolean {
+export function hasLockSubscribers(): boolean {
   return acquire.hasSubscribers || hold.hasSubscribers || waiting.hasSubscribers || renewal.hasSubscribers;
 }
 
 /** Whether anybody listens to what the store answers. */
-export function areCommandsHeard(): boolean {
+export function hasCommandSubscribers(): boolean {
   return command.hasSubscribers;
 }
 
@@ -30,13 +30,13 @@ export function areCommandsHeard(): boolean {
  * @param client the name of the client, which is part of every message.
  * @see https://nodejs.org/api/diagnostics_channel.html
  */
-export function diagnosticsChannels(client: string): ClientTelemetry {
+export function createChannelTelemetry(client: string): ClientTelemetry {
   return {
-    acquiring: (lock) => (areLocksHeard() ? publishAcquire({ client, ...lock }) : undefined),
+    acquiring: (lock) => (hasLockSubscribers() ? publishAcquire({ client, ...lock }) : undefined),
     renewed: (lock, error) => renewal.hasSubscribers && renewal.publish({ client, ...lock, error }),
     taskDue: (run) => task.hasSubscribers && task.publish({ client, ...run }),
     taskProblem: (problem) => tick.hasSubscribers && tick.publish({ client, ...problem }),
-    answered: (answer) => command.hasSubscribers && command.publish({ client, ...answer }),
+    answered: (storeCommand) => command.hasSubscribers && command.publish({ client, ...storeCommand }),
   };
 }
 

@@ -2,10 +2,10 @@ import type { Deadline, Deadlines } from '../../shared/deadlines.js';
 import type { LockStore } from '../../store/lock-store.js';
 
 /** How long a lock is held before its trace is kept in the store, in ms. So short locks cost nothing. */
-export const KEPT_AFTER_MS = 50;
+export const STORE_TRACE_AFTER_MS = 50;
 
 /** How long a trace is kept after the release, in ms, for the caller that has just got the lock. */
-const KEPT_BEHIND_MS = 1_000;
+const KEEP_AFTER_RELEASE_MS = 1_000;
 
 /** `<token> <trace>` */
 const TEXT = /^(\d+) (.+)$/s;
@@ -25,7 +25,7 @@ export class HolderTraces {
   ) {}
 
   /** Keeps the trace of a holder from now on, unless it releases the lock right away. */
-  of(lease: TracedLease, trace: string): HolderTrace {
+  start(lease: TracedLease, trace: string): HolderTrace {
     return new HolderTrace(this.store, this.deadlines, lease, trace);
   }
 
@@ -51,17 +51,17 @@ export class HolderTrace {
     private readonly lease: TracedLease,
     private readonly trace: string,
   ) {
-    this.due = deadlines.in(KEPT_AFTER_MS, () => this.keep(lease.leaseMs));
+    this.due = deadlines.schedule(STORE_TRACE_AFTER_MS, () => this.keep(lease.leaseMs));
   }
 
   /** The lease was renewed, so the trace has to last longer too. */
-  renewed(): void {
+  onRenewed(): void {
     if (this.isKept) this.keep(this.lease.leaseMs);
   }
 
-  ended(): void {
+  onEnded(): void {
     this.due.cancel();
-    if (this.isKept) this.keep(KEPT_BEHIND_MS);
+    if (this.isKept) this.keep(KEEP_AFTER_RELEASE_MS);
   }
 
   private keep(keepMs: number): void {

@@ -18,7 +18,7 @@ const CAPACITY = 200;
 export class HotKeys {
   private readonly keys = new Map<string, { waits: number; waitedMs: number }>();
 
-  waited(key: string, ms: number): void {
+  record(key: string, ms: number): void {
     let counted = this.keys.get(key);
     if (!counted) {
       counted = this.keys.size < CAPACITY ? { waits: 0, waitedMs: 0 } : this.removeLeast();

@@ -50,8 +50,8 @@ test('LockCounts: templates without end take a bounded amount of memory', () => 
 test('HotKeys: finds the hottest of very many keys', () => {
   const keys = new HotKeys();
   for (let n = 0; n < 20_000; n++) {
-    keys.waited(`once ${n}`, 1);
-    if (n % 20 === 0) keys.waited('hot', 100);
+    keys.record(`once ${n}`, 1);
+    if (n % 20 === 0) keys.record('hot', 100);
   }
   const [hottest, next] = keys.top(2);
   expect(hottest).toEqual({ key: 'hot', waits: 1_000, waitedMs: 100_000 });

@@ -4,13 +4,13 @@ import { time } from '../../shared/time.js';
 import { labelOf, type KeyName } from '../model/key-name.js';
 
 /** The most templates that are counted by themselves. */
-const MOST_TEMPLATES = 500;
+const MAX_TEMPLATES = 500;
 
 /** Stands for all templates beyond that. */
 const OTHERS = '(others)';
 
 /** How many acquisitions are counted together. */
-const TOGETHER = 64;
+const BATCH_SIZE = 64;
 
 /** The longest time that the histograms tell apart, in µs. */
 const LONGEST_US = 3_600_000_000;
@@ -26,7 +26,7 @@ export class Counts {
   /** How long callers waited until they had the lock or gave up, in µs. Each value is up to 10 % too high. */
   readonly waits: RecordableHistogram = createHistogram({ lowest: 1, highest: LONGEST_US, figures: 1 });
 
-  waited(ms: number): void {
+  recordWait(ms: number): void {
     this.waits.record(Math.min(LONGEST_US, Math.ceil(ms * 1_000) || 1));
   }
 }
@@ -37,27 +37,27 @@ export class LockCounts {
   private readonly byTemplate = new Map<string, Counts>();
   private readonly hotKeys = new HotKeys();
   /** The latest acquisitions. To count many at once costs much less than each by itself, in the middle of other work. */
-  private readonly latest: KeyName[] = [];
-  private readonly waits = new Float64Array(TOGETHER);
+  private readonly pending: KeyName[] = [];
+  private readonly waits = new Float64Array(BATCH_SIZE);
 
   of(template: string): Counts {
-    this.countLatest();
+    this.flush();
     return this.find(template);
   }
 
   /** A caller has got a lock. */
-  acquired(key: KeyName, waitedMs: number): void {
-    this.waits[this.latest.length] = waitedMs;
-    if (this.latest.push(key) === TOGETHER) this.countLatest();
+  recordAcquisition(key: KeyName, waitedMs: number): void {
+    this.waits[this.pending.length] = waitedMs;
+    if (this.pending.push(key) === BATCH_SIZE) this.flush();
   }
 
   /** A caller has waited for a key that others had. */
-  waitedFor(key: string, ms: number): void {
-    this.hotKeys.waited(key, ms);
+  recordKeyWait(key: string, ms: number): void {
+    this.hotKeys.record(key, ms);
   }
 
   entries(): Iterable<readonly [template: string, counts: Counts]> {
-    this.countLatest();
+    this.flush();
     return this.byTemplate.entries();
   }
 
@@ -65,21 +65,21 @@ export class LockCounts {
     return this.hotKeys.top(count);
   }
 
-  private countLatest(): void {
-    this.latest.forEach((key, index) => {
+  private flush(): void {
+    this.pending.forEach((key, index) => {
       const counts = this.find(labelOf(key));
       counts.acquisitions++;
-      counts.waited(this.waits[index] ?? 0);
+      counts.recordWait(this.waits[index] ?? 0);
     });
-    this.latest.length = 0;
+    this.pending.length = 0;
   }
 
   private find(template: string): Counts {
-    return this.byTemplate.get(template) ?? this.begin(template);
+    return this.byTemplate.get(template) ?? this.create(template);
   }
 
-  private begin(template: string): Counts {
-    if (this.byTemplate.size >= MOST_TEMPLATES && template !== OTHERS) return this.find(OTHERS);
+  private create(template: string): Counts {
+    if (this.byTemplate.size >= MAX_TEMPLATES && template !== OTHERS) return this.find(OTHERS);
     const counts = new Counts();
     this.byTemplate.set(template, counts);
     return counts;

@@ -1,13 +1,13 @@
 import type { Warnings } from '../../shared/warnings.js';
 import { labelOf, type KeyName } from '../model/key-name.js';
-import { FewLines } from './few-lines.js';
+import { ThrottledLog } from './few-lines.js';
 
 /** Logs locks that are held for long without a limit. */
 export class LongHolds {
-  private readonly lines: FewLines;
+  private readonly lines: ThrottledLog;
 
   constructor(warnings: Warnings) {
-    this.lines = new FewLines(warnings, 'LONG_HOLD');
+    this.lines = new ThrottledLog(warnings, 'LONG_HOLD');
   }
 
   log(key: KeyName, heldMs: number): void {

@@ -12,8 +12,8 @@ import type {
 import { labelOf, type KeyName } from '../model/key-name.js';
 import type { LockSettings } from '../model/settings.js';
 import { modeOf } from '../model/shares.js';
-import type { Audience } from './audience.js';
-import { areCommandsHeard, areLocksHeard } from './channels.js';
+import type { TelemetryListeners } from './audience.js';
+import { hasCommandSubscribers, hasLockSubscribers } from './channels.js';
 import type { TracedLease } from './holder-trace.js';
 import { LockCounts, type Counts } from './lock-counts.js';
 import type { LongHolds } from './long-holds.js';
@@ -21,13 +21,13 @@ import { AcquireReport, type HoldReport, type ReportDeps } from './reports.js';
 import type { SlowWaits } from './slow-waits.js';
 
 export interface MonitorDeps extends ReportDeps {
-  readonly audience: Audience;
+  readonly audience: TelemetryListeners;
   readonly slowWaits: SlowWaits;
   readonly longHolds: LongHolds;
 }
 
 /** One caller that asked for a lock of its own. */
-export interface Asked {
+export interface ObservedRequest {
   readonly key: KeyName;
   readonly settings: LockSettings;
   /** Who had the lock when the caller began to wait. Undefined if it didn't. */
@@ -54,124 +54,124 @@ export class Monitor {
   /** Whoever wants to hear about single locks. The channels are left out until somebody subscribes. */
   private get telemetry(): ClientTelemetry | undefined {
     const { audience } = this.deps;
-    return areLocksHeard() ? audience.everybody : audience.telemetry;
+    return hasLockSubscribers() ? audience.withChannels : audience.telemetry;
   }
 
   /** From now on, another telemetry hears about the locks too. */
-  join(telemetry: ClientTelemetry): void {
-    this.deps.audience.join(telemetry);
+  addTelemetry(telemetry: ClientTelemetry): void {
+    this.deps.audience.add(telemetry);
   }
 
   /** A caller asks for a lock. Returns undefined if nobody wants to hear about it. */
-  asks(key: KeyName, settings: LockSettings): AcquireReport | undefined {
+  onRequest(key: KeyName, settings: LockSettings): AcquireReport | undefined {
     const { telemetry } = this;
     if (!telemetry || settings.silent) return undefined;
-    return AcquireReport.begin(telemetry, observed(key, settings), this.deps);
+    return AcquireReport.begin(telemetry, toObservedLock(key, settings), this.deps);
   }
 
   /** Returns what hears about the hold; undefined if nobody wants to. */
-  acquired(asked: Asked, lease: TracedLease, how: Omit<Acquired, 'behind'>): HoldReport | undefined {
-    if (asked.settings.silent) return undefined;
+  onAcquired(request: ObservedRequest, lease: TracedLease, how: Omit<Acquired, 'behind'>): HoldReport | undefined {
+    if (request.settings.silent) return undefined;
     const { path, waitedMs } = how;
-    this.counts.acquired(asked.key, waitedMs);
+    this.counts.recordAcquisition(request.key, waitedMs);
     if (path !== 'immediate') {
-      const template = labelOf(asked.key);
+      const template = labelOf(request.key);
       const counts = this.counts.of(template);
       if (path === 'handed_over') counts.handOvers++;
-      this.waited(asked, template, counts, waitedMs, 'acquired');
+      this.countContention(request, template, counts, waitedMs, 'acquired');
     }
-    return asked.report?.acquired(how, lease);
+    return request.report?.onAcquired(how, lease);
   }
 
-  refused(asked: Asked, error: LockError, waitedMs: number): void {
-    const { key, settings, report = this.asks(key, settings) } = asked;
-    report?.refused(error, waitedMs, settings.optional === true);
+  onRefused(request: ObservedRequest, error: LockError, waitedMs: number): void {
+    const { key, settings, report = this.onRequest(key, settings) } = request;
+    report?.onRefused(error, waitedMs, settings.optional === true);
     const { code } = error;
     if (code !== 'LOCK_TIMEOUT' && code !== 'LOCK_BUSY') return;
     const template = labelOf(key);
     const counts = this.counts.of(template);
     if (code === 'LOCK_BUSY') counts.busy++;
     else counts.timeouts++;
-    counts.waited(waitedMs);
-    this.waited(asked, template, counts, waitedMs, code);
+    counts.recordWait(waitedMs);
+    this.countContention(request, template, counts, waitedMs, code);
   }
 
   /** A call has joined the run of another call. */
-  coalesced(key: KeyName, settings: LockSettings): void {
-    this.tell((everybody) => everybody.coalesced?.(observed(key, settings)));
+  onCoalesced(key: KeyName, settings: LockSettings): void {
+    this.notify((telemetries) => telemetries.coalesced?.(toObservedLock(key, settings)));
   }
 
-  lost(key: KeyName): void {
+  onLost(key: KeyName): void {
     this.counts.of(labelOf(key)).lost++;
   }
 
-  heldLong(key: KeyName, heldMs: number): void {
+  onHeldLong(key: KeyName, heldMs: number): void {
     this.deps.longHolds.log(key, heldMs);
   }
 
-  renewed(key: KeyName, settings: LockSettings, report: HoldReport | undefined, error?: unknown): void {
-    if (error === undefined) report?.renewed();
+  onRenewal(key: KeyName, settings: LockSettings, report: HoldReport | undefined, error?: unknown): void {
+    if (error === undefined) report?.onRenewed();
     const { telemetry } = this;
-    if (telemetry) this.tell(() => telemetry.renewed?.(observed(key, settings), error));
+    if (telemetry) this.notify(() => telemetry.renewed?.(toObservedLock(key, settings), error));
   }
 
   /** The application has a locked method. */
-  expect(lock: ExpectedLock): void {
-    this.tell((everybody) => everybody.expected?.(lock));
+  expectLock(lock: ExpectedLock): void {
+    this.notify((telemetries) => telemetries.expected?.(lock));
   }
 
-  taskDue(run: TaskRun): void {
-    this.tell((everybody) => everybody.taskDue?.(run));
+  onTaskDue(run: TaskRun): void {
+    this.notify((telemetries) => telemetries.taskDue?.(run));
   }
 
-  taskProblem(problem: TaskProblemCount): void {
-    this.tell((everybody) => everybody.taskProblem?.(problem));
+  onTaskProblem(problem: TaskProblemCount): void {
+    this.notify((telemetries) => telemetries.taskProblem?.(problem));
   }
 
-  taskRecorded(history: TaskHistory): void {
-    this.tell((everybody) => everybody.taskRecorded?.(history));
+  onTaskRecorded(history: TaskHistory): void {
+    this.notify((telemetries) => telemetries.taskRecorded?.(history));
   }
 
-  answered(command: StoreCommand): void {
+  onCommand(command: StoreCommand): void {
     const { audience } = this.deps;
-    const telemetry = areCommandsHeard() ? audience.everybody : audience.telemetry;
+    const telemetry = hasCommandSubscribers() ? audience.withChannels : audience.telemetry;
     try {
-      const answer: unknown = telemetry?.answered?.(command);
-      if (answer instanceof Promise) answer.catch(this.deps.complain);
+      const result: unknown = telemetry?.answered?.(command);
+      if (result instanceof Promise) result.catch(this.deps.complain);
     } catch (error) {
       this.deps.complain(error);
     }
   }
 
   close(): void {
-    this.tell((everybody) => everybody.closed?.());
+    this.notify((telemetries) => telemetries.closed?.());
   }
 
   /** A caller found the lock taken. */
-  private waited(
-    { key, settings, waitsFor }: Asked,
+  private countContention(
+    { key, settings, waitsFor }: ObservedRequest,
     template: string,
     counts: Counts,
     waitedMs: number,
     outcome: string,
   ): void {
     counts.contentions++;
-    this.counts.waitedFor(key.text, waitedMs);
+    this.counts.recordKeyWait(key.text, waitedMs);
     const { slowWaits } = this.deps;
     // Candidates of an election, for example, wait for as long as it takes.
     if (settings.internal || settings.expectsToWait || !slowWaits.isSlow(waitedMs)) return;
     slowWaits.log({ key: key.text, template, waitedMs, outcome, holder: waitsFor?.holder });
   }
 
-  private tell(what: (everybody: ClientTelemetry) => void): void {
+  private notify(call: (telemetries: ClientTelemetry) => void): void {
     try {
-      what(this.deps.audience.everybody);
+      call(this.deps.audience.withChannels);
     } catch (error) {
       this.deps.complain(error);
     }
   }
 }
 
-function observed(key: KeyName, { share }: LockSettings): ObservedLock {
+function toObservedLock(key: KeyName, { share }: LockSettings): ObservedLock {
   return { key: key.text, template: labelOf(key), mode: modeOf(share) };
 }

@@ -4,10 +4,10 @@ import type { Warnings } from '../../shared/warnings.js';
 import type { LockTelemetry, ObservedClient } from '../../shared/telemetry.js';
 import type { LockStore } from '../../store/lock-store.js';
 import type { ClientSettings } from '../model/settings.js';
-import { Audience } from './audience.js';
-import { areCommandsHeard } from './channels.js';
+import { TelemetryListeners } from './audience.js';
+import { hasCommandSubscribers } from './channels.js';
 import { HolderTraces } from './holder-trace.js';
-import { lifeLog } from './life-log.js';
+import { createDebugLog } from './life-log.js';
 import { LongHolds } from './long-holds.js';
 import { Monitor } from './monitor.js';
 import { SlowWaits } from './slow-waits.js';
@@ -29,17 +29,17 @@ interface Deps {
 }
 
 /** Creates the monitor of a client, and connects it to everyone who listens. */
-export function observe(
+export function createMonitor(
   { name, telemetry }: Observers,
   { store, deadlines, settings, warnings, client }: Deps,
 ): Monitor {
   const complain = (error: unknown): void =>
     warnings.warn('TELEMETRY_FAILED', `Lock telemetry threw: ${inspect(error)}`, { once: 'client' });
-  const audience = new Audience(name, complain);
-  if (settings.debug) audience.join(lifeLog(warnings));
+  const audience = new TelemetryListeners(name, complain);
+  if (settings.debug) audience.add(createDebugLog(warnings));
   if (telemetry) {
     const [problems, renewalLag] = [() => client.problems(), () => client.renewalLag()];
-    audience.join(telemetry.observe({ name, problems, renewalLag }));
+    audience.add(telemetry.observe({ name, problems, renewalLag }));
   }
   const monitor = new Monitor({
     audience,
@@ -50,9 +50,9 @@ export function observe(
   });
   store.observe?.({
     get isWanted() {
-      return audience.wantsCommands || areCommandsHeard();
+      return audience.wantsCommands || hasCommandSubscribers();
     },
-    answered: (command) => monitor.answered(command),
+    answered: (command) => monitor.onCommand(command),
   });
   return monitor;
 }

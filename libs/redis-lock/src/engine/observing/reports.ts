@@ -7,7 +7,7 @@ import type {
   HoldTelemetry,
   ObservedLock,
 } from '../../shared/telemetry.js';
-import { KEPT_AFTER_MS, type HolderTrace, type HolderTraces, type TracedLease } from './holder-trace.js';
+import { STORE_TRACE_AFTER_MS, type HolderTrace, type HolderTraces, type TracedLease } from './holder-trace.js';
 
 // Every lock passes here while there is telemetry, so there are no closures and no lists.
 
@@ -19,8 +19,8 @@ export interface ReportDeps {
 }
 
 /** A method may be async, although nobody waits for it. */
-function heard(answer: unknown, { complain }: ReportDeps): void {
-  if (answer instanceof Promise) answer.catch(complain);
+function catchRejection(result: unknown, { complain }: ReportDeps): void {
+  if (result instanceof Promise) result.catch(complain);
 }
 
 function attempt<T>(work: () => T): { readonly value: T } | { readonly error: unknown } {
@@ -53,22 +53,22 @@ export class AcquireReport {
     }
   }
 
-  waiting(holderToken: number): void {
+  onWaiting(holderToken: number): void {
     this.foundToken = holderToken;
     try {
-      heard(this.telemetry.waiting?.(), this.deps);
+      catchRejection(this.telemetry.waiting?.(), this.deps);
     } catch (error) {
       this.deps.complain(error);
     }
   }
 
-  acquired(how: Omit<Acquired, 'behind'>, lease: TracedLease): HoldReport | undefined {
+  onAcquired(how: Omit<Acquired, 'behind'>, lease: TracedLease): HoldReport | undefined {
     try {
       const { path, waitedMs, fencingToken } = how;
-      const told = this.hasHolder(waitedMs)
+      const event = this.hasHolder(waitedMs)
         ? this.withHolder(how)
         : { path, waitedMs, fencingToken, behind: undefined };
-      const holding = this.telemetry.acquired?.(told);
+      const holding = this.telemetry.acquired?.(event);
       return holding && new HoldReport(holding, lease, this.deps);
     } catch (error) {
       this.deps.complain(error);
@@ -76,19 +76,19 @@ export class AcquireReport {
     }
   }
 
-  refused(error: LockError, waitedMs: number, isExpected: boolean): void {
+  onRefused(error: LockError, waitedMs: number, isExpected: boolean): void {
     try {
       const how = { error, waitedMs, isExpected };
-      const told = this.hasHolder(waitedMs) ? this.withHolder(how) : { ...how, behind: undefined };
-      heard(this.telemetry.refused?.(told), this.deps);
+      const event = this.hasHolder(waitedMs) ? this.withHolder(how) : { ...how, behind: undefined };
+      catchRejection(this.telemetry.refused?.(event), this.deps);
     } catch (failure) {
       this.deps.complain(failure);
     }
   }
 
-  dropped(): void {
+  onDropped(): void {
     try {
-      heard(this.telemetry.dropped?.(), this.deps);
+      catchRejection(this.telemetry.dropped?.(), this.deps);
     } catch (error) {
       this.deps.complain(error);
     }
@@ -96,7 +96,7 @@ export class AcquireReport {
 
   /** Only a holder that had the lock for a while has left a trace. */
   private hasHolder(waitedMs: number): boolean {
-    return this.foundToken !== undefined && waitedMs >= KEPT_AFTER_MS;
+    return this.foundToken !== undefined && waitedMs >= STORE_TRACE_AFTER_MS;
   }
 
   /** Adds who the caller waited for. The store is asked for it only if the telemetry wants to know. */
@@ -123,7 +123,7 @@ export class HoldReport {
     private readonly deps: ReportDeps,
   ) {
     const { trace } = telemetry;
-    this.trace = trace === undefined ? undefined : deps.traces.of(lease, trace);
+    this.trace = trace === undefined ? undefined : deps.traces.start(lease, trace);
   }
 
   /** Whatever the telemetry does, and whenever, the work runs once, and its result or error reaches the caller. */
@@ -136,10 +136,10 @@ export class HoldReport {
       return 'value' in outcome ? outcome.value : undefined;
     };
     try {
-      const answer = telemetry.run(once);
+      const result = telemetry.run(once);
       // If it isn't the work's own promise, nobody else would handle its rejection.
-      if (answer instanceof Promise && !(outcome && 'value' in outcome && outcome.value === answer)) {
-        answer.catch(() => undefined);
+      if (result instanceof Promise && !(outcome && 'value' in outcome && outcome.value === result)) {
+        result.catch(() => undefined);
       }
     } catch (error) {
       this.deps.complain(error);
@@ -149,22 +149,22 @@ export class HoldReport {
     return outcome.value;
   }
 
-  renewed(): void {
-    this.trace?.renewed();
+  onRenewed(): void {
+    this.trace?.onRenewed();
   }
 
-  renewalFailed(cause: unknown): void {
+  onRenewalFailed(cause: unknown): void {
     try {
-      heard(this.telemetry.renewalFailed?.(cause), this.deps);
+      catchRejection(this.telemetry.renewalFailed?.(cause), this.deps);
     } catch (error) {
       this.deps.complain(error);
     }
   }
 
-  ended(how: HoldEnd): void {
-    this.trace?.ended();
+  onEnded(how: HoldEnd): void {
+    this.trace?.onEnded();
     try {
-      heard(this.telemetry.ended?.(how), this.deps);
+      catchRejection(this.telemetry.ended?.(how), this.deps);
     } catch (error) {
       this.deps.complain(error);
     }

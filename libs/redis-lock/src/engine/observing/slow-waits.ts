@@ -1,5 +1,5 @@
 import type { Warnings } from '../../shared/warnings.js';
-import { FewLines } from './few-lines.js';
+import { ThrottledLog } from './few-lines.js';
 
 /** A caller that has waited for a lock. */
 export interface SlowWait {
@@ -14,14 +14,14 @@ export interface SlowWait {
 
 /** Logs locks that take long to acquire. */
 export class SlowWaits {
-  private readonly lines: FewLines;
+  private readonly lines: ThrottledLog;
 
   /** @param slowMs see the option `slowWait`. */
   constructor(
     private readonly slowMs: number,
     warnings: Warnings,
   ) {
-    this.lines = new FewLines(warnings, 'SLOW_WAIT');
+    this.lines = new ThrottledLog(warnings, 'SLOW_WAIT');
   }
 
   isSlow(waitedMs: number): boolean {

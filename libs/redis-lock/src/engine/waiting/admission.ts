@@ -1,7 +1,7 @@
 import type { Moment } from '../../shared/clock.js';
 import type { LinkedList } from '../../shared/linked-list.js';
 import type { Share } from '../../store/lock-store.js';
-import { mayShareLease } from '../holding/hand-over.js';
+import { canShareLease } from '../holding/hand-over.js';
 import { LeaseGroup, type Lease } from '../holding/hold.js';
 import type { LockSettings } from '../model/settings.js';
 import { isReader } from '../model/shares.js';
@@ -12,119 +12,121 @@ export interface Admission {
   /** The share they want; undefined for a plain lock. */
   readonly share: Share | undefined;
   /** How many contenders may ask the store for them right now. */
-  readonly room: number;
+  readonly maxContenders: number;
   /** Whether one of them has the lock. */
-  readonly holds: boolean;
+  readonly isHeld: boolean;
   /** The lease that excludes everybody else. */
   readonly exclusive: Lease | undefined;
   /** The newest lease that they had, for those who ask who is in their way while the store hasn't answered yet. */
   readonly newest: Lease | undefined;
   /**
    * One of them has the lock.
-   * @param alone whether it had a contender of its own.
-   * @param atOnce whether that contender was never told to wait.
+   * @param isDedicated whether it had a contender of its own.
+   * @param isImmediate whether that contender was never told to wait.
    */
-  acquired(lease: Lease, alone: boolean, atOnce: boolean): void;
+  onAcquired(lease: Lease, isDedicated: boolean, isImmediate: boolean): void;
   /** The store has told a contender to wait. */
-  full(): void;
+  onFull(): void;
   /** A lease is over. Returns whether it was acquired through this queue. */
-  freed(lease: Lease): boolean;
+  onLeaseEnded(lease: Lease): boolean;
   /** Whether the lease may be handed over to the next caller in the queue. */
-  mayPassOn(lease: Lease): boolean;
+  allowsHandOver(lease: Lease): boolean;
 }
 
 /** One holder at a time. */
-export class Exclusive implements Admission {
+export class ExclusiveAdmission implements Admission {
   readonly share = undefined;
   newest: Lease | undefined;
   exclusive: Lease | undefined;
 
-  get room(): number {
+  get maxContenders(): number {
     return this.exclusive ? 0 : 1;
   }
 
-  get holds(): boolean {
+  get isHeld(): boolean {
     return this.exclusive !== undefined;
   }
 
-  acquired(lease: Lease, alone: boolean): void {
-    if (!alone) this.exclusive = this.newest = lease;
+  onAcquired(lease: Lease, isDedicated: boolean): void {
+    if (!isDedicated) this.exclusive = this.newest = lease;
   }
 
-  full(): void {}
+  onFull(): void {}
 
-  freed(lease: Lease): boolean {
+  onLeaseEnded(lease: Lease): boolean {
     if (lease !== this.exclusive) return false;
     this.exclusive = undefined;
     return true;
   }
 
-  mayPassOn(lease: Lease): boolean {
+  allowsHandOver(lease: Lease): boolean {
     return lease === this.exclusive;
   }
 }
 
 /** How many contenders ask at once while nothing is known about the lock. */
-const ABREAST = 8;
+const INITIAL_CONCURRENCY = 8;
 
 /** The most that ever ask at once. Each reply, and each caller that leaves, costs a look at all of them. */
-const MAX_ABREAST = 256;
+const MAX_CONCURRENCY = 256;
 
 /**
  * As many holders as there are permits. Several contenders ask while the store keeps letting them in, and only one when
  * it's full. One is enough for readers: when it's let in, all waiting readers go in with it.
  */
-export class Shared implements Admission {
+export class SharedAdmission implements Admission {
   readonly exclusive = undefined;
-  private abreast = ABREAST;
+  private concurrency = INITIAL_CONCURRENCY;
   private leases = 0;
   private last: Lease | undefined;
 
   /**
    * @param wanted the share that the first caller wanted. All others want the same number of permits.
-   * @param othersWait whether callers of this process wait for a different number of permits.
+   * @param areOthersWaiting whether callers of this process wait for a different number of permits.
    */
   constructor(
     private readonly requests: LinkedList<LockRequest>,
     private readonly wanted: Share,
-    private readonly othersWait: () => boolean,
+    private readonly areOthersWaiting: () => boolean,
   ) {}
 
   get share(): Share {
     return this.requests.first?.settings.share ?? this.wanted;
   }
 
-  get room(): number {
+  get maxContenders(): number {
     const { permits, limit } = this.share;
-    return isReader(this.share) ? 1 : Math.max(1, Math.min(this.abreast, Math.floor(limit / permits) - this.leases));
+    return isReader(this.share)
+      ? 1
+      : Math.max(1, Math.min(this.concurrency, Math.floor(limit / permits) - this.leases));
   }
 
-  get holds(): boolean {
+  get isHeld(): boolean {
     return this.leases > 0;
   }
 
   get newest(): Lease | undefined {
-    return this.holds ? this.last : undefined;
+    return this.isHeld ? this.last : undefined;
   }
 
-  acquired(lease: Lease, _alone: boolean, atOnce: boolean): void {
+  onAcquired(lease: Lease, _isDedicated: boolean, isImmediate: boolean): void {
     this.leases++;
     this.last = lease;
     // It got in at once, so one more may try next time.
-    if (atOnce && this.abreast < MAX_ABREAST) this.abreast++;
+    if (isImmediate && this.concurrency < MAX_CONCURRENCY) this.concurrency++;
   }
 
-  full(): void {
-    this.abreast = 1;
+  onFull(): void {
+    this.concurrency = 1;
   }
 
-  freed(): boolean {
+  onLeaseEnded(): boolean {
     this.leases--;
     return true;
   }
 
-  mayPassOn(): boolean {
-    return !isReader(this.share) && !this.othersWait();
+  allowsHandOver(): boolean {
+    return !isReader(this.share) && !this.areOthersWaiting();
   }
 }
 
@@ -137,10 +139,10 @@ export function admitReaders(
   at: Moment,
 ): void {
   const group = new LeaseGroup(lease);
-  for (let next = requests.first; next && mayShareLease(lease, first, next.settings); next = requests.first) {
+  for (let next = requests.first; next && canShareLease(lease, first, next.settings); next = requests.first) {
     const joined = group.add(at);
-    admission.acquired(joined.lease, false, false);
+    admission.onAcquired(joined.lease, false, false);
     next.place?.remove();
-    next.outcome?.granted(joined.lease, joined.token, at);
+    next.outcome?.onGranted(joined.lease, joined.token, at);
   }
 }

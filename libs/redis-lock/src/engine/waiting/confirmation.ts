@@ -6,14 +6,18 @@ import type { Demand } from './member.js';
 import type { Member } from './member.js';
 
 /** How much of the requested lease must be left if the lock was found by asking again. */
-const ENOUGH = 0.7;
+const MIN_LEASE_FRACTION = 0.7;
 
 /** Whether work may start under a lease as it is. If not, the lease is renewed first. */
-export function canStartWork({ confirmed, leaseMs }: Lease, { shortestAskedMs }: Member, demand: Demand): boolean {
+export function canStartWork(
+  { confirmed, leaseMs }: Lease,
+  { shortestRequestedMs: shortestAskedMs }: Member,
+  demand: Demand,
+): boolean {
   if (demand.replicas) return false;
   if (confirmed && leaseMs >= demand.leaseMs) return true;
-  if (demand.confirmed) return false;
-  return !confirmed || (shortestAskedMs >= demand.leaseMs && leaseMs > ENOUGH * demand.leaseMs);
+  if (demand.needsConfirmation) return false;
+  return !confirmed || (shortestAskedMs >= demand.leaseMs && leaseMs > MIN_LEASE_FRACTION * demand.leaseMs);
 }
 
 /**
@@ -21,7 +25,7 @@ export function canStartWork({ confirmed, leaseMs }: Lease, { shortestAskedMs }:
  * @returns false if it's no longer ours.
  * @throws LockUnavailableError
  */
-export async function confirm(
+export async function confirmLease(
   { store, settings, inTime }: EngineDeps,
   lease: Lease,
   { leaseMs, replicas }: Demand,
@@ -30,12 +34,12 @@ export async function confirm(
   const tooShort = 'its lease expired before the reply arrived; raise "ttl"';
   // The allowance for drift uses up the whole lease, so there's nothing to confirm.
   if (leaseMs <= driftOf(leaseMs)) throw new LockUnavailableError(key, tooShort);
-  const sent = now();
-  const [answer] = store.renew([{ key, member, token, leaseMs, share, replicas }]);
+  const sentAt = now();
+  const [pendingReply] = store.renew([{ key, member, token, leaseMs, share, replicas }]);
   const limitMs = settings.commandTimeoutMs + (replicas?.timeoutMs ?? 0);
-  const reply = answer && (await inTime(key, answer, limitMs));
+  const reply = pendingReply && (await inTime(key, pendingReply, limitMs));
   if (reply?.status !== 'renewed') return false;
-  lease.renewed(sent, reply);
+  lease.onRenewed(sentAt, reply);
   lease.replicas = replicas;
   if (lease.remainingMs > 0) return true;
   throw new LockUnavailableError(key, tooShort);

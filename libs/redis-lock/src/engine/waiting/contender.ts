@@ -15,9 +15,9 @@ import {
 import type { QueuedSuccessor } from '../commands/releases.js';
 import { isRetryable } from '../commands/retries.js';
 import { Lease } from '../holding/hold.js';
-import { notAnswered, UNREACHABLE } from '../commands/command-timeout.js';
+import { commandTimeoutError, UNREACHABLE_FRACTION } from '../commands/command-timeout.js';
 import type { EngineDeps } from '../commands/engine-deps.js';
-import { confirm, canStartWork } from './confirmation.js';
+import { confirmLease, canStartWork } from './confirmation.js';
 import type { GrantReceiver, Inbox } from './inbox.js';
 import { Member, Attempt, type Demand } from './member.js';
 import { time } from '../../shared/time.js';
@@ -38,18 +38,18 @@ export interface ContenderOwner {
   /** The share to ask for; undefined for a plain lock. */
   shareOf(contender: Contender): Share | undefined;
   demandOf(contender: Contender, at: Moment): Demand;
-  acquired(contender: Contender, lease: Lease, at: Moment): void;
+  onAcquired(contender: Contender, lease: Lease, at: Moment): void;
   /** The store has answered that somebody else has the lock, or comes first. */
-  held(contender: Contender, reply: HeldReply): void;
+  onHeld(contender: Contender, reply: HeldReply): void;
   /**
    * The lock isn't available: the store couldn't be asked, the only attempt found it held, or somebody removed the
    * contender from the queue. The contender is over.
    */
-  refused(contender: Contender, reason: HeldReply | LockUnavailableError | LockBusyError): void;
+  onRefused(contender: Contender, reason: HeldReply | LockUnavailableError | LockBusyError): void;
   /** The contender is queued in the store. It has to ask again after `ms` unless it hears something before. */
-  waits(ms: number): void;
+  onQueued(ms: number): void;
   /** The contender had lost its place in the store, or may have. Others in this process may have lost theirs too. */
-  rejoined(contender: Contender): void;
+  onRejoined(contender: Contender): void;
 }
 
 // This file is longer than the others. Any answer can arrive in any state, and that's easier to follow in one place.
@@ -61,7 +61,7 @@ export interface ContenderOwner {
  */
 export class Contender implements GrantReceiver {
   /** The store's last answer, or why it couldn't be asked. */
-  seen: HeldReply | LockUnavailableError | undefined;
+  lastOutcome: HeldReply | LockUnavailableError | undefined;
   /** Its place among the contenders of fair callers. */
   place: Link<Contender> | undefined;
   private state: 'waiting' | 'confirming' | 'holding' | 'over' = 'waiting';
@@ -70,9 +70,9 @@ export class Contender implements GrantReceiver {
   private arrival: number | undefined;
   private unseen = false;
   /** The newest attempt that was answered with *held*. */
-  private lastHeld: Attempt | undefined;
+  private lastHeldAttempt: Attempt | undefined;
   /** The highest token in any answer. */
-  private highest = 0;
+  private highestToken = 0;
   /** The attempt that is waiting for its answer. */
   private attempt: Attempt | undefined;
   private failures = 0;
@@ -84,19 +84,19 @@ export class Contender implements GrantReceiver {
   /** The members that it gave up after a failure. The store may not have heard yet that they have left. */
   private abandoned: string[] | undefined;
 
-  /** @param queues false for a single attempt. */
+  /** @param shouldQueue false for a single attempt. */
   constructor(
     protected readonly deps: ContenderDeps,
     private readonly owner: ContenderOwner,
     private readonly key: string,
-    protected readonly queues: boolean,
+    protected readonly shouldQueue: boolean,
   ) {
     this.member = this.expected(new Member(deps.newMember()));
   }
 
   /** The store's last answer, unless it couldn't be asked. */
   get heldReply(): HeldReply | undefined {
-    return this.seen instanceof LockUnavailableError ? undefined : this.seen;
+    return this.lastOutcome instanceof LockUnavailableError ? undefined : this.lastOutcome;
   }
 
   get isWaiting(): boolean {
@@ -104,8 +104,8 @@ export class Contender implements GrantReceiver {
   }
 
   /** The longest lease that was requested, in ms. */
-  get longestAskedMs(): number {
-    return this.member.longestAskedMs;
+  get longestRequestedMs(): number {
+    return this.member.longestRequestedMs;
   }
 
   private get share(): Share | undefined {
@@ -115,21 +115,21 @@ export class Contender implements GrantReceiver {
   /** Set if the store is unreachable, with the cause: it couldn't be asked, or hasn't answered for a long time. */
   get unreachable(): { readonly cause: unknown } | undefined {
     const unansweredMs = this.attempt ? elapsedSince(this.attempt.sentAt) : 0;
-    const isOverdue = unansweredMs > UNREACHABLE * this.deps.settings.commandTimeoutMs;
-    return isOverdue || this.seen instanceof LockUnavailableError ? { cause: this.seen } : undefined;
+    const isOverdue = unansweredMs > UNREACHABLE_FRACTION * this.deps.settings.commandTimeoutMs;
+    return isOverdue || this.lastOutcome instanceof LockUnavailableError ? { cause: this.lastOutcome } : undefined;
   }
 
   /** Asks the store, unless an answer is already on its way. `at` is the time now. */
-  ask(at = now()): void {
+  sendAttempt(at = now()): void {
     if (this.state !== 'waiting' || this.attempt) return;
     const { store, settings, deadlines, inbox } = this.deps;
-    const queues = this.queues && (inbox.usable || inbox.wakes);
+    const queues = this.shouldQueue && (inbox.isUsable || inbox.wakes);
     // A member that can't be told about a grant must not stay in the queue.
-    if (this.member.queued && !queues) this.changeMember(true);
+    if (this.member.isQueued && !queues) this.changeMember(true);
     const attempt = this.begin(at);
     const timeoutMs = settings.commandTimeoutMs;
     const demand = this.owner.demandOf(this, at);
-    this.member.asksFor(demand.leaseMs);
+    this.member.recordRequest(demand.leaseMs);
     const asked = store.acquire({
       key: this.key,
       member: attempt.member.name,
@@ -140,7 +140,7 @@ export class Contender implements GrantReceiver {
       stillWanted: () => this.markSentIfWanted(attempt),
     });
     attempt.isNew = false;
-    const limit = deadlines.in(timeoutMs, () => this.late(attempt), at.monotonic);
+    const limit = deadlines.schedule(timeoutMs, () => this.late(attempt), at.monotonic);
     asked.then(
       (reply) => {
         limit.cancel();
@@ -156,7 +156,7 @@ export class Contender implements GrantReceiver {
   /** If the command couldn't even be sent, the store says so by then, and why. */
   private late(attempt: Attempt): void {
     const { commandTimeoutMs } = this.deps.settings;
-    setTimeoutAfterIo(() => this.overdue(attempt, notAnswered(this.key, commandTimeoutMs)), 1);
+    setTimeoutAfterIo(() => this.overdue(attempt, commandTimeoutError(this.key, commandTimeoutMs)), 1);
   }
 
   /**
@@ -169,33 +169,33 @@ export class Contender implements GrantReceiver {
     const attempt = this.begin(at);
     this.markSentIfWanted(attempt);
     const { member, arrival, unseen } = this;
-    member.asksFor(this.owner.demandOf(this, at).leaseMs);
+    member.recordRequest(this.owner.demandOf(this, at).leaseMs);
     return {
       successor: { member: member.name, leaseMs: member.leaseMs, arrival, unseen },
-      heard: (reply) => this.heard(attempt, reply),
-      overdue: (error) => this.overdue(attempt, error),
-      unheard: (error) => this.unheard(attempt, error),
+      onReply: (reply) => this.heard(attempt, reply),
+      onTimeout: (error) => this.overdue(attempt, error),
+      onFailure: (error) => this.unheard(attempt, error),
     };
   }
 
   /** Handles an answer, however late. Undefined means that the release queued nobody. */
   private heard(attempt: Attempt, reply: AcquireReply | undefined): void {
-    attempt.ended();
+    attempt.markEnded();
     if (this.attempt === attempt) this.attempt = undefined;
     if (this.state !== 'waiting' || attempt.member !== this.member) {
       if (reply) this.heardLate(attempt, reply);
       return;
     }
     time.clearTimeout(this.retry);
-    if (!reply) this.ask();
+    if (!reply) this.sendAttempt();
     else if (reply.status === 'held') this.wasHeld(attempt, reply);
     else this.wasAcquired(attempt, reply);
   }
 
   /** An attempt has failed. The store may have run it anyway. */
   private unheard(attempt: Attempt, error: unknown): void {
-    if (!(error instanceof LockUnavailableError) || error.mayHaveRun) attempt.member.uncertain = true;
-    attempt.ended();
+    if (!(error instanceof LockUnavailableError) || error.mayHaveRun) attempt.member.isUncertain = true;
+    attempt.markEnded();
     this.overdue(attempt, error);
   }
 
@@ -208,32 +208,32 @@ export class Contender implements GrantReceiver {
     if (this.state === 'waiting') this.failed(error);
   }
 
-  granted(token: number): void {
-    const { lastHeld, member } = this;
+  onGrant(token: number): void {
+    const { lastHeldAttempt, member } = this;
     if (this.lease && token > this.lease.token) this.loseTo(member);
-    if (this.state !== 'waiting' || token <= this.highest) return;
+    if (this.state !== 'waiting' || token <= this.highestToken) return;
     const at = now();
-    const lease = Lease.ofGrant(this.key, member.name, token, lastHeld?.sentAt ?? at, at, this.share);
+    const lease = Lease.ofGrant(this.key, member.name, token, lastHeldAttempt?.sentAt ?? at, at, this.share);
     const isFresh = lease.remainingAt(at) > GRANT_CONFIRM_MS / 3;
-    this.take(lease, isFresh && lastHeld?.generation === this.deps.inbox.generation, at);
+    this.take(lease, isFresh && lastHeldAttempt?.generation === this.deps.inbox.generation, at);
   }
 
-  freed(): void {
+  onWakeUp(): void {
     this.failures = 0;
     this.woken = true;
     if (this.state === 'waiting' && !this.attempt) this.retryAfter(this.pauseMs());
   }
 
   /** The lock was ours for a moment, before anybody here knew it. The callers go on waiting. */
-  ungranted(): void {
+  onGrantRevoked(): void {
     if (this.state === 'waiting') this.again();
     // The answer that confirms the grant may be older than the loss.
     else if (this.state === 'confirming') this.wasUngranted = true;
   }
 
-  removed(by: string): void {
+  onRemoved(by: string): void {
     if (this.state === 'holding' || this.state === 'over') return;
-    const holder = this.seen instanceof LockUnavailableError ? undefined : this.seen;
+    const holder = this.lastOutcome instanceof LockUnavailableError ? undefined : this.lastOutcome;
     const reason = `${by} removed this caller from the queue with "forceRelease"`;
     this.refuse(new LockBusyError(this.key, reason, holder, 'Find out why before you try again.'));
   }
@@ -241,7 +241,7 @@ export class Contender implements GrantReceiver {
   /** Nobody wants the lock any more. */
   cancel(): void {
     if (this.state === 'over') return;
-    const { queued, unanswered, uncertain } = this.member;
+    const { isQueued: queued, attemptsInFlight: unanswered, isUncertain: uncertain } = this.member;
     const mayHaveIt = this.state === 'confirming' || queued || unanswered > 0 || uncertain;
     this.end();
     if (mayHaveIt) this.releaseMember(this.member);
@@ -251,7 +251,7 @@ export class Contender implements GrantReceiver {
   end(): void {
     this.state = 'over';
     time.clearTimeout(this.retry);
-    if (this.queues) this.deps.inbox.forget(this.member.name);
+    if (this.shouldQueue) this.deps.inbox.unregister(this.member.name);
   }
 
   private begin(at: Moment): Attempt {
@@ -268,40 +268,42 @@ export class Contender implements GrantReceiver {
 
   private wasHeld(attempt: Attempt, reply: HeldReply): void {
     const { inbox } = this.deps;
-    if (!(this.lastHeld && attempt.sentAt.monotonic < this.lastHeld.sentAt.monotonic)) this.lastHeld = attempt;
-    this.highest = Math.max(this.highest, reply.token, reply.lastToken ?? 0);
+    if (!(this.lastHeldAttempt && attempt.sentAt.monotonic < this.lastHeldAttempt.sentAt.monotonic))
+      this.lastHeldAttempt = attempt;
+    this.highestToken = Math.max(this.highestToken, reply.token, reply.lastToken ?? 0);
     // A single attempt must not take its own leftover for somebody else. An answer about permits names only one holder.
-    if (this.abandoned && (this.share || this.abandoned.includes(reply.holder ?? ''))) return this.failed(this.seen);
-    this.seen = reply;
-    if (!this.queues) return this.refuse(reply);
-    this.owner.held(this, reply);
-    const soon = reply.remainingMs < 0 ? Infinity : reply.remainingMs + 1 + time.random() * 10;
+    if (this.abandoned && (this.share || this.abandoned.includes(reply.holder ?? '')))
+      return this.failed(this.lastOutcome);
+    this.lastOutcome = reply;
+    if (!this.shouldQueue) return this.refuse(reply);
+    this.owner.onHeld(this, reply);
+    const leaseEndsInMs = reply.remainingMs < 0 ? Infinity : reply.remainingMs + 1 + time.random() * 10;
     const { place } = reply;
-    this.member.queued = place !== undefined || inbox.wakes;
+    this.member.isQueued = place !== undefined || inbox.wakes;
     if (inbox.wakes) inbox.open();
-    if (!place || !inbox.usable) {
-      this.retryAfter(Math.min(soon, this.pauseMs()));
+    if (!place || !inbox.isUsable) {
+      this.retryAfter(Math.min(leaseEndsInMs, this.pauseMs()));
       return;
     }
     this.failures = 0;
     this.arrival = place.arrival;
-    if (place.listening) inbox.seen();
+    if (place.listening) inbox.onSeenByStore();
     if (place.listening === undefined) inbox.open();
-    if (place.listening === false && !this.unseen && inbox.notSeen(attempt.sentAt.monotonic)) {
+    if (place.listening === false && !this.unseen && inbox.onNotSeenByStore(attempt.sentAt.monotonic)) {
       this.unseen = true;
-      return this.ask();
+      return this.sendAttempt();
     }
-    if (place.rejoined) this.owner.rejoined(this);
-    this.owner.waits(Math.min(soon, POLL_CAP_MS));
+    if (place.rejoined) this.owner.onRejoined(this);
+    this.owner.onQueued(Math.min(leaseEndsInMs, POLL_CAP_MS));
   }
 
   private wasAcquired(attempt: Attempt, reply: AcquiredReply): void {
     const { granted = false } = reply;
-    if (granted) this.deps.inbox.foundByAsking();
+    if (granted) this.deps.inbox.onGrantFoundByPolling();
     // A queued member hears about its grant. If it gets the lock by asking instead, Redis may have lost the queue.
-    else if (attempt.member.queued && this.deps.inbox.usable) this.owner.rejoined(this);
+    else if (attempt.member.isQueued && this.deps.inbox.isUsable) this.owner.onRejoined(this);
     const at = now();
-    const lease = attempt.leaseBy(this.key, reply, at, this.share);
+    const lease = attempt.toLease(this.key, reply, at, this.share);
     this.take(lease, lease.remainingAt(at) > (granted ? GRANT_CONFIRM_MS / 3 : 0), at);
   }
 
@@ -316,12 +318,12 @@ export class Contender implements GrantReceiver {
   private async confirm(lease: Lease, demand: Demand): Promise<void> {
     this.state = 'confirming';
     this.lease = lease;
-    this.member.asksFor(demand.leaseMs);
+    this.member.recordRequest(demand.leaseMs);
     try {
-      const isOurs = await confirm(this.deps, lease, demand);
+      const isOurs = await confirmLease(this.deps, lease, demand);
       if (this.state !== 'confirming') return;
       if (isOurs && !this.wasUngranted) return this.hold(lease, now());
-      this.highest = Math.max(this.highest, lease.token);
+      this.highestToken = Math.max(this.highestToken, lease.token);
       this.again();
     } catch (error) {
       if (this.state === 'confirming') this.again(error);
@@ -331,32 +333,32 @@ export class Contender implements GrantReceiver {
   private hold(lease: Lease, at: Moment): void {
     this.state = 'holding';
     this.lease = lease;
-    lease.whenEnded = () => this.end();
+    lease.onEnded = () => this.end();
     time.clearTimeout(this.retry);
-    this.owner.acquired(this, lease, at);
+    this.owner.onAcquired(this, lease, at);
   }
 
   /** Starts over, at once or after a pause if something has failed. */
   private again(failure?: unknown): void {
-    const { uncertain, unanswered } = this.member;
-    if (failure && !this.queues) (this.abandoned ??= []).push(this.member.name);
+    const { isUncertain: uncertain, attemptsInFlight: unanswered } = this.member;
+    if (failure && !this.shouldQueue) (this.abandoned ??= []).push(this.member.name);
     this.changeMember(failure !== undefined || uncertain || unanswered > 0);
     this.lease = undefined;
     this.attempt = undefined;
     this.wasUngranted = false;
     this.state = 'waiting';
     if (failure) this.failed(failure);
-    else this.ask();
+    else this.sendAttempt();
   }
 
   private changeMember(leaves: boolean): void {
     if (leaves) this.releaseMember(this.member);
-    this.deps.inbox.forget(this.member.name);
+    this.deps.inbox.unregister(this.member.name);
     this.member = this.expected(new Member(this.deps.newMember()));
   }
 
   private expected(member: Member): Member {
-    if (this.queues) this.deps.inbox.expect(member.name, this);
+    if (this.shouldQueue) this.deps.inbox.register(member.name, this);
     return member;
   }
 
@@ -366,14 +368,14 @@ export class Contender implements GrantReceiver {
         ? error
         : new LockUnavailableError(this.key, 'the store failed', { cause: error, retryable: false });
     // A store that was only slow is still available, and its last answer still counts.
-    if (!reason.late || !this.seen) this.seen = reason;
-    const pauseMs = this.pauseAfter(reason);
+    if (!reason.late || !this.lastOutcome) this.lastOutcome = reason;
+    const pauseMs = this.retryDelayAfter(reason);
     if (pauseMs === undefined) this.refuse(reason);
     else this.retryAfter(pauseMs);
   }
 
   /** How long it waits after a failure, in ms. Undefined if it gives up. */
-  protected pauseAfter(reason: LockUnavailableError): number | undefined {
+  protected retryDelayAfter(reason: LockUnavailableError): number | undefined {
     return isRetryable(reason) ? this.pauseMs() : undefined;
   }
 
@@ -386,13 +388,13 @@ export class Contender implements GrantReceiver {
 
   private refuse(reason: HeldReply | LockUnavailableError | LockBusyError): void {
     this.cancel();
-    this.owner.refused(this, reason);
+    this.owner.onRefused(this, reason);
   }
 
   private retryAfter(ms: number): void {
     time.clearTimeout(this.retry);
     runOutsideContext(() => {
-      this.retry = time.setTimeout(() => this.ask(), ms);
+      this.retry = time.setTimeout(() => this.sendAttempt(), ms);
     });
   }
 
@@ -400,7 +402,7 @@ export class Contender implements GrantReceiver {
   private heardLate({ member, sentAt }: Attempt, reply: AcquireReply): void {
     const lease = this.lease?.member === member.name ? this.lease : undefined;
     const isOurs = reply.status === 'acquired' && reply.token === lease?.token;
-    if (isOurs && this.state === 'holding' && !reply.granted) lease?.renewed(sentAt, reply);
+    if (isOurs && this.state === 'holding' && !reply.granted) lease?.onRenewed(sentAt, reply);
     // The store ran it before we got our lease.
     if (isOurs || (lease && reply.token < lease.token)) return;
     if (lease && this.state === 'holding') this.loseTo(member);
@@ -415,7 +417,13 @@ export class Contender implements GrantReceiver {
 
   private releaseMember(member: Member): void {
     // A place in the queue doesn't expire while others are waiting.
-    const leaseMs = this.queues ? Infinity : member.leaseMs;
-    this.deps.releases.inBackground({ key: this.key, member: member.name, share: this.share, minHoldMs: 0, leaseMs });
+    const leaseMs = this.shouldQueue ? Infinity : member.leaseMs;
+    this.deps.releases.releaseInBackground({
+      key: this.key,
+      member: member.name,
+      share: this.share,
+      minHoldMs: 0,
+      leaseMs,
+    });
   }
 }

@@ -8,47 +8,47 @@ export interface GrantReceiver {
   /** Whether it still waits. Only then does it have to ask for what it may have missed. */
   readonly isWaiting: boolean;
   /** The member has just become the owner of the key. */
-  granted(token: number): void;
+  onGrant(token: number): void;
   /** Ask now: earlier messages may not have arrived. */
-  ask(): void;
+  sendAttempt(): void;
   /** Ask soon: the key may be free. */
-  freed?(): void;
+  onWakeUp?(): void;
   /** The lock that the member had just become the owner of was taken away again. */
-  ungranted?(): void;
+  onGrantRevoked?(): void;
   /** Somebody has removed the member from the queue. */
-  removed?(by: string): void;
+  onRemoved?(by: string): void;
 }
 
 /** The pause between two receivers that ask because the inbox was reopened or places were lost, in ms. */
-const SPREAD_MS = 1;
+const STAGGER_MS = 1;
 
 /** After finding this many grants in a row by asking, without being told, a client doubts its inbox. */
-const SILENT_GRANTS = 2;
+const MAX_MISSED_GRANTS = 2;
 
 /** The only inbox of a client. It delivers each grant to the receiver that waits for it. */
 export class Inbox implements GrantListener {
   private readonly inbox: GrantInbox;
   private readonly receivers = new LeanMap<GrantReceiver>();
-  private readonly spreading = new Set<NodeJS.Timeout>();
+  private readonly staggerTimers = new Set<NodeJS.Timeout>();
   private openedAt: number | undefined;
   private reopenedAt: number | undefined;
-  private silentGrants = 0;
+  private missedGrants = 0;
 
   /**
-   * @param unexpected releases a grant that nobody is waiting for any more.
-   * @param takenAway ends what a member holds. Returns false if it holds nothing.
+   * @param onUnexpectedGrant releases a grant that nobody is waiting for any more.
+   * @param onForcedRelease ends what a member holds. Returns false if it holds nothing.
    */
   constructor(
     store: LockStore,
     instance: string,
-    private readonly unexpected: (grant: Grant) => void,
-    private readonly takenAway: (notice: ForcedNotice) => boolean,
+    private readonly onUnexpectedGrant: (grant: Grant) => void,
+    private readonly onForcedRelease: (notice: ForcedNotice) => boolean,
   ) {
     this.inbox = store.grants(instance, this);
   }
 
   /** Whether grants can be delivered. If not, nobody may queue in the store. */
-  get usable(): boolean {
+  get isUsable(): boolean {
     return this.inbox.usable;
   }
 
@@ -62,39 +62,39 @@ export class Inbox implements GrantListener {
     return this.inbox.generation;
   }
 
-  expect(member: string, receiver: GrantReceiver): void {
+  register(member: string, receiver: GrantReceiver): void {
     this.receivers.set(member, receiver);
   }
 
-  forget(member: string): void {
+  unregister(member: string): void {
     this.receivers.delete(member);
   }
 
   granted(grant: Grant): void {
-    this.silentGrants = 0;
+    this.missedGrants = 0;
     const receiver = this.receivers.get(grant.member);
-    if (receiver) receiver.granted(grant.token);
-    else this.unexpected(grant);
+    if (receiver) receiver.onGrant(grant.token);
+    else this.onUnexpectedGrant(grant);
   }
 
   freed({ member }: Pick<Grant, 'member'>): void {
-    this.receivers.get(member)?.freed?.();
+    this.receivers.get(member)?.onWakeUp?.();
   }
 
   forced(notice: ForcedNotice): void {
-    if (this.takenAway(notice)) return;
+    if (this.onForcedRelease(notice)) return;
     const receiver = this.receivers.get(notice.member);
-    if (notice.wasQueued) receiver?.removed?.(notice.by);
-    else receiver?.ungranted?.();
+    if (notice.wasQueued) receiver?.onRemoved?.(notice.by);
+    else receiver?.onGrantRevoked?.();
   }
 
   opened(): void {
     this.openedAt = time.now();
-    this.askAll();
+    this.pollAll();
   }
 
   refused(): void {
-    this.askAll();
+    this.pollAll();
   }
 
   /** Opens the inbox, unless that has already happened. */
@@ -103,7 +103,7 @@ export class Inbox implements GrantListener {
   }
 
   /** An answer shows that the store sees this inbox. */
-  seen(): void {
+  onSeenByStore(): void {
     this.reopenedAt = undefined;
   }
 
@@ -112,48 +112,48 @@ export class Inbox implements GrantListener {
    * Opens it, if necessary again.
    * @returns whether that has already been tried, so that the store really can't see it.
    */
-  notSeen(sent: number): boolean {
+  onNotSeenByStore(sentAt: number): boolean {
     this.open();
-    if (this.openedAt === undefined || sent < this.openedAt) return false;
-    if (this.reopenedAt !== undefined) return sent > this.reopenedAt && this.openedAt > this.reopenedAt;
+    if (this.openedAt === undefined || sentAt < this.openedAt) return false;
+    if (this.reopenedAt !== undefined) return sentAt > this.reopenedAt && this.openedAt > this.reopenedAt;
     this.reopenedAt = time.now();
     this.inbox.open();
     return false;
   }
 
   /** A grant was found by asking. The connection may be dead without anybody having noticed. */
-  foundByAsking(): void {
-    if (++this.silentGrants < SILENT_GRANTS) return;
-    this.silentGrants = 0;
+  onGrantFoundByPolling(): void {
+    if (++this.missedGrants < MAX_MISSED_GRANTS) return;
+    this.missedGrants = 0;
     this.inbox.open();
   }
 
-  private askAll(): void {
-    this.spread([...this.receivers.values()].filter(({ isWaiting }) => isWaiting));
+  private pollAll(): void {
+    this.pollStaggered([...this.receivers.values()].filter(({ isWaiting }) => isWaiting));
   }
 
   /** Makes the receivers ask one after another, so that they don't all do it at once. Then it calls back. */
-  spread(receivers: Iterable<GrantReceiver>, done?: () => void): void {
+  pollStaggered(receivers: Iterable<GrantReceiver>, done?: () => void): void {
     const all = [...receivers];
     let next = 0;
     const wake = (): void => {
-      all[next++]?.ask();
+      all[next++]?.sendAttempt();
       if (next < all.length) sleep();
       else done?.();
     };
     const sleep = (): void => {
       const timer = time.setTimeout(() => {
-        this.spreading.delete(timer);
+        this.staggerTimers.delete(timer);
         wake();
-      }, SPREAD_MS);
-      this.spreading.add(timer);
+      }, STAGGER_MS);
+      this.staggerTimers.add(timer);
     };
     runOutsideContext(sleep);
   }
 
   async close(): Promise<void> {
-    for (const timer of this.spreading) time.clearTimeout(timer);
-    this.spreading.clear();
+    for (const timer of this.staggerTimers) time.clearTimeout(timer);
+    this.staggerTimers.clear();
     await this.inbox.close();
   }
 }

@@ -1,7 +1,7 @@
 import { LeanMap } from '../../shared/lean-map.js';
 import { LinkedList } from '../../shared/linked-list.js';
 import type { Share } from '../../store/lock-store.js';
-import { Exclusive, Shared } from './admission.js';
+import { ExclusiveAdmission, SharedAdmission } from './admission.js';
 import type { ContenderDeps } from './contender.js';
 import { KeyQueue } from './key-queue.js';
 import type { LockRequest } from './request.js';
@@ -12,26 +12,26 @@ export class KeyQueues {
   /** Callers that want different numbers of permits of one lock have separate queues. */
   private readonly shared = new LeanMap<Map<number, KeyQueue>>();
 
-  /** @param meet false gives each caller its own queue, so that nobody waits for anybody. */
+  /** @param isEnabled false gives each caller its own queue, so that nobody waits for anybody. */
   constructor(
     private readonly deps: ContenderDeps,
-    private readonly meet: boolean,
+    private readonly isEnabled: boolean,
   ) {}
 
   of(key: string, share: Share | undefined): KeyQueue {
-    return share ? this.ofPermits(key, share) : this.ofWhole(key);
+    return share ? this.sharedQueue(key, share) : this.exclusiveQueue(key);
   }
 
   /** Makes all callers that wait for permits of a lock ask again. */
-  askAgain(key: string): void {
-    for (const queue of this.shared.get(key)?.values() ?? []) queue.askAround();
+  pollWaiters(key: string): void {
+    for (const queue of this.shared.get(key)?.values() ?? []) queue.pollAll();
   }
 
-  private ofWhole(key: string): KeyQueue {
+  private exclusiveQueue(key: string): KeyQueue {
     const known = this.exclusive.get(key);
     if (known) return known;
-    const queue = new KeyQueue(key, this.deps, new LinkedList(), new Exclusive(), this.forget);
-    if (this.meet) this.exclusive.set(key, queue);
+    const queue = new KeyQueue(key, this.deps, new LinkedList(), new ExclusiveAdmission(), this.forget);
+    if (this.isEnabled) this.exclusive.set(key, queue);
     return queue;
   }
 
@@ -39,22 +39,28 @@ export class KeyQueues {
     if (this.exclusive.get(queue.key) === queue) this.exclusive.delete(queue.key);
   };
 
-  private ofPermits(key: string, share: Share): KeyQueue {
+  private sharedQueue(key: string, share: Share): KeyQueue {
     const { permits } = share;
     const queues = this.shared.get(key) ?? new Map<number, KeyQueue>();
     const known = queues.get(permits);
     if (known) return known;
     const requests = new LinkedList<LockRequest>();
-    const othersWait = (): boolean => {
-      for (const other of queues.values()) if (other !== queue && other.waiting > 0) return true;
+    const areOthersWaiting = (): boolean => {
+      for (const other of queues.values()) if (other !== queue && other.waiterCount > 0) return true;
       return false;
     };
-    const queue: KeyQueue = new KeyQueue(key, this.deps, requests, new Shared(requests, share, othersWait), () => {
-      if (queues.get(permits) === queue) queues.delete(permits);
-      if (queues.size === 0 && this.shared.get(key) === queues) this.shared.delete(key);
-    });
+    const queue: KeyQueue = new KeyQueue(
+      key,
+      this.deps,
+      requests,
+      new SharedAdmission(requests, share, areOthersWaiting),
+      () => {
+        if (queues.get(permits) === queue) queues.delete(permits);
+        if (queues.size === 0 && this.shared.get(key) === queues) this.shared.delete(key);
+      },
+    );
     queues.set(permits, queue);
-    if (this.meet) this.shared.set(key, queues);
+    if (this.isEnabled) this.shared.set(key, queues);
     return queue;
   }
 }

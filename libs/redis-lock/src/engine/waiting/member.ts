@@ -10,17 +10,17 @@ export interface Demand {
   /** How late the store may still run a command that is sent now, in ms. */
   readonly withinMs: number;
   /** Whether the lease must have its full length before the work starts, so that a grant isn't enough. */
-  readonly confirmed: boolean;
+  readonly needsConfirmation: boolean;
   /** The replicas that must have the lock before the work starts. */
   readonly replicas: ReplicaDemand | undefined;
 }
 
 /** Stands in while nobody wants the lock any more, but the contender doesn't know it yet. */
-export const NO_DEMAND: Demand = { leaseMs: 1, withinMs: Infinity, confirmed: false, replicas: undefined };
+export const NO_DEMAND: Demand = { leaseMs: 1, withinMs: Infinity, needsConfirmation: false, replicas: undefined };
 
 export function demandOf(settings: LockSettings, withinMs: number): Demand {
   const { minHoldMs, replicas } = settings;
-  return { leaseMs: leaseOf(settings), withinMs, confirmed: minHoldMs > 0, replicas };
+  return { leaseMs: leaseOf(settings), withinMs, needsConfirmation: minHoldMs > 0, replicas };
 }
 
 /**
@@ -31,27 +31,27 @@ export class Member {
   /** The lease that was last requested, in ms. */
   leaseMs = 1;
   /** The longest and the shortest lease that were requested, in ms. An answer may be about either. */
-  longestAskedMs = 1;
-  shortestAskedMs = Infinity;
+  longestRequestedMs = 1;
+  shortestRequestedMs = Infinity;
   /** Whether it was in the store's queue at the last answer. */
-  queued = false;
+  isQueued = false;
   /** How many attempts are under way. */
-  unanswered = 0;
+  attemptsInFlight = 0;
   /** Whether an attempt failed that the store may have run anyway. */
-  uncertain = false;
+  isUncertain = false;
 
   constructor(readonly name: string) {}
 
-  asksFor(leaseMs: number): void {
+  recordRequest(leaseMs: number): void {
     this.leaseMs = leaseMs;
-    this.longestAskedMs = Math.max(this.longestAskedMs, leaseMs);
-    this.shortestAskedMs = Math.min(this.shortestAskedMs, leaseMs);
+    this.longestRequestedMs = Math.max(this.longestRequestedMs, leaseMs);
+    this.shortestRequestedMs = Math.min(this.shortestRequestedMs, leaseMs);
   }
 }
 
 /** One acquire command of a contender, and what became of it. */
 export class Attempt {
-  sent = false;
+  isSent = false;
   /** Whether the clock hasn't moved on since it was created. */
   isNew = true;
 
@@ -64,19 +64,19 @@ export class Attempt {
   ) {}
 
   markSent(generation: number): void {
-    if (!this.sent) this.member.unanswered++;
-    this.sent = true;
+    if (!this.isSent) this.member.attemptsInFlight++;
+    this.isSent = true;
     if (!this.isNew) this.sentAt = now();
     this.generation = generation;
   }
 
   /** The lease that the store has granted in answer. It counts from before the command was sent. */
-  leaseBy(key: string, reply: AcquiredReply, at: Moment, share?: Share): Lease {
+  toLease(key: string, reply: AcquiredReply, at: Moment, share?: Share): Lease {
     return Lease.ofReply(key, this.member.name, this.sentAt, reply, at, share);
   }
 
   /** The answer has arrived, or never will. */
-  ended(): void {
-    if (this.sent) this.member.unanswered--;
+  markEnded(): void {
+    if (this.isSent) this.member.attemptsInFlight--;
   }
 }

@@ -1,12 +1,12 @@
 import type { LockUnavailableError } from '../../shared/lock.errors.js';
-import { Retries } from '../commands/retries.js';
+import { RetryPolicy } from '../commands/retries.js';
 import { isQueuing, type LockSettings } from '../model/settings.js';
 import { Contender, type ContenderOwner, type ContenderDeps } from './contender.js';
 import type { LockRequest } from './request.js';
 
 /** Stands for a single request, which is fair or asks only once. */
-export class OwnContender extends Contender {
-  private retries: Retries | undefined;
+export class DedicatedContender extends Contender {
+  private retryPolicy: RetryPolicy | undefined;
 
   constructor(
     deps: ContenderDeps,
@@ -17,27 +17,27 @@ export class OwnContender extends Contender {
   }
 
   /** A single attempt is repeated under the same member, so it finds a lock whose answer was lost to be its own. */
-  protected override pauseAfter(reason: LockUnavailableError): number | undefined {
-    if (this.queues) return super.pauseAfter(reason);
+  protected override retryDelayAfter(reason: LockUnavailableError): number | undefined {
+    if (this.shouldQueue) return super.retryDelayAfter(reason);
     const { settings } = this.request;
-    const started = settings.firstAsked ?? this.request.started;
-    this.retries ??= new Retries(this.deps.settings.commandTimeoutMs, started, settings.retryMs);
-    return this.retries.pauseAfter(reason);
+    const started = settings.firstRequestedAt ?? this.request.started;
+    this.retryPolicy ??= new RetryPolicy(this.deps.settings.commandTimeoutMs, started, settings.retryMs);
+    return this.retryPolicy.nextDelayMs(reason);
   }
 }
 
 /** The only request that a contender stands for. Undefined if it stands for whichever comes first. */
-export function onlyFor(contender: Contender | undefined): LockRequest | undefined {
-  return contender instanceof OwnContender ? contender.request : undefined;
+export function dedicatedRequestOf(contender: Contender | undefined): LockRequest | undefined {
+  return contender instanceof DedicatedContender ? contender.request : undefined;
 }
 
 /** The requests that a contender stands for. Without one of its own, it stands for `others`. */
-export function standsFor(contender: Contender, others: () => readonly LockRequest[]): readonly LockRequest[] {
-  const only = onlyFor(contender);
-  return only ? [only] : others();
+export function requestsOf(contender: Contender, others: () => readonly LockRequest[]): readonly LockRequest[] {
+  const request = dedicatedRequestOf(contender);
+  return request ? [request] : others();
 }
 
 /** Whether a request has a contender of its own: it is fair, or asks for permits only once. */
-export function needsOwnContender(settings: LockSettings): boolean {
+export function needsDedicatedContender(settings: LockSettings): boolean {
   return isQueuing(settings) ? settings.fair : settings.share !== undefined;
 }

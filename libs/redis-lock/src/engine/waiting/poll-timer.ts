@@ -1,5 +1,5 @@
 import { POLL_CAP_MS } from '../../store/lock-store.js';
-import { UNREACHABLE } from '../commands/command-timeout.js';
+import { UNREACHABLE_FRACTION } from '../commands/command-timeout.js';
 import type { LockRequest } from './request.js';
 import { runOutsideContext } from '../../shared/async-context.js';
 import { now, type Moment } from '../../shared/clock.js';
@@ -9,18 +9,18 @@ import { time } from '../../shared/time.js';
  * How long before a deadline the last question is sent, as a part of the command timeout. It must be early enough to
  * notice if the answer doesn't come.
  */
-const LATEST = 1.5 * UNREACHABLE;
+const LATEST = 1.5 * UNREACHABLE_FRACTION;
 
 /** No last question is due this soon after a reply, as a part of the command timeout; see `lastQuestionFor`. */
-const EARLIEST = 0.05 * UNREACHABLE;
+const EARLIEST = 0.05 * UNREACHABLE_FRACTION;
 
 /** The callers whose questions a timer repeats. */
 export interface PollTimerOwner {
   /** The requests that are waiting now. */
   waitingRequests(): Iterable<LockRequest>;
   /** Whether grants can be delivered. If not, waiting callers come back by themselves. */
-  readonly canBeTold: boolean;
-  ask(): void;
+  readonly canReceiveGrants: boolean;
+  poll(): void;
 }
 
 /**
@@ -29,9 +29,9 @@ export interface PollTimerOwner {
  */
 export class PollTimer {
   private timer: NodeJS.Timeout | undefined;
-  private planning: NodeJS.Timeout | undefined;
-  private at = Infinity;
-  private askedAt = -Infinity;
+  private scheduleTimer: NodeJS.Timeout | undefined;
+  private wakeAt = Infinity;
+  private polledAt = -Infinity;
 
   constructor(
     private readonly owner: PollTimerOwner,
@@ -39,33 +39,33 @@ export class PollTimer {
   ) {}
 
   /** The store has told them to wait. After `ms`, that answer is out of date. */
-  waits(ms: number): void {
-    this.askedAt = time.now();
+  onQueued(ms: number): void {
+    this.polledAt = time.now();
     // Planning looks at every caller. A busy key comes back sooner, and would pay for that at each turn.
-    if (this.at === Infinity) {
+    if (this.wakeAt === Infinity) {
       runOutsideContext(() => {
-        time.clearTimeout(this.planning);
-        this.planning = time.setTimeout(() => this.schedule(), EARLIEST * this.commandTimeoutMs);
+        time.clearTimeout(this.scheduleTimer);
+        this.scheduleTimer = time.setTimeout(() => this.schedule(), EARLIEST * this.commandTimeoutMs);
       });
     }
-    this.by(this.askedAt + ms);
+    this.wakeBy(this.polledAt + ms);
   }
 
   /** One more caller is waiting. */
-  added(request: LockRequest): void {
-    if (this.at < Infinity) this.by(this.lastQuestionFor(request, now()));
+  onRequestAdded(request: LockRequest): void {
+    if (this.wakeAt < Infinity) this.wakeBy(this.lastPollFor(request, now()));
   }
 
   stop(): void {
-    time.clearTimeout(this.planning);
+    time.clearTimeout(this.scheduleTimer);
     time.clearTimeout(this.timer);
-    this.at = Infinity;
+    this.wakeAt = Infinity;
   }
 
-  private by(at: number): void {
-    if (at >= this.at) return;
+  private wakeBy(at: number): void {
+    if (at >= this.wakeAt) return;
     time.clearTimeout(this.timer);
-    this.at = at;
+    this.wakeAt = at;
     runOutsideContext(() => {
       this.timer = time.setTimeout(() => this.wake(), at - time.now());
     });
@@ -73,19 +73,19 @@ export class PollTimer {
 
   /** The next question is scheduled first, whatever becomes of this one and of the caller that asks it. */
   private wake(): void {
-    time.clearTimeout(this.planning);
-    this.at = Infinity;
-    if (!this.owner.canBeTold) return;
-    this.askedAt = time.now();
+    time.clearTimeout(this.scheduleTimer);
+    this.wakeAt = Infinity;
+    if (!this.owner.canReceiveGrants) return;
+    this.polledAt = time.now();
     this.schedule();
-    this.owner.ask();
+    this.owner.poll();
   }
 
   private schedule(): void {
-    let at = this.askedAt + POLL_CAP_MS;
+    let at = this.polledAt + POLL_CAP_MS;
     const moment = now();
-    for (const request of this.owner.waitingRequests()) at = Math.min(at, this.lastQuestionFor(request, moment));
-    this.by(at);
+    for (const request of this.owner.waitingRequests()) at = Math.min(at, this.lastPollFor(request, moment));
+    this.wakeBy(at);
   }
 
   /**
@@ -93,11 +93,11 @@ export class PollTimer {
    * available. Returns Infinity if the newest question is late enough for that, or if there's too little time to tell.
    * It's as late as possible, so that one question serves all callers with similar deadlines.
    */
-  private lastQuestionFor(request: LockRequest, at: Moment): number {
+  private lastPollFor(request: LockRequest, at: Moment): number {
     const beforeMs = Math.min(this.commandTimeoutMs, 0.6 * request.limitMs);
     const deadline = at.monotonic + request.remainingAt(at);
-    const isKnown = this.askedAt >= deadline - 1.05 * beforeMs;
-    if (isKnown || beforeMs < 1.05 * UNREACHABLE * this.commandTimeoutMs) return Infinity;
+    const isKnown = this.polledAt >= deadline - 1.05 * beforeMs;
+    if (isKnown || beforeMs < 1.05 * UNREACHABLE_FRACTION * this.commandTimeoutMs) return Infinity;
     return deadline - Math.min(beforeMs, LATEST * this.commandTimeoutMs);
   }
 }

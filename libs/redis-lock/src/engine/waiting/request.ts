@@ -9,7 +9,7 @@ import {
 } from '../../shared/lock.errors.js';
 import { onAbort } from '../../shared/on-abort.js';
 import type { HeldReply } from '../../store/lock-store.js';
-import type { Asked } from '../observing/monitor.js';
+import type { ObservedRequest } from '../observing/monitor.js';
 import type { AcquireReport } from '../observing/reports.js';
 import type { Hold, Lease } from '../holding/hold.js';
 import type { KeyName } from '../model/key-name.js';
@@ -19,17 +19,17 @@ import type { Contender } from './contender.js';
 /** What a caller is waiting for right now. */
 export interface Waiting {
   /** The deadline has passed, the signal has aborted, or the client is shutting down. */
-  over(error: LockError): void;
+  onStop(error: LockError): void;
   /** The error for a caller whose deadline has passed. It depends on what the caller is waiting for. */
-  late(waitedMs: number): LockError;
+  createTimeoutError(waitedMs: number): LockError;
 }
 
 /** How the queue of a key answers a request. */
 export interface RequestOutcome {
   /** The caller has the lock as of now, which is `at`, under this fencing token. */
-  granted(lease: Lease, fencingToken: number, at: Moment): void;
+  onGranted(lease: Lease, fencingToken: number, at: Moment): void;
   /** The lock is held and the caller asked only once, the store can't be asked, or somebody removed it. */
-  refused(reason: HeldReply | LockUnavailableError | LockBusyError): void;
+  onRefused(reason: HeldReply | LockUnavailableError | LockBusyError): void;
 }
 
 /**
@@ -41,7 +41,7 @@ export class LockRequest {
   /** Its place among all requests of the client. */
   registration: Link<LockRequest> | undefined;
   /** The error that ended it. */
-  over: LockError | undefined;
+  stopError: LockError | undefined;
   /** Whether it ended only so that its caller asks again. */
   isRestarted = false;
   /** Set it only while the request isn't over. */
@@ -53,7 +53,7 @@ export class LockRequest {
   /** The contender that stands for it alone, if it's fair or asks for permits only once. */
   contender: Contender | undefined;
   /** Who has the lock, or comes first, if it has to wait. */
-  waitsFor: Asked['waitsFor'];
+  waitsFor: ObservedRequest['waitsFor'];
   /** Undefined if nobody wants to hear about it. */
   report: AcquireReport | undefined;
   /**
@@ -63,10 +63,10 @@ export class LockRequest {
   readonly limitMs: number;
   readonly started = now();
   private readonly deadline: Deadline | undefined;
-  private readonly forgetSignal: (() => void) | undefined;
+  private readonly removeAbortListener: (() => void) | undefined;
 
   /**
-   * @param around returns the locks of this client that the caller is inside of; undefined if there are none. On
+   * @param enclosingHolds returns the locks of this client that the caller is inside of; undefined if there are none. On
    * shutdown, a request inside a lock may still finish.
    * @param quiet emits no event if the request fails, because it's part of something else.
    */
@@ -74,23 +74,23 @@ export class LockRequest {
     readonly key: KeyName,
     readonly settings: LockSettings,
     deadlines: Deadlines,
-    readonly around?: () => readonly Hold[],
+    readonly enclosingHolds?: () => readonly Hold[],
     readonly quiet = false,
   ) {
     const { signal, waitMs } = settings;
     this.limitMs = waitMs || Infinity;
     const abort = (): void => this.stop(new LockAbortedError(key.text, signal?.reason));
     if (signal?.aborted) abort();
-    else if (signal) this.forgetSignal = onAbort(signal, abort);
+    else if (signal) this.removeAbortListener = onAbort(signal, abort);
     if (this.limitMs !== Infinity) {
-      this.deadline = deadlines.in(this.limitMs, () => this.endInTime(), this.started.monotonic);
+      this.deadline = deadlines.schedule(this.limitMs, () => this.onDeadline(), this.started.monotonic);
     }
   }
 
   /** Whether it's waiting for itself: the caller is inside this very lock, and may not re-enter it. */
-  get holdsIt(): boolean {
-    const isIt = (hold: Hold): boolean => hold.key.text === this.key.text;
-    return !this.settings.reentrant && (this.around?.().some(isIt) ?? false);
+  get isHeldByCaller(): boolean {
+    const isSameKey = (hold: Hold): boolean => hold.key.text === this.key.text;
+    return !this.settings.reentrant && (this.enclosingHolds?.().some(isSameKey) ?? false);
   }
 
   get elapsedMs(): number {
@@ -110,44 +110,44 @@ export class LockRequest {
    * The lock isn't available at once. Calling it again has no effect.
    * @param holder the member that has the lock, and its token; nothing if nobody knows.
    */
-  hasToWait(holder?: string, token = 0): void {
+  markWaiting(holder?: string, token = 0): void {
     if (this.waitsFor) return;
     this.waitsFor = { holder };
     this.deadline?.keepAlive();
-    this.report?.waiting(token);
+    this.report?.onWaiting(token);
   }
 
   /** Ends the wait with this error. */
   stop(error: LockError): void {
-    this.over ??= error;
-    this.waiting?.over(this.over);
+    this.stopError ??= error;
+    this.waiting?.onStop(this.stopError);
   }
 
   restart(): void {
-    this.isRestarted ||= !this.over;
+    this.isRestarted ||= !this.stopError;
     this.stop(new LockAbortedError(this.key.text, undefined));
   }
 
-  throwIfOver(): void {
-    if (this.over) throw this.over;
+  throwIfStopped(): void {
+    if (this.stopError) throw this.stopError;
   }
 
   /** Settles like the promise, or rejects with the error that ends the request first. */
-  async race<T>(promise: Promise<T>, late: Waiting['late']): Promise<T> {
+  async race<T>(promise: Promise<T>, createTimeoutError: Waiting['createTimeoutError']): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       promise.then(resolve, reject);
-      if (this.over) reject(this.over);
-      else this.waiting = { over: reject, late };
+      if (this.stopError) reject(this.stopError);
+      else this.waiting = { onStop: reject, createTimeoutError };
     }).finally(() => (this.waiting = undefined));
   }
 
   dispose(): void {
     this.waiting = undefined;
     this.deadline?.cancel();
-    this.forgetSignal?.();
+    this.removeAbortListener?.();
   }
 
-  private endInTime(): void {
-    if (this.waiting) this.stop(this.waiting.late(this.elapsedMs));
+  private onDeadline(): void {
+    if (this.waiting) this.stop(this.waiting.createTimeoutError(this.elapsedMs));
   }
 }

@@ -19,7 +19,7 @@ import { GRACE_MS, ResponseRecorder } from './response-recorder.js';
 import { checkHeldBack, type HttpResponse } from './response-writes.js';
 import { ownHeaders } from './stored-headers.js';
 import { snapshotOf, toStoredResponse, type Outcome, type StoredResponse } from './stored-response.js';
-import { isRolledBack, workReturned } from '../../engine/holding/after-commit.js';
+import { isRolledBack, onWorkReturned } from '../../engine/holding/after-commit.js';
 import { findScope, runningScopes } from '../../engine/holding/scope.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 
@@ -149,7 +149,7 @@ export class IdempotentExchange {
     const isPreempted = isTimeout || (subscriber.closed && raw.headersSent);
     const status = isPreempted && response.statusCode === sentStatus ? this.routeStatus : response.statusCode;
     if (status >= 400 || (body instanceof Response && body.status >= 400)) throw new SkipStoring();
-    for (const scope of this.scopes) workReturned(scope);
+    for (const scope of this.scopes) onWorkReturned(scope);
     const headers = isPreempted ? {} : ownHeaders(response.getHeaders(), before);
     const snapshot = raw.headersSent && !isPreempted ? undefined : snapshotOf({ status, headers, body }, maxBytes);
 

@@ -2,7 +2,7 @@ import Module from 'node:module';
 import type { ModulesContainer } from '@nestjs/core';
 import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import type { Notices } from '../../shared/warnings.js';
-import { here } from '../../thread/here.js';
+import { moduleUrl } from '../../thread/here.js';
 import { DIRECT_CALLERS, isCalledBy, type DirectCaller } from './direct-callers.js';
 
 /** The module that shows that an application uses a package. */
@@ -53,7 +53,7 @@ function isRecognized(caller: DirectCaller, exported: Exports): boolean {
 function loadInstalled(dependency: string): Exports | undefined {
   try {
     // Webpack warns of a `createRequire` that it can see but not follow.
-    return Reflect.get(Module, 'createRequire')(here)(dependency) as Exports;
+    return Reflect.get(Module, 'createRequire')(moduleUrl)(dependency) as Exports;
   } catch {
     return undefined;
   }

@@ -1,5 +1,5 @@
 import { ConfigurableModuleBuilder } from '@nestjs/common';
-import { refuse } from '../../shared/refuse.js';
+import { throwInvalidOption } from '../../shared/refuse.js';
 import type { RedisLockModuleConfig, RedisLockModuleExtras } from '../service/module-options.js';
 import { withLockProviders } from './lock-providers.js';
 
@@ -12,7 +12,7 @@ export const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<RedisLo
   .setClassMethodName('forRoot')
   .setFactoryMethodName('createRedisLockOptions')
   .setExtras<RedisLockModuleExtras>({ isGlobal: true, name: undefined }, (definition, { isGlobal = true, name }) => {
-    if (typeof isGlobal !== 'boolean') refuse('isGlobal', isGlobal, 'true or false', 'RedisLockModule');
+    if (typeof isGlobal !== 'boolean') throwInvalidOption('isGlobal', isGlobal, 'true or false', 'RedisLockModule');
     return withLockProviders({ ...definition, global: isGlobal }, OPTIONS_TOKEN, name);
   })
   .build();

@@ -2,7 +2,7 @@ import { Module, type DynamicModule } from '@nestjs/common';
 import { APP_INTERCEPTOR } from '@nestjs/core';
 import { installStatusCode } from '../../compat/status-code.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuseNoObject } from '../../shared/refuse.js';
+import { assertOptionsObject } from '../../shared/refuse.js';
 import { ConfigurableModuleClass } from './redis-lock.module-definition.js';
 
 // Here rather than in index.ts, which bundlers skip.
@@ -31,7 +31,7 @@ export class RedisLockModule extends ConfigurableModuleClass {
    * @throws LockArgumentError for invalid options, when the application starts.
    */
   static override forRoot(options: Options): DynamicModule {
-    refuseNoObject(options, 'RedisLockModule.forRoot');
+    assertOptionsObject(options, 'RedisLockModule.forRoot');
     const module = super.forRoot(options);
     if (options.http !== false) return module;
     // Without the interceptor, the way that Nest calls handlers isn't patched either.
@@ -45,7 +45,7 @@ export class RedisLockModule extends ConfigurableModuleClass {
    */
   static override forRootAsync(options: AsyncOptions): DynamicModule {
     const owner = 'RedisLockModule.forRootAsync';
-    refuseNoObject(options, owner);
+    assertOptionsObject(options, owner);
     const { useFactory, useClass, useExisting } = options;
     const given = [useFactory, useClass, useExisting].filter((each) => each !== undefined);
     if (given.length !== 1 || (!useExisting && typeof given[0] !== 'function')) {

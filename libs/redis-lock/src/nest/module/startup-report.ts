@@ -46,7 +46,7 @@ export class StartupReport {
           const options: LockOptions = lock.options;
           const mode = options.mode ?? (options.permits === undefined ? 'lock' : 'semaphore');
           for (const template of templatesOf(lock, lockDefaultsOf(type)))
-            this.locks.engine.monitor.expect({ template, mode, isTask });
+            this.locks.engine.monitor.expectLock({ template, mode, isTask });
         }
         const texts = own.map((lock) => formatMethodLock(lock, lockDefaultsOf(type)));
         if (texts.length > 0) this.logger.debug(`${methodName(type, name)}: ${texts.join(', ')}`);

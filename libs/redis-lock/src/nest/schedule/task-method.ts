@@ -2,7 +2,7 @@ import { currentTask, findTask, runsByLock, type CurrentTask } from '../../clien
 import type { TaskDefinition } from '../../client/tasks/task-definition.js';
 import type { CronJobLike } from '../../client/tasks/task-job.js';
 import { TaskRunner } from '../../client/tasks/task-runner.js';
-import { markReturn } from '../../engine/holding/after-commit.js';
+import { markWorkReturned } from '../../engine/holding/after-commit.js';
 import { findScope } from '../../engine/holding/scope.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
@@ -91,7 +91,7 @@ export class TaskMethod {
     // A transaction decorator above this one commits later, and one above that may swallow its failure.
     const result = Promise.resolve()
       .then(work)
-      .finally(() => scope && markReturn(scope));
+      .finally(() => scope && markWorkReturned(scope));
     startedRuns.set(run, result);
     return result;
   }

@@ -53,7 +53,7 @@ export abstract class Vote<Answer, Outcome> {
       this.resolve = resolve;
       this.reject = reject;
     });
-    this.limit = nodes.deadlines.in(nodes.timeoutMs, () => this.timeIsOver());
+    this.limit = nodes.deadlines.schedule(nodes.timeoutMs, () => this.timeIsOver());
     for (const node of nodes.all) {
       if (!node.isReady) this.miss(node, nodes.outOfReach(key, node));
       else {

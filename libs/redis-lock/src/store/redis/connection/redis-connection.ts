@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { runOutsideContext } from '../../../shared/async-context.js';
-import { asLogged } from '../../../shared/logger.js';
+import { markLogged } from '../../../shared/logger.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { adaptKeys } from '../capabilities/adapt-script.js';
 import type { Capabilities } from '../capabilities/capabilities.js';
@@ -110,7 +110,7 @@ export class RedisConnection {
     }
     if (unfit !== undefined) {
       const error = new LockUnavailableError(name, unfit, { mayHaveRun: false, retryable: false });
-      return Promise.reject(asLogged(error));
+      return Promise.reject(markLogged(error));
     }
     const observed = this.options.commands?.sent(script.name);
     return new Promise((resolve) => {
@@ -226,7 +226,7 @@ export class RedisConnection {
       if (!isRefusal(error)) throw toUnavailable(name, error, this.link.brokeBecause);
       const what = `${without} (${error.message.trim()})`;
       const refused = new LockUnavailableError(name, what, { cause: error, mayHaveRun: false, retryable: false });
-      throw logged ? asLogged(refused) : refused;
+      throw logged ? markLogged(refused) : refused;
     });
   }
 }

@@ -1,7 +1,7 @@
 import type { ListCommand } from '../../lock-store.js';
 import type { RedisConnection } from '../connection/redis-connection.js';
 import { escape, keyOf, partOf, physicalKey } from '../physical-key.js';
-import { literalIn, matchesGlob } from '../../../shared/glob.js';
+import { longestLiteralOf, matchesGlob } from '../../../shared/glob.js';
 import { fromPosition, toPosition, type Position } from './position.js';
 
 /** Locks that a server has, and where the list continues. */
@@ -60,7 +60,7 @@ async function scan(
   from: Position,
   parts: readonly Part[],
 ): Promise<Position & Pick<NamedLocks, 'scans'>> {
-  const like = `${prefix}:{*${escapeGlob(escape(literalIn(match)))}*}${parts.includes('lock') ? '' : ':*'}`;
+  const like = `${prefix}:{*${escapeGlob(escape(longestLiteralOf(match)))}*}${parts.includes('lock') ? '' : ':*'}`;
   for (let [count, scans] = [SCANNED, 1]; ; scans++) {
     const command = ['SCAN', from.scan ?? '0', 'MATCH', like, 'COUNT', String(count)] as const;
     const [next, names] = (await server.call(match, command, NO_SCAN)) as [string, string[]];
