@@ -20,12 +20,12 @@ import type { ClientSettings } from './engine/model/settings.js';
 import type { LockStore } from './store/lock-store.js';
 import { MemoryLockStore } from './store/memory/memory.store.js';
 import { PassThroughLockStore } from './store/pass-through/pass-through.store.js';
-import { loginsOf, type RedisCredentialsProvider } from './store/redis/ioredis/credentials.js';
+import { createLogins, type RedisCredentialsProvider } from './store/redis/ioredis/credentials.js';
 import { isIoredisMock } from './store/redis/ioredis/is-mock.js';
-import { portableSource } from './store/redis/ioredis/portable-source.js';
-import { keyPrefixOf, readConnection } from './store/redis/ioredis/read-connection.js';
+import { toCloneableSource } from './store/redis/ioredis/portable-source.js';
+import { keyPrefixOf, parseConnection } from './store/redis/ioredis/read-connection.js';
 import type { RedisConnectionSource } from './store/redis/ioredis/redis-options.js';
-import { isRedisUrl, optionsIn } from './store/redis/ioredis/redis-url.js';
+import { isRedisUrl, parseRedisUrl } from './store/redis/ioredis/redis-url.js';
 import { RedisLockStore } from './store/redis/redis.store.js';
 import { REDLOCK_UNSUPPORTED, RedlockLockStore } from './store/redlock/redlock.store.js';
 import { ClientStandby } from './thread/client-standby.js';
@@ -130,7 +130,7 @@ export function resolveParts(
     throw new LockArgumentError(`${owner}: option "credentials" must be a function that returns { password }.`, owner);
   }
   // From the options as given, because a copy would lose a getter of the password.
-  const logins = loginsOf([options.connection ?? options.nodes ?? []].flat(), credentials, warnings);
+  const logins = createLogins([options.connection ?? options.nodes ?? []].flat(), credentials, warnings);
   const standby =
     settings.enabled && settings.watchdog === 'thread'
       ? new ClientStandby(() => sourceOf({ connection, nodes, credentials }, settings), warnings, logins)
@@ -184,7 +184,7 @@ function readServers(
 ): LockClientOptions {
   const read = (source: RedisConnectionSource, option: string): RedisConnectionSource => {
     refuseUnset(source, option, owner);
-    return readConnection(source, (what) =>
+    return parseConnection(source, (what) =>
       warnings.warn('CONNECTION_OPTION_IGNORED', `${owner}: option "${option}": ${what}`),
     );
   };
@@ -215,7 +215,7 @@ function refuseUnset(source: unknown, option: string, owner: string): void {
 
 function isValidUrl(text: string): boolean {
   try {
-    return isRedisUrl(text) && Boolean(optionsIn(text));
+    return isRedisUrl(text) && Boolean(parseRedisUrl(text));
   } catch {
     return false;
   }
@@ -228,7 +228,7 @@ function sourceOf(
 ): ClientSource | undefined {
   if (!connection && !nodes) return undefined;
   const { prefix, commandTimeoutMs, nodeTimeoutMs, fencing, maxBlockedMs } = settings;
-  const source = { connection: connection && portableSource(connection), nodes: nodes?.map(portableSource) };
+  const source = { connection: connection && toCloneableSource(connection), nodes: nodes?.map(toCloneableSource) };
   return {
     ...source,
     hasCredentials: credentials !== undefined,

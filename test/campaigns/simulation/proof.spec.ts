@@ -35,7 +35,7 @@ const proofs: Proof[] = [
   },
   {
     rule: 'a token counts once a majority has accepted it',
-    patch: { find: 'accepted >= nodes.majority || !deps.fencing', put: 'true' },
+    patch: { find: 'accepted >= servers.majority || !deps.fencing', put: 'true' },
     topology: 'redlock',
   },
   {

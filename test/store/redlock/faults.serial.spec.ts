@@ -143,7 +143,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
 
   test('a command that the servers get too late for their clocks is sent once more', async () => {
     const store = await servers.store();
-    for (const { clock } of store['deps'].nodes.all) clock.learn(0, performance.now());
+    for (const { clock } of store['deps'].servers.all) clock.sync(0, performance.now());
     const reply = await store.acquire({ key: 'k', member: 'm#1', leaseMs: 5_000, withinMs: 1_000 });
     expect(reply).toMatchObject({ status: 'acquired' });
     await store.release({ key: 'k', member: 'm#1', minHoldMs: 0 });

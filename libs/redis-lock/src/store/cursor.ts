@@ -1,16 +1,16 @@
 import { LockArgumentError } from '../shared/lock.errors.js';
 
 /** Makes a cursor of a list of locks: some texts as one, which is safe in a URL. */
-export function cursorOf(parts: readonly string[]): string {
+export function encodeCursor(parts: readonly string[]): string {
   return Buffer.from(JSON.stringify(parts)).toString('base64url');
 }
 
 /**
  * Reads a cursor.
  * @param isValid whether the texts can come from this store.
- * @throws LockArgumentError for a text that {@link cursorOf} didn't return.
+ * @throws LockArgumentError for a text that {@link encodeCursor} didn't return.
  */
-export function readCursor(cursor: string, isValid: (parts: readonly string[]) => boolean): readonly string[] {
+export function decodeCursor(cursor: string, isValid: (parts: readonly string[]) => boolean): readonly string[] {
   const parts = parse(cursor);
   if (Array.isArray(parts) && parts.every((part) => typeof part === 'string') && isValid(parts)) return parts;
   const shown = JSON.stringify(cursor.slice(0, 60));

@@ -30,7 +30,7 @@ export const BEFORE_PERMITS = '*';
  * The field of a hold that has ended but rests until `minHold` is over. Nobody can adopt, renew or release it. With
  * shares: `@rest#<n>`.
  */
-export const REST_FIELD = '@rest';
+export const COOLDOWN_FIELD = '@rest';
 
 /** The field that says when an unconfirmed grant becomes void, in ms of the server's clock. */
 export const UNTIL_FIELD = '@until';
@@ -69,10 +69,10 @@ export const UNCONFIRMED = '.5';
 export const NOT_ACCEPTED = '-';
 
 /** The holder named in replies after a hand-off, until somebody joins the lock. */
-export const WHOEVER_JOINS = 'whoever it was handed to';
+export const HANDED_OFF_HOLDER = 'whoever it was handed to';
 
 /** Returns `<member>/<token>`. */
-export function holdOf({ member, token }: { readonly member: string; readonly token: number }): string {
+export function formatHold({ member, token }: { readonly member: string; readonly token: number }): string {
   return member + BEFORE_TOKEN + String(token);
 }
 

@@ -1,7 +1,7 @@
 import { LockUnavailableError } from '../shared/lock.errors.js';
 
 /** The caller of an acquire has stopped waiting, so the store doesn't run it. */
-export function notWanted(key: string): LockUnavailableError {
+export function notWantedError(key: string): LockUnavailableError {
   return new LockUnavailableError(key, 'the caller is no longer waiting', { mayHaveRun: false });
 }
 
@@ -9,21 +9,21 @@ export function notWanted(key: string): LockUnavailableError {
 export const OTHER_KIND =
   'a lock of another kind (plain, semaphore or read/write) is stored under its name; choose another key for one of them';
 
-export function otherKind(key: string): LockUnavailableError {
+export function otherKindError(key: string): LockUnavailableError {
   return new LockUnavailableError(key, OTHER_KIND, { mayHaveRun: false, retryable: false });
 }
 
 /**
  * A key of the locks contains data that this library didn't write.
  * @param what describes what is stored, and where.
- * @param others what the user can change instead.
+ * @param alternative what the user can change instead.
  */
-export function somethingElse(
+export function foreignDataError(
   key: string,
   what: string,
   cause: unknown,
-  others = 'key or "prefix"',
+  alternative = 'key or "prefix"',
 ): LockUnavailableError {
-  const all = `${what}; delete it, or choose another ${others}`;
+  const all = `${what}; delete it, or choose another ${alternative}`;
   return new LockUnavailableError(key, all, { cause, mayHaveRun: false, retryable: false });
 }

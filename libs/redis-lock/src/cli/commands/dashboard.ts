@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { LockClient } from '../../client/lock-client.js';
-import { isLasting } from '../../store/redis/errors/redis-errors.js';
+import { isPermanent } from '../../store/redis/errors/redis-errors.js';
 import { withClient } from '../connection/session.js';
 import { LocalPage } from '../dashboard/local-page.js';
 import { askedToEnd } from '../ending.js';
@@ -62,7 +62,7 @@ async function refuseWhatLasts(client: LockClient): Promise<void> {
   try {
     await client.list({ limit: 1 });
   } catch (error) {
-    if (isLasting(error)) throw error;
+    if (isPermanent(error)) throw error;
   }
 }
 

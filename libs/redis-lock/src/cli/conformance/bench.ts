@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { adaptScript } from '../../store/redis/capabilities/adapt-script.js';
 import { slotOf, tagOf } from '../../store/redis/connection/slots.js';
-import { digestOf } from '../../store/redis/scripts/script.js';
+import { sha1 } from '../../store/redis/scripts/script.js';
 import type { Server } from '../doctor/server.js';
 import type { Protocol } from './published-scripts.js';
 
@@ -84,12 +84,10 @@ export class Bench {
     const names = (keys.length > 0 ? keys : ['lock']).map((part) => this.key(part));
     const runner = this.runners.shift() ?? this.wire;
     if (runner !== this.wire) this.runners.push(runner);
-    const answer = await runner
-      .call('EVALSHA', digestOf(lua), names.length, ...names, ...args)
-      .catch((error: Error) => {
-        if (!error.message.startsWith('NOSCRIPT')) throw error;
-        return runner.call('EVAL', lua, names.length, ...names, ...args);
-      });
+    const answer = await runner.call('EVALSHA', sha1(lua), names.length, ...names, ...args).catch((error: Error) => {
+      if (!error.message.startsWith('NOSCRIPT')) throw error;
+      return runner.call('EVAL', lua, names.length, ...names, ...args);
+    });
     // A rule notices a message that doesn't arrive.
     return unwrap(answer, (channel, message) => void runner.call('PUBLISH', channel, message).catch(() => undefined));
   }

@@ -1,5 +1,5 @@
 import { AssertionError } from 'node:assert/strict';
-import { meaningOf } from '../../store/redis/errors/redis-errors.js';
+import { explainRedisError } from '../../store/redis/errors/redis-errors.js';
 import { count, fail, pass, skip, type Outcome } from '../doctor/check.js';
 import type { Finding } from '../doctor/examine.js';
 import { Bench, type Wire } from './bench.js';
@@ -72,7 +72,7 @@ function outcomeOf({ supported, only, rules, broken, without }: Support): Outcom
 function reasonOf(error: unknown): Omit<Broken, 'rule'> {
   const text = (error as Error).message.trim();
   if (!(error instanceof AssertionError)) {
-    const means = meaningOf(error);
+    const means = explainRedisError(error);
     return { why: means === undefined ? text : `${means} (${text})` };
   }
   // What Node adds to our own words is for programmers.

@@ -1,4 +1,4 @@
-import { notConnected } from '../../store/redis/errors/redis-errors.js';
+import { notConnectedError } from '../../store/redis/errors/redis-errors.js';
 import type { Target } from '../connection/target.js';
 import type { Server } from '../doctor/server.js';
 import { closeSetup, openSetup } from '../doctor/setup.js';
@@ -22,7 +22,7 @@ export async function openServers(
   const setup = await openSetup(target);
   const close = async (): Promise<void> => closeSetup(setup);
   try {
-    for (const { failure } of setup.servers) if (failure) throw notConnected('', failure);
+    for (const { failure } of setup.servers) if (failure) throw notConnectedError('', failure);
     const [first, ...others] = setup.servers as [Server, ...Server[]];
     if (target.topology !== 'cluster' && (await isClusterNode(first))) {
       await close();

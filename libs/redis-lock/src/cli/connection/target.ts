@@ -3,13 +3,13 @@ import type { LockClientOptions } from '../../create-lock-client.js';
 import { prefix as parsePrefix } from '../../client/options/parsers.js';
 import { DEFAULTS } from '../../client/options/option-table.js';
 import { parseDuration } from '../../shared/duration.js';
-import { isRedisUrl, optionsIn } from '../../store/redis/ioredis/redis-url.js';
+import { isRedisUrl, parseRedisUrl } from '../../store/redis/ioredis/redis-url.js';
 import { UsageError } from '../failures.js';
 import { parseAddresses, splitUrls } from './addresses.js';
 import type { ConnectionFlags } from './flags.js';
 
 /** The options of ioredis, for one server or for the master that Sentinels name. */
-export type ServerOptions = ReturnType<typeof optionsIn>;
+export type ServerOptions = ReturnType<typeof parseRedisUrl>;
 
 /** The kinds of Redis setups; see docs/deployment.md. */
 export type Topology = 'redis' | 'sentinel' | 'cluster' | 'redlock';
@@ -114,7 +114,7 @@ function serverAt(url: string, source: string, access: ServerOptions): ServerOpt
       'Use redis://host:port, rediss://host:port or /path/to/socket.',
     );
   }
-  const options = optionsIn(url);
+  const options = parseRedisUrl(url);
   return { ...options, ...access, ...(options.tls && access.tls ? { tls: { ...options.tls, ...access.tls } } : {}) };
 }
 

@@ -1,4 +1,4 @@
-import { isRefusal, notConnected } from '../../store/redis/errors/redis-errors.js';
+import { isRefusal, notConnectedError } from '../../store/redis/errors/redis-errors.js';
 import { explained, fail, pass, skip, type Check, type Outcome, type Setup } from './check.js';
 import { CHECKS } from './checks/index.js';
 import { Untold, type Server } from './server.js';
@@ -49,7 +49,11 @@ function* merged(check: string, servers: readonly Server[], outcomes: readonly O
 
 function connection({ failure }: Server): Outcome {
   if (!failure) return pass('Reached');
-  return explained(notConnected('', failure), failure, 'Check the address, the network and that Redis is running.');
+  return explained(
+    notConnectedError('', failure),
+    failure,
+    'Check the address, the network and that Redis is running.',
+  );
 }
 
 /** What Redis keeps to itself can't be checked. Any other error is what is wrong. */

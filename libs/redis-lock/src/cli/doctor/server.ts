@@ -4,7 +4,7 @@ import {
   probeCapabilities,
   type Capabilities,
 } from '../../store/redis/capabilities/capabilities.js';
-import { isAboutDatabase, isHousekeeping, wrongDatabase } from '../../store/redis/errors/redis-errors.js';
+import { isSelectError, isDisconnectNoise, describeSelectError } from '../../store/redis/errors/redis-errors.js';
 import { TLS_MS } from '../../store/redis/errors/unanswered.js';
 import { closeRedis, openRedis } from '../../store/redis/ioredis/redis-options.js';
 import { Outage } from '../../store/redis/server/outage.js';
@@ -26,7 +26,7 @@ export class Server {
   private readonly infos = new Map<string, Promise<string>>();
   private timing: Promise<Timing> | undefined;
   /** Knows the reason, as it does for the library's own connections. */
-  private readonly outage = new Outage({ warnings: { warn: () => undefined }, begins: '', ends: '' });
+  private readonly outage = new Outage({ warnings: { warn: () => undefined }, startMessage: '', endMessage: '' });
   private readonly reachability: Reachability;
 
   private constructor(
@@ -40,8 +40,8 @@ export class Server {
     this.redis = openRedis(options, timeoutMs / 3, false);
     this.reachability = new Reachability(this.redis, this.outage);
     this.redis.on('error', (error: Error) => {
-      const why = isAboutDatabase(error) ? wrongDatabase(error) : undefined;
-      if (why !== undefined) this.outage.is(new Error(why));
+      const why = isSelectError(error) ? describeSelectError(error) : undefined;
+      if (why !== undefined) this.outage.report(new Error(why));
     });
   }
 
@@ -83,7 +83,7 @@ export class Server {
     const answer = this.redis.call(command, ...args.map(String));
     const late = (): Error => new Error(`${command} timed out after ${this.timeoutMs} ms`);
     return withTimeout(answer, this.timeoutMs, late).catch((error: Error) => {
-      throw isHousekeeping(error) ? (this.outage.reason ?? new Error('the connection was lost')) : error;
+      throw isDisconnectNoise(error) ? (this.outage.reason ?? new Error('the connection was lost')) : error;
     });
   }
 

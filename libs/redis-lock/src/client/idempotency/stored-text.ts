@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { LockAnswerNotKeptError, type AnswerNotKeptReason } from '../../shared/answer-not-kept.error.js';
 import { boundedJson, type TOO_LARGE } from '../../shared/bounded-json.js';
-import { somethingElse } from '../../store/store-errors.js';
+import { foreignDataError } from '../../store/store-errors.js';
 
 /** Starts a stored text that isn't a result, but the reason why there's none. JSON never starts with it. */
 const NOT_KEPT = '!';
@@ -30,7 +30,7 @@ export function fromStoredText(text: string, key: string): unknown {
     return JSON.parse(text);
   } catch (cause) {
     const what = `something else is stored at the result key of this idempotent call (the lock's key followed by ":answer")`;
-    throw somethingElse(key, what, cause);
+    throw foreignDataError(key, what, cause);
   }
 }
 

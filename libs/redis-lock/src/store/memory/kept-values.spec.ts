@@ -1,5 +1,5 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { KeptValues } from './kept-values.js';
+import { ExpiringValues } from './kept-values.js';
 
 const DAY = 86_400_000;
 
@@ -7,10 +7,10 @@ afterEach(() => void jest.useRealTimers());
 
 test('a value outlasts the longest timer, and still expires', () => {
   jest.useFakeTimers();
-  const values = new KeptValues<string>();
-  values.put('key', 'value', 60 * DAY);
+  const values = new ExpiringValues<string>();
+  values.set('key', 'value', 60 * DAY);
   jest.advanceTimersByTime(59 * DAY);
-  expect(values.find('key')).toBe('value');
+  expect(values.get('key')).toBe('value');
   jest.advanceTimersByTime(2 * DAY);
-  expect([values.find('key'), jest.getTimerCount()]).toEqual([undefined, 0]);
+  expect([values.get('key'), jest.getTimerCount()]).toEqual([undefined, 0]);
 });

@@ -9,10 +9,10 @@ interface Entry<Value> {
 }
 
 /** One value per key, each with its own expiry: results of idempotent calls, and the highest fencing tokens seen. */
-export class KeptValues<Value> {
+export class ExpiringValues<Value> {
   private readonly entries = new Map<string, Entry<Value>>();
 
-  find(key: string): Value | undefined {
+  get(key: string): Value | undefined {
     const entry = this.entries.get(key);
     return entry && entry.endsAt > leaseNow() ? entry.value : undefined;
   }
@@ -22,13 +22,13 @@ export class KeptValues<Value> {
   }
 
   /** Replaces any earlier value. */
-  put(key: string, value: Value, keepMs: number): void {
+  set(key: string, value: Value, keepMs: number): void {
     time.clearTimeout(this.entries.get(key)?.timer);
     const endsAt = leaseNow() + keepMs;
     // A value may outlast the longest timer.
     const timer =
       keepMs > MAX_DURATION_MS
-        ? time.setTimeout(() => this.put(key, value, Math.max(0, endsAt - leaseNow())), MAX_DURATION_MS)
+        ? time.setTimeout(() => this.set(key, value, Math.max(0, endsAt - leaseNow())), MAX_DURATION_MS)
         : time.setTimeout(() => this.entries.delete(key), keepMs);
     timer.unref();
     this.entries.set(key, { value, endsAt, timer });

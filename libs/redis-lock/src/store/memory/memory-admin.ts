@@ -1,6 +1,6 @@
 import { matchesGlob } from '../../shared/glob.js';
-import { cursorOf, readCursor } from '../cursor.js';
-import { WHOEVER_JOINS } from '../layout.js';
+import { encodeCursor, decodeCursor } from '../cursor.js';
+import { HANDED_OFF_HOLDER } from '../layout.js';
 import {
   DESCRIBED_WAITERS,
   type LockAdmin,
@@ -32,43 +32,43 @@ export class MemoryAdmin implements LockAdmin {
   constructor(private readonly deps: MemoryAdminDeps) {}
 
   async describe(key: string): Promise<LockDescription> {
-    return this.look(key);
+    return this.describeSync(key);
   }
 
   async list(command: ListCommand): Promise<ListReply> {
-    const { keys, cursor } = pageOf([...this.deps.holds.keys(), ...this.deps.shares.keys()], command);
-    return { locks: keys.map((key) => this.look(key)), cursor };
+    const { keys, cursor } = toPage([...this.deps.holds.keys(), ...this.deps.shares.keys()], command);
+    return { locks: keys.map((key) => this.describeSync(key)), cursor };
   }
 
   async listStored(command: ListCommand): Promise<Page> {
-    return pageOf(this.deps.storedKeys(), command);
+    return toPage(this.deps.storedKeys(), command);
   }
 
   async force(command: ForceCommand): Promise<ForceReply> {
     const { key, member, by } = command;
     const { holds, queues, shares, inboxes, grantNext } = this.deps;
-    const { holders, restMs, handedOff, limit } = this.look(key);
-    const taken = holders.filter((holder) => member === undefined || holder.member === member);
+    const { holders, restMs, handedOff, limit } = this.describeSync(key);
+    const removedHolders = holders.filter((holder) => member === undefined || holder.member === member);
     const isQueued = [...queues.waitersOf(key), ...shares.queues.waitersOf(key)].some(
       (waiter) => waiter.member === member,
     );
-    const released = taken.map((holder) => ({
+    const released = removedHolders.map((holder) => ({
       ...holder,
-      told: inboxes.tellForced({ key, member: holder.member, by, wasQueued: false }),
+      told: inboxes.notifyForced({ key, member: holder.member, by, wasQueued: false }),
     }));
-    if (member !== undefined && isQueued) inboxes.tellForced({ key, member, by, wasQueued: true });
+    if (member !== undefined && isQueued) inboxes.notifyForced({ key, member, by, wasQueued: true });
     if (!holds.find(key) && shares.has(key)) {
       shares.force(command);
     } else {
       queues.drop(key, member);
-      takeAway(holds, command);
+      removeHolders(holds, command);
       if (!holds.find(key)) grantNext(key);
     }
     const reopened = member === undefined && (restMs !== undefined || handedOff);
     return { released, removed: member !== undefined && isQueued ? [member] : [], limit, reopened };
   }
 
-  private look(key: string): LockDescription {
+  private describeSync(key: string): LockDescription {
     const { holds, queues, shares, inboxes } = this.deps;
     const hold = holds.find(key);
     const isShared = !hold && shares.has(key);
@@ -95,14 +95,14 @@ interface Page {
 }
 
 /** In the order of the keys, so that the last one says where to continue. */
-function pageOf(all: Iterable<string>, { match = '*', limit, cursor }: ListCommand): Page {
-  const [after] = cursor === undefined ? [] : readCursor(cursor, (parts) => parts.length === 1);
+function toPage(all: Iterable<string>, { match = '*', limit, cursor }: ListCommand): Page {
+  const [after] = cursor === undefined ? [] : decodeCursor(cursor, (parts) => parts.length === 1);
   const found = [...new Set(all)]
     .sort()
     .filter((key) => (after === undefined || key > after) && matchesGlob(key, match));
   const keys = found.slice(0, limit);
   const last = found.length > limit ? keys.at(-1) : undefined;
-  return { keys, cursor: last === undefined ? undefined : cursorOf([last]) };
+  return { keys, cursor: last === undefined ? undefined : encodeCursor([last]) };
 }
 
 function describeHold(hold: StoredHold | undefined): Pick<LockDescription, 'holders' | 'restMs' | 'handedOff'> {
@@ -110,7 +110,7 @@ function describeHold(hold: StoredHold | undefined): Pick<LockDescription, 'hold
   const { token, voidAt } = hold;
   const owners = ownersOf(hold);
   const restMs = hold.member === undefined ? endOf(hold) - leaseNow() : undefined;
-  const handedOff = owners.delete(WHOEVER_JOINS);
+  const handedOff = owners.delete(HANDED_OFF_HOLDER);
   const holders = [...owners].map(([member, ends]): DescribedHolder => {
     const confirmed = voidAt === undefined;
     return { member, token, remainingMs: (voidAt ?? ends) - leaseNow(), confirmed, permits: undefined };
@@ -118,7 +118,7 @@ function describeHold(hold: StoredHold | undefined): Pick<LockDescription, 'hold
   return { holders, restMs, handedOff };
 }
 
-function takeAway(holds: MemoryHolds, { key, member }: ForceCommand): void {
+function removeHolders(holds: MemoryHolds, { key, member }: ForceCommand): void {
   const hold = holds.find(key);
   if (!hold) return;
   const owners = ownersOf(hold);

@@ -17,14 +17,14 @@ export interface StoredHold {
 export class MemoryHolds {
   private readonly entries = new Map<string, StoredHold & { readonly timer: NodeJS.Timeout }>();
 
-  /** @param lapsed called when a grant that nobody confirmed is removed. */
-  constructor(private readonly lapsed: (key: string, member: string | undefined) => void) {}
+  /** @param onGrantExpired called when a grant that nobody confirmed is removed. */
+  constructor(private readonly onGrantExpired: (key: string, member: string | undefined) => void) {}
 
   find(key: string): StoredHold | undefined {
     const hold = this.entries.get(key);
     if (!hold || endOf(hold) > leaseNow()) return hold;
     this.remove(key);
-    if (hold.voidAt !== undefined) this.lapsed(key, hold.member);
+    if (hold.voidAt !== undefined) this.onGrantExpired(key, hold.member);
     return undefined;
   }
 

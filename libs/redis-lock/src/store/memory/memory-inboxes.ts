@@ -13,7 +13,7 @@ export class MemoryInboxes {
       generation: 0,
       open: () => {
         this.listeners.set(instance, listener);
-        this.later(instance, (open) => open.opened());
+        this.deliverLater(instance, (open) => open.opened());
       },
       close: async () => {
         if (this.listeners.get(instance) === listener) this.listeners.delete(instance);
@@ -26,7 +26,7 @@ export class MemoryInboxes {
   }
 
   /** Whether a waiting member can be granted the lock. If not, it is passed over. */
-  reaches({ member, unseen }: { readonly member: string; readonly unseen: boolean }): boolean {
+  canNotify({ member, unseen }: { readonly member: string; readonly unseen: boolean }): boolean {
     return unseen || this.isOpen(member);
   }
 
@@ -35,13 +35,13 @@ export class MemoryInboxes {
     return place ? { ...held, place: { ...place, listening: this.isOpen(member) } } : held;
   }
 
-  tell(grant: Grant): void {
-    this.later(clientOf(grant.member), (open) => open.granted(grant));
+  notify(grant: Grant): void {
+    this.deliverLater(clientOf(grant.member), (open) => open.granted(grant));
   }
 
   /** Tells a member what was taken away from it. Returns whether its inbox is open. */
-  tellForced(notice: ForcedNotice): boolean {
-    this.later(clientOf(notice.member), (open) => open.forced?.(notice));
+  notifyForced(notice: ForcedNotice): boolean {
+    this.deliverLater(clientOf(notice.member), (open) => open.forced?.(notice));
     return this.isOpen(notice.member);
   }
 
@@ -50,11 +50,11 @@ export class MemoryInboxes {
   }
 
   /** Runs outside the caller's context, because a listener's work doesn't belong to the caller's lock. */
-  private later(instance: string, tell: (listener: GrantListener) => void): void {
+  private deliverLater(instance: string, notify: (listener: GrantListener) => void): void {
     runOutsideContext(() =>
       time.setImmediate(() => {
         const listener = this.listeners.get(instance);
-        if (listener) tell(listener);
+        if (listener) notify(listener);
       }),
     );
   }

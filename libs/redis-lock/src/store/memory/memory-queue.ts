@@ -42,7 +42,7 @@ export class MemoryQueues {
   ): { arrival: number; rejoined: boolean } {
     const { arrival } = request;
     const unseen = request.uncountable ?? request.unseen ?? false;
-    const queue = this.asked(key);
+    const queue = this.touch(key);
     const known = queue.waiters.get(member);
     if (known) {
       known.unseen = unseen;
@@ -90,7 +90,7 @@ export class MemoryQueues {
     this.queues.clear();
   }
 
-  private asked(key: string): Queue {
+  private touch(key: string): Queue {
     const queue = this.queues.get(key);
     if (queue) {
       queue.timer.refresh();

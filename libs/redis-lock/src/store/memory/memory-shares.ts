@@ -69,12 +69,12 @@ export class MemoryShares {
       const remainingMs = known.expiresAt - leaseNow();
       return { status: 'acquired', token: known.token, remainingMs, ...(!known.confirmed && { granted: true }) };
     }
-    if (this.queues.size(key) === 0 && this.leavesRoom(key, share)) return this.own(key, member, share, leaseMs);
-    const place = queue && this.queues.join(key, member, queue, () => this.tokens.number(), share);
-    const served = this.serve(key, { member, leaseMs });
+    if (this.queues.size(key) === 0 && this.hasRoomFor(key, share)) return this.makeOwner(key, member, share, leaseMs);
+    const place = queue && this.queues.join(key, member, queue, () => this.tokens.nextNumber(), share);
+    const served = this.serveQueue(key, { member, leaseMs });
     if (served) return served;
-    if (!place && this.queues.size(key) === 0 && this.leavesRoom(key, share)) {
-      return this.own(key, member, share, leaseMs);
+    if (!place && this.queues.size(key) === 0 && this.hasRoomFor(key, share)) {
+      return this.makeOwner(key, member, share, leaseMs);
     }
     return this.inboxes.withPlace(this.state(key) as HeldReply, member, place);
   }
@@ -83,7 +83,7 @@ export class MemoryShares {
     const holder = this.find(key, member, token);
     if (token === undefined) this.queues.drop(key, member);
     const status = holder ? this.end(key, holder, minHoldMs) : 'lost';
-    this.serve(key);
+    this.serveQueue(key);
     return { status };
   }
 
@@ -93,7 +93,7 @@ export class MemoryShares {
     const remainingMs = Math.max(holder.expiresAt - leaseNow(), leaseMs);
     holder.expiresAt = leaseNow() + remainingMs;
     holder.confirmed = true;
-    this.watch(key, holder);
+    this.scheduleExpiry(key, holder);
     return { status: 'renewed', remainingMs };
   }
 
@@ -104,7 +104,7 @@ export class MemoryShares {
       lock.used -= holder.permits - 1;
       holder.permits = 1;
     }
-    this.serve(key);
+    this.serveQueue(key);
     return holder !== undefined;
   }
 
@@ -140,7 +140,7 @@ export class MemoryShares {
       if (member === undefined || holder.member === member) this.remove(key, holder);
     }
     this.queues.drop(key, member);
-    this.serve(key);
+    this.serveQueue(key);
   }
 
   /** Names the holder whose lease ends first. Undefined if nobody holds the lock. */
@@ -166,7 +166,7 @@ export class MemoryShares {
   /** The lock without the holders whose time is over. Undefined if none is left. */
   private current(key: string): SharedLock | undefined {
     const byExpiry = this.locks.get(key)?.byExpiry;
-    while (byExpiry?.first && byExpiry.first.expiresAt <= leaseNow()) this.lapse(key, byExpiry.first);
+    while (byExpiry?.first && byExpiry.first.expiresAt <= leaseNow()) this.expire(key, byExpiry.first);
     return this.locks.get(key);
   }
 
@@ -179,7 +179,7 @@ export class MemoryShares {
     return token === undefined || holder?.token === token ? holder : undefined;
   }
 
-  private leavesRoom(key: string, { permits, limit }: Share): boolean {
+  private hasRoomFor(key: string, { permits, limit }: Share): boolean {
     return (this.current(key)?.used ?? 0) + permits <= limit;
   }
 
@@ -193,30 +193,30 @@ export class MemoryShares {
   }
 
   /** Grants permits to the queue, in order, while there is room. Returns the caller's reply if its turn came. */
-  private serve(key: string, caller?: { member: string; leaseMs: number }): AcquiredReply | undefined {
-    let answer: AcquiredReply | undefined;
+  private serveQueue(key: string, caller?: { member: string; leaseMs: number }): AcquiredReply | undefined {
+    let reply: AcquiredReply | undefined;
     for (let head = this.queues.first(key); head?.share; head = this.queues.first(key)) {
       const { member, share } = head;
-      if (!this.leavesRoom(key, share)) break;
+      if (!this.hasRoomFor(key, share)) break;
       this.queues.drop(key, member);
-      if (member === caller?.member) answer = this.own(key, member, share, caller.leaseMs);
-      else if (this.inboxes.reaches(head)) this.grant(key, member, share);
+      if (member === caller?.member) reply = this.makeOwner(key, member, share, caller.leaseMs);
+      else if (this.inboxes.canNotify(head)) this.grant(key, member, share);
     }
-    return answer;
+    return reply;
   }
 
-  private own(key: string, member: string, { permits, limit }: Share, leaseMs: number): AcquiredReply {
-    const token = this.tokens.token(RESERVED_SHARE_TOKENS, member);
+  private makeOwner(key: string, member: string, { permits, limit }: Share, leaseMs: number): AcquiredReply {
+    const token = this.tokens.nextToken(RESERVED_SHARE_TOKENS, member);
     this.add(key, { member, token, permits, limit, expiresAt: leaseNow() + leaseMs, confirmed: true });
     return { status: 'acquired', token, remainingMs: leaseMs };
   }
 
   private grant(key: string, member: string, share: Share): void {
-    const token = this.tokens.token(RESERVED_SHARE_TOKENS, member);
+    const token = this.tokens.nextToken(RESERVED_SHARE_TOKENS, member);
     const expiresAt = leaseNow() + GRANT_CONFIRM_MS;
     const { permits, limit } = share;
     this.add(key, { member, token, permits, limit, expiresAt, confirmed: false });
-    this.inboxes.tell({ key, member, token, share });
+    this.inboxes.notify({ key, member, token, share });
   }
 
   private add(key: string, fields: Omit<Holder, keyof HeapEntry>): void {
@@ -225,16 +225,16 @@ export class MemoryShares {
     this.locks.set(key, lock);
     lock.holders.set(holder.member ?? holder, holder);
     lock.used += holder.permits;
-    this.watch(key, holder);
+    this.scheduleExpiry(key, holder);
   }
 
-  private watch(key: string, holder: Holder): void {
+  private scheduleExpiry(key: string, holder: Holder): void {
     this.locks.get(key)?.byExpiry.set(holder, holder.expiresAt);
     time.clearTimeout(holder.timer);
     holder.timer = time.setTimeout(() => this.current(key), holder.expiresAt - leaseNow() + 1).unref();
   }
 
-  private lapse(key: string, holder: Holder): void {
+  private expire(key: string, holder: Holder): void {
     const { member, confirmed } = holder;
     this.remove(key, holder);
     if (!confirmed && member !== undefined) this.queues.dropClientOf(key, member);

@@ -10,14 +10,14 @@ export class MemoryTokens {
   highest = 0;
 
   /** Returns a number above all that were given out. */
-  number(): number {
+  nextNumber(): number {
     this.highest = Math.max(time.wallNow() * 1000, this.highest + 1);
     return this.highest;
   }
 
   /** Returns a fencing token, and reserves that many numbers after it unless they are rationed; see `RationingStore`. */
-  token(reserved: number, member: string): number {
-    let token = this.number();
+  nextToken(reserved: number, member: string): number {
+    let token = this.nextNumber();
     const isRationed = acceptsRationing(member) && token > time.wallNow() * 1000 + RATIONING_LEAD_US;
     if (acceptsRationing(member) && (token % 2 === 1) !== isRationed) token++;
     this.highest = isRationed ? token : token + reserved;

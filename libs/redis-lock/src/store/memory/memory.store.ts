@@ -1,4 +1,4 @@
-import { notWanted, otherKind } from '../store-errors.js';
+import { notWantedError, otherKindError } from '../store-errors.js';
 import {
   ALWAYS_UP,
   GRANT_CONFIRM_MS,
@@ -27,8 +27,8 @@ import {
   type RenewCommand,
   type RenewReply,
 } from '../lock-store.js';
-import { RESTING, WHOEVER_JOINS } from '../layout.js';
-import { KeptValues } from './kept-values.js';
+import { RESTING, HANDED_OFF_HOLDER } from '../layout.js';
+import { ExpiringValues } from './kept-values.js';
 import { endOf, MemoryHolds, ownersOf, withOwners, type StoredHold } from './memory-holds.js';
 import { MemoryAdmin } from './memory-admin.js';
 import { MemoryInboxes } from './memory-inboxes.js';
@@ -55,34 +55,34 @@ export class MemoryLockStore implements LockStore {
   });
   private readonly tokens = new MemoryTokens();
   private readonly shares = new MemoryShares(this.inboxes, this.tokens);
-  private readonly fences = new KeptValues<number>();
-  private readonly kept = new KeptValues<string>();
+  private readonly fences = new ExpiringValues<number>();
+  private readonly results = new ExpiringValues<string>();
   readonly admin: LockAdmin = new MemoryAdmin({
     holds: this.holds,
     queues: this.queues,
     shares: this.shares,
     inboxes: this.inboxes,
-    storedKeys: () => this.kept.keys(),
+    storedKeys: () => this.results.keys(),
     grantNext: (key) => this.grantNext(key),
   });
 
   readonly peers: LockPeers = new MemoryPeers();
 
   readonly answers: LockAnswers = {
-    read: async (key) => this.kept.find(key),
+    read: async (key) => this.results.get(key),
     keep: async ({ key, member, token, answer, keepMs }) => {
       const hold = this.holds.find(key);
       if (!hold || !owns(hold, member, token)) return false;
-      this.kept.put(key, answer, keepMs);
+      this.results.set(key, answer, keepMs);
       return true;
     },
   };
 
   async acquire(command: AcquireCommand): Promise<AcquireReply> {
     const { key, member, leaseMs, share, queue, stillWanted } = command;
-    if (stillWanted?.() === false) throw notWanted(key);
-    if (share ? this.holds.find(key) : this.shares.has(key)) throw otherKind(key);
-    return share ? this.shares.acquire({ ...command, share }) : this.enter(key, { member, leaseMs }, queue);
+    if (stillWanted?.() === false) throw notWantedError(key);
+    if (share ? this.holds.find(key) : this.shares.has(key)) throw otherKindError(key);
+    return share ? this.shares.acquire({ ...command, share }) : this.acquireOrQueue(key, { member, leaseMs }, queue);
   }
 
   async release(command: ReleaseCommand): Promise<ReleaseReply> {
@@ -94,13 +94,14 @@ export class MemoryLockStore implements LockStore {
       if (!hold) this.grantNext(key);
       return { status: 'lost' };
     }
-    if (hold.others) return this.leaveToOthers(key, hold, command);
+    if (hold.others) return this.releaseJoined(key, hold, command);
     const sinceMs = Math.max(0, time.wallNow() - Math.floor(hold.token / 1000));
-    const restMs = Math.min(endOf(hold) - leaseNow(), minHoldMs - sinceMs);
-    if (restMs > 0) this.holds.put(key, { member: undefined, token: hold.token, expiresAt: leaseNow() + restMs });
+    const cooldownMs = Math.min(endOf(hold) - leaseNow(), minHoldMs - sinceMs);
+    if (cooldownMs > 0)
+      this.holds.put(key, { member: undefined, token: hold.token, expiresAt: leaseNow() + cooldownMs });
     else this.holds.remove(key);
-    const status = restMs > 0 ? 'kept' : 'released';
-    if (successor) return { status, successor: this.enter(key, successor, successor) };
+    const status = cooldownMs > 0 ? 'kept' : 'released';
+    if (successor) return { status, successor: this.acquireOrQueue(key, successor, successor) };
     if (status === 'released') this.grantNext(key);
     return { status };
   }
@@ -127,30 +128,30 @@ export class MemoryLockStore implements LockStore {
     const owners = ownersOf(hold);
     const at = leaseNow();
     const expiresAt = Math.max(owners.get(member) ?? 0, at + leaseMs);
-    owners.set(member, expiresAt).delete(WHOEVER_JOINS);
+    owners.set(member, expiresAt).delete(HANDED_OFF_HOLDER);
     this.holds.put(key, withOwners(hold, owners) as StoredHold);
     return { status: 'renewed', remainingMs: expiresAt - at };
   }
 
   async handOff({ key, member, token, keepMs }: HandOffCommand): Promise<boolean> {
     const hold = this.holds.find(key);
-    if (hold?.token === token && hold.member === WHOEVER_JOINS) return true;
+    if (hold?.token === token && hold.member === HANDED_OFF_HOLDER) return true;
     if (!hold || !owns(hold, member, token) || ownersOf(hold).size > 1) return false;
-    const handedOff = new Map([[WHOEVER_JOINS, leaseNow() + keepMs]]);
+    const handedOff = new Map([[HANDED_OFF_HOLDER, leaseNow() + keepMs]]);
     this.holds.put(key, withOwners(hold, handedOff) as StoredHold);
     return true;
   }
 
   async raiseFence({ key, token, keepMs }: FenceCommand): Promise<number> {
-    const highest = this.fences.find(key) ?? 0;
+    const highest = this.fences.get(key) ?? 0;
     if (highest > token) return highest;
-    this.fences.put(key, token, keepMs);
+    this.fences.set(key, token, keepMs);
     return token;
   }
 
   async inspect(key: string): Promise<LockState> {
     const hold = this.holds.find(key);
-    if (hold) return this.heldBy(key, hold);
+    if (hold) return this.toHeldReply(key, hold);
     return this.shares.state(key) ?? { status: 'free' };
   }
 
@@ -178,12 +179,12 @@ export class MemoryLockStore implements LockStore {
     this.holds.clear();
     this.queues.clear();
     this.shares.clear();
-    this.kept.clear();
+    this.results.clear();
     this.inboxes.clear();
     this.fences.clear();
   }
 
-  private enter(key: string, caller: Acquirer, queue: QueueRequest | undefined): AcquireReply {
+  private acquireOrQueue(key: string, caller: Acquirer, queue: QueueRequest | undefined): AcquireReply {
     const { member } = caller;
     const hold = this.holds.find(key);
     if (hold?.member === member) {
@@ -195,21 +196,21 @@ export class MemoryLockStore implements LockStore {
         ...(hold.voidAt !== undefined && { granted: true }),
       };
     }
-    if (!hold && this.queues.size(key) === 0) return this.own(key, caller);
-    const place = queue && this.queues.join(key, member, queue, () => this.tokens.number());
+    if (!hold && this.queues.size(key) === 0) return this.makeOwner(key, caller);
+    const place = queue && this.queues.join(key, member, queue, () => this.tokens.nextNumber());
     const holder = hold ?? this.grantNext(key, member);
-    if (!holder) return this.own(key, caller);
-    return this.inboxes.withPlace(this.heldBy(key, holder), member, place);
+    if (!holder) return this.makeOwner(key, caller);
+    return this.inboxes.withPlace(this.toHeldReply(key, holder), member, place);
   }
 
   /** Ends one hold of a joined lock, and frees the lock if it was the last. */
-  private leaveToOthers(key: string, hold: StoredHold, { member, successor }: ReleaseCommand): ReleaseReply {
+  private releaseJoined(key: string, hold: StoredHold, { member, successor }: ReleaseCommand): ReleaseReply {
     const owners = ownersOf(hold);
     owners.delete(member);
     const left = withOwners(hold, owners);
     if (left) this.holds.put(key, left);
     else this.holds.remove(key);
-    if (successor) return { status: 'released', successor: this.enter(key, successor, successor) };
+    if (successor) return { status: 'released', successor: this.acquireOrQueue(key, successor, successor) };
     if (!left) this.grantNext(key);
     return { status: 'released' };
   }
@@ -219,24 +220,24 @@ export class MemoryLockStore implements LockStore {
     for (let head = this.queues.shift(key); head; head = this.queues.shift(key)) {
       const { member } = head;
       if (member === caller) return undefined;
-      if (!this.inboxes.reaches(head)) continue;
+      if (!this.inboxes.canNotify(head)) continue;
       const now = leaseNow();
-      const token = this.tokens.token(RESERVED_TOKENS, member);
+      const token = this.tokens.nextToken(RESERVED_TOKENS, member);
       const grant = { member, token, expiresAt: now + GRANT_LEASE_MS, voidAt: now + GRANT_CONFIRM_MS };
       this.holds.put(key, grant);
-      this.inboxes.tell({ key, member, token });
+      this.inboxes.notify({ key, member, token });
       return grant;
     }
     return undefined;
   }
 
-  private own(key: string, { member, leaseMs }: Acquirer): AcquiredReply {
-    const token = this.tokens.token(RESERVED_TOKENS, member);
+  private makeOwner(key: string, { member, leaseMs }: Acquirer): AcquiredReply {
+    const token = this.tokens.nextToken(RESERVED_TOKENS, member);
     this.holds.put(key, { member, token, expiresAt: leaseNow() + leaseMs });
     return { status: 'acquired', token, remainingMs: leaseMs };
   }
 
-  private heldBy(key: string, hold: StoredHold): HeldReply {
+  private toHeldReply(key: string, hold: StoredHold): HeldReply {
     return {
       status: 'held',
       holder: ownersOf(hold).keys().next().value ?? RESTING,

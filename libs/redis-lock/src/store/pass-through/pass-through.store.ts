@@ -1,4 +1,4 @@
-import { notWanted } from '../store-errors.js';
+import { notWantedError } from '../store-errors.js';
 import {
   ALWAYS_UP,
   NO_INBOX,
@@ -23,7 +23,7 @@ import {
 import { time } from '../../shared/time.js';
 
 /** What is left of a lease that never ends, in ms. */
-const FOR_EVER = Number.MAX_SAFE_INTEGER;
+const FOREVER_MS = Number.MAX_SAFE_INTEGER;
 
 /** Grants every lock, for `enabled: false`. Tokens grow, but nothing is stored and nobody is excluded. */
 export class PassThroughLockStore
@@ -45,9 +45,9 @@ export class PassThroughLockStore
   private highestToken = 0;
 
   async acquire({ key, stillWanted }: AcquireCommand): Promise<AcquireReply> {
-    if (stillWanted?.() === false) throw notWanted(key);
+    if (stillWanted?.() === false) throw notWantedError(key);
     this.highestToken = Math.max(time.wallNow() * 1000, this.highestToken + 1);
-    return { status: 'acquired', token: this.highestToken, remainingMs: FOR_EVER };
+    return { status: 'acquired', token: this.highestToken, remainingMs: FOREVER_MS };
   }
 
   async release(): Promise<ReleaseReply> {
@@ -55,11 +55,11 @@ export class PassThroughLockStore
   }
 
   renew(commands: readonly RenewCommand[]): Promise<RenewReply>[] {
-    return commands.map(async (): Promise<RenewReply> => ({ status: 'renewed', remainingMs: FOR_EVER }));
+    return commands.map(async (): Promise<RenewReply> => ({ status: 'renewed', remainingMs: FOREVER_MS }));
   }
 
   async join(): Promise<RenewReply> {
-    return { status: 'renewed', remainingMs: FOR_EVER };
+    return { status: 'renewed', remainingMs: FOREVER_MS };
   }
 
   async handOff(): Promise<boolean> {

@@ -1,11 +1,11 @@
 import type { LockAdmin, ForceCommand, ForceReply, ListCommand, ListReply, LockDescription } from '../lock-store.js';
-import { isAboutForeign } from './connection/foreign-keys.js';
-import type { Keeper } from './connection/redis-connection.js';
+import { isForeignDataError } from './connection/foreign-keys.js';
+import type { LockServer } from './connection/redis-connection.js';
 import type { Servers } from './connection/servers.js';
-import { nextLocks, type NamedLocks } from './listing/lock-names.js';
-import { tellAgain, withListeners, type Inboxes } from './notices.js';
-import { namesOf, physicalKey } from './physical-key.js';
-import { describeAllScript, describeScript, type NodeDescription } from './scripts/describe.js';
+import { scanLocks, type ScanPage } from './listing/lock-names.js';
+import { resendForcedNotice, withListeners, type Inboxes } from './notices.js';
+import { toScriptKeys, physicalKey } from './physical-key.js';
+import { describeAllScript, describeScript, type ServerDescription } from './scripts/describe.js';
 import { forceScript } from './scripts/force.js';
 import type { Script } from './scripts/script.js';
 import { shareForceScript } from './scripts/shares/force.js';
@@ -13,7 +13,7 @@ import { shareForceScript } from './scripts/shares/force.js';
 export const ADMIN_SCRIPTS = [describeScript, describeAllScript, forceScript, shareForceScript];
 
 /** How many locks are described at once. With 100 waiters each, that takes Redis a few ms. */
-const TOGETHER = 50;
+const DESCRIBE_BATCH_SIZE = 50;
 
 export interface RedisAdminDeps {
   readonly servers: Servers;
@@ -39,89 +39,93 @@ export class RedisAdmin implements LockAdmin {
 
   async list(command: ListCommand): Promise<ListReply> {
     const { servers, prefix } = this.deps;
-    const { keys, cursor, scans } = await nextLocks(await this.serversByName(command), prefix, command);
-    const found = await Promise.all(batchesOf(keys).map(async (batch) => this.describeAll(batch)));
-    const described = servers.isOne ? batchesOf(keys).length : keys.length;
-    const listeners = found.flat().some(({ queued }) => queued > 0) ? this.keepers.length : 0;
+    const { keys, cursor, scans } = await scanLocks(await this.serversByName(command), prefix, command);
+    const found = await Promise.all(toBatches(keys).map(async (batch) => this.describeAll(batch)));
+    const describeCommands = servers.isSingleServer ? toBatches(keys).length : keys.length;
+    const pubsubCommands = found.flat().some(({ queued }) => queued > 0) ? this.lockServers.length : 0;
     return {
       locks: await withListeners(this.inboxes, found.flat()),
       cursor,
-      commands: scans + described + listeners,
+      commands: scans + describeCommands + pubsubCommands,
     };
   }
 
-  async listStored(command: ListCommand): Promise<Pick<NamedLocks, 'keys' | 'cursor'>> {
-    return nextLocks(await this.serversByName(command), this.deps.prefix, command, ['answer', 'trace']);
+  async listStored(command: ListCommand): Promise<Pick<ScanPage, 'keys' | 'cursor'>> {
+    return scanLocks(await this.serversByName(command), this.deps.prefix, command, ['answer', 'trace']);
   }
 
   async force({ key, member = '', by }: ForceCommand): Promise<ForceReply> {
     const { run } = this.deps;
     const args = [member, encodeURIComponent(by)] as const;
-    const taken = (await run(forceScript, key, args)) ?? (await run(shareForceScript, key, args));
-    const tell = async (who: string, wasQueued: boolean): Promise<boolean> =>
-      tellAgain(this.inboxes, { key, member: who, by, wasQueued });
-    const released = taken.released.map(async (holder) => ({ ...holder, told: await tell(holder.member, false) }));
-    const removed = taken.wasQueued ? [member] : [];
-    await Promise.all(removed.map(async (who) => tell(who, true)));
-    return { released: await Promise.all(released), removed, limit: taken.limit, reopened: taken.reopened };
+    const outcome = (await run(forceScript, key, args)) ?? (await run(shareForceScript, key, args));
+    const notify = async (target: string, wasQueued: boolean): Promise<boolean> =>
+      resendForcedNotice(this.inboxes, { key, member: target, by, wasQueued });
+    const released = outcome.released.map(async (holder) => ({ ...holder, told: await notify(holder.member, false) }));
+    const removed = outcome.wasQueued ? [member] : [];
+    await Promise.all(removed.map(async (target) => notify(target, true)));
+    return { released: await Promise.all(released), removed, limit: outcome.limit, reopened: outcome.reopened };
   }
 
-  private async serversByName({ match = '*' }: ListCommand): Promise<Map<string, Keeper['server']>> {
+  private async serversByName({ match = '*' }: ListCommand): Promise<Map<string, LockServer['server']>> {
     const { servers, prefix, commandTimeoutMs } = this.deps;
-    if (this.keepers.length === 0) await servers.untilReady(match, commandTimeoutMs, physicalKey(prefix, match));
-    return new Map(this.keepers.map(({ name, server }) => [name, server]));
+    if (this.lockServers.length === 0) await servers.untilReady(match, commandTimeoutMs, physicalKey(prefix, match));
+    return new Map(this.lockServers.map(({ name, server }) => [name, server]));
   }
 
   private get inboxes(): Inboxes {
-    return { servers: this.keepers.map(({ server }) => server), prefix: this.deps.prefix };
+    return { servers: this.lockServers.map(({ server }) => server), prefix: this.deps.prefix };
   }
 
-  private get keepers(): readonly Keeper[] {
-    return this.deps.servers.keepers(this.deps.prefix);
+  private get lockServers(): readonly LockServer[] {
+    return this.deps.servers.lockServers(this.deps.prefix);
   }
 
   private async describeAll(keys: readonly string[]): Promise<LockDescription[]> {
     const { servers, prefix } = this.deps;
     const [first] = keys;
     if (first === undefined) return [];
-    const together = servers.isOne ? servers.run(describeAllScript, first, namesOfAll(prefix, keys), []) : undefined;
-    const answers = await together?.catch((error: unknown) => {
+    const batchReply = servers.isSingleServer
+      ? servers.run(describeAllScript, first, toDescribeAllKeys(prefix, keys), [])
+      : undefined;
+    const replies = await batchReply?.catch((error: unknown) => {
       // Unless the database has turned out to be sharded.
-      if (servers.isOne) throw error;
+      if (servers.isSingleServer) throw error;
     });
     const found = keys.map(async (key, index) => {
-      const answer = answers?.[index];
+      const reply = replies?.[index];
       // One by one, it's clear what was wrong with it.
-      if (!answer) return this.describeOurs(key);
-      return isClosed(answer) ? [{ key, ...answer }] : [];
+      if (!reply) return this.describeIfLocked(key);
+      return isLocked(reply) ? [{ key, ...reply }] : [];
     });
     return (await Promise.all(found)).flat();
   }
 
   /** Nothing if the lock has ended in the meantime, or if it's something that only has the name of a lock. */
-  private async describeOurs(key: string): Promise<LockDescription[]> {
+  private async describeIfLocked(key: string): Promise<LockDescription[]> {
     try {
       const found = await this.deps.run(describeScript, key, []);
-      return isClosed(found) ? [{ key, ...found }] : [];
+      return isLocked(found) ? [{ key, ...found }] : [];
     } catch (error) {
-      if (isAboutForeign(error)) return [];
+      if (isForeignDataError(error)) return [];
       throw error;
     }
   }
 }
 
 /** Splits keys into those that are described together. */
-export function batchesOf(keys: readonly string[]): string[][] {
-  const count = Math.ceil(keys.length / TOGETHER);
-  return Array.from({ length: count }, (_, index) => keys.slice(index * TOGETHER, (index + 1) * TOGETHER));
+export function toBatches(keys: readonly string[]): string[][] {
+  const count = Math.ceil(keys.length / DESCRIBE_BATCH_SIZE);
+  return Array.from({ length: count }, (_, index) =>
+    keys.slice(index * DESCRIBE_BATCH_SIZE, (index + 1) * DESCRIBE_BATCH_SIZE),
+  );
 }
 
 /** The names for {@link describeAllScript}. */
-export function namesOfAll(prefix: string, keys: readonly string[]): [string, ...string[]] {
-  return keys.flatMap((key) => namesOf(describeAllScript.keys, physicalKey(prefix, key))) as [string];
+export function toDescribeAllKeys(prefix: string, keys: readonly string[]): [string, ...string[]] {
+  return keys.flatMap((key) => toScriptKeys(describeAllScript.keys, physicalKey(prefix, key))) as [string];
 }
 
 /** Whether anything keeps others out. */
-export function isClosed({ holders, restMs, handedOff }: NodeDescription): boolean {
+export function isLocked({ holders, restMs, handedOff }: ServerDescription): boolean {
   return holders.length > 0 || restMs !== undefined || handedOff;
 }

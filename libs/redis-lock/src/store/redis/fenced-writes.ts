@@ -55,7 +55,7 @@ redis.call('SET', KEYS[written], ARGV[1], keep(ARGV[2]))
 if ARGV[4] then redis.call('SET', KEYS[value], ARGV[4], keep(ARGV[3])) else redis.call('DEL', KEYS[value]) end
 return nil
 `,
-  (answer) => answer,
+  (reply) => reply,
 );
 
 /**
@@ -78,7 +78,7 @@ export async function fencedSet(
   if (typeof value !== 'string' && !Buffer.isBuffer(value)) {
     throw new LockArgumentError(`"${key}": the value must be a string or a Buffer.`, key);
   }
-  const [ttl, keepFence] = [durationOf('ttl', options.ttl, key), durationOf('keepFence', options.keepFence, key)];
+  const [ttl, keepFence] = [toDurationArg('ttl', options.ttl, key), toDurationArg('keepFence', options.keepFence, key)];
   await write(redis, key, lock, [keepFence, ttl, value]);
 }
 
@@ -92,7 +92,7 @@ export async function fencedDel(
   lock: Fence,
   options: Pick<FencedSetOptions, 'keepFence'> = {},
 ): Promise<void> {
-  await write(redis, key, lock, [durationOf('keepFence', options.keepFence, key), '']);
+  await write(redis, key, lock, [toDurationArg('keepFence', options.keepFence, key), '']);
 }
 
 /**
@@ -132,6 +132,6 @@ async function run(redis: FencedRedis, args: (string | Buffer | number)[]): Prom
   }
 }
 
-function durationOf(name: string, value: Duration | undefined, key: string): string {
+function toDurationArg(name: string, value: Duration | undefined, key: string): string {
   return value === undefined ? '' : String(parseDuration(value, name, key, RETENTION));
 }

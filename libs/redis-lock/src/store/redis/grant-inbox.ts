@@ -19,7 +19,7 @@ export interface RedisGrantInboxOptions {
 const GRANT = new RegExp(`^(\\d+)(?:\\${BEFORE_PERMITS}(\\d+))? (\\S+) (.*)$`, 's');
 
 /** `forced <member> <who did it> <name of the lock>`, or `removed` for a member that was waiting. */
-const TAKEN = new RegExp(`^(${FORCED}|${REMOVED}) (\\S+) (\\S*) (.*)$`, 's');
+const FORCED_NOTICE = new RegExp(`^(${FORCED}|${REMOVED}) (\\S+) (\\S*) (.*)$`, 's');
 
 /** One client's channel, which opens when somebody waits for the first time. */
 export class RedisGrantInbox implements GrantInbox {
@@ -31,9 +31,9 @@ export class RedisGrantInbox implements GrantInbox {
     this.subscription = new Subscription({
       ...options,
       channels: [inboxPrefix(prefix) + instance],
-      hear: (message) => this.receive(message),
-      opened: () => listener.opened(),
-      refused: (error) => this.refuse(error),
+      onMessage: (message) => this.receive(message),
+      onOpened: () => listener.opened(),
+      onRefused: (error) => this.onRefused(error),
     });
   }
 
@@ -49,7 +49,7 @@ export class RedisGrantInbox implements GrantInbox {
     await this.subscription.close();
   }
 
-  private refuse(error: Error): void {
+  private onRefused(error: Error): void {
     this.usable = false;
     this.options.warnings.warn(
       'PUBSUB_REFUSED',
@@ -68,7 +68,7 @@ export class RedisGrantInbox implements GrantInbox {
   }
 
   private receiveForced(message: string): void {
-    const [, what, member, by, name] = TAKEN.exec(message) ?? [];
+    const [, what, member, by, name] = FORCED_NOTICE.exec(message) ?? [];
     if (!member || by === undefined || !name) return;
     const wasQueued = what === REMOVED;
     this.options.listener.forced?.({ key: keyOf(this.options.prefix, name), member, by: unescape(by), wasQueued });

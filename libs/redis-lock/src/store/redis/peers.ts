@@ -19,28 +19,28 @@ export class RedisPeers implements LockPeers {
   listen(channels: readonly [string, ...string[]], listener: PeerListener): PeerSubscription {
     const [first, ...others] = channels;
     const names = [this.nameOf(first), ...others.map((name) => this.nameOf(name))] as const;
-    let allowing = this.deps.servers.length;
-    const mine = this.deps.servers.map((servers) => {
+    let notRefused = this.deps.servers.length;
+    const subscriptions = this.deps.servers.map((servers) => {
       const subscription = new Subscription({
         ...this.deps,
         servers,
         channels: names,
-        hear: (message) => listener.heard(message),
-        opened: () => listener.opened?.(),
+        onMessage: (message) => listener.heard(message),
+        onOpened: () => listener.opened?.(),
         // What one server refuses may arrive through the others.
-        refused: () => --allowing === 0 && listener.refused?.(),
+        onRefused: () => --notRefused === 0 && listener.refused?.(),
       });
       this.opened.add(subscription);
       subscription.open();
       return subscription;
     });
-    return { close: async () => this.close(mine) };
+    return { close: async () => this.close(subscriptions) };
   }
 
   async say(channel: string, message: string): Promise<void> {
     const { servers, prefix } = this.deps;
     const publish = ['PUBLISH', this.nameOf(channel), message] as const;
-    const ready = servers.flatMap((each) => each.nodeOf(scratchKey(prefix)) ?? []).filter(({ isReady }) => isReady);
+    const ready = servers.flatMap((each) => each.serverFor(scratchKey(prefix)) ?? []).filter(({ isReady }) => isReady);
     await Promise.all(ready.map(async (server) => server.call(channel, publish, 'Redis refuses PUBLISH')));
   }
 

@@ -25,7 +25,7 @@ export function keyOf(prefix: string, name: string): string {
 }
 
 /** What the names of a lock's keys end with, by their names in scripts. */
-const ENDINGS = {
+const SUFFIXES = {
   lock: '',
   /** The waiting members. */
   queue: ':queue',
@@ -39,13 +39,13 @@ const ENDINGS = {
   trace: ':trace',
 } as const;
 
-export function partOf(lock: string, part: keyof typeof ENDINGS): string {
-  return lock + ENDINGS[part];
+export function partOf(lock: string, part: keyof typeof SUFFIXES): string {
+  return lock + SUFFIXES[part];
 }
 
 /** The names of a script's KEYS. All of them belong to the lock, except the counter of the fencing tokens. */
-export function namesOf(keys: readonly string[], lock: string, fence = ''): [lock: string, ...others: string[]] {
-  return keys.map((key) => (key === 'fence' ? fence : partOf(lock, key as keyof typeof ENDINGS))) as [string];
+export function toScriptKeys(keys: readonly string[], lock: string, fence = ''): [lock: string, ...others: string[]] {
+  return keys.map((key) => (key === 'fence' ? fence : partOf(lock, key as keyof typeof SUFFIXES))) as [string];
 }
 
 /** How the channel of every inbox begins. The instance follows. */

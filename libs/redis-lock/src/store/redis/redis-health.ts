@@ -3,13 +3,13 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
 import type { GrantInbox, HealthStore, PingReply } from '../lock-store.js';
 import { ConnectedReplicas } from './connection/connected-replicas.js';
-import { ping, slowest, untilKnown } from './connection/ping.js';
-import type { Keeper, RedisConnection } from './connection/redis-connection.js';
+import { ping, slowestRoundTrip, pollUntil } from './connection/ping.js';
+import type { LockServer, RedisConnection } from './connection/redis-connection.js';
 import type { Servers } from './connection/servers.js';
-import { POLLING, problemOf, problemsOf, type Troubles } from './errors/health-problems.js';
+import { POLLING, toProblem, toProblems, type ServerFailures } from './errors/health-problems.js';
 import { tokenCounterKey } from './physical-key.js';
 import type { Ack } from './server/greeting.js';
-import { PATIENCE } from './server/server-link.js';
+import { TIMEOUT_FRACTION } from './server/server-link.js';
 
 const UNKNOWN = new LockUnavailableError('ping', 'no server is known');
 
@@ -32,45 +32,50 @@ export class RedisHealth implements Required<HealthStore> {
   async ping(withinMs: number): Promise<PingReply> {
     const { servers, prefix } = this.deps;
     // A Cluster has to name its servers first.
-    const left = await untilKnown(
-      PATIENCE * withinMs,
-      () => this.keepers().length > 0 || servers.trouble !== undefined,
+    const left = await pollUntil(
+      TIMEOUT_FRACTION * withinMs,
+      () => this.lockServers().length > 0 || servers.failure !== undefined,
     );
-    const keepers = this.keepers();
-    if (keepers.length === 0) return { roundTripMs: undefined, problems: [problemOf(servers.trouble ?? UNKNOWN)] };
+    const lockServers = this.lockServers();
+    if (lockServers.length === 0) return { roundTripMs: undefined, problems: [toProblem(servers.failure ?? UNKNOWN)] };
     const [pongs] = await Promise.all([
-      Promise.all(keepers.map(async ({ server, scratch }) => ping(server, [scratch, tokenCounterKey(prefix)], left))),
-      Promise.all(keepers.map(async ({ server }) => this.checkReplicas(server, left))),
+      Promise.all(
+        lockServers.map(async ({ server, scratch }) => ping(server, [scratch, tokenCounterKey(prefix)], left)),
+      ),
+      Promise.all(lockServers.map(async ({ server }) => this.checkReplicas(server, left))),
     ]);
-    const troubles = pongs.map((pong) => pong.error);
-    return { roundTripMs: slowest(pongs), problems: [...problems(troubles), ...this.others(keepers)] };
+    const failures = pongs.map((pong) => pong.error);
+    return {
+      roundTripMs: slowestRoundTrip(pongs),
+      problems: [...problems(failures), ...this.otherProblems(lockServers)],
+    };
   }
 
   problems(): readonly LockProblem[] {
-    const keepers = this.keepers();
-    const { trouble } = this.deps.servers;
-    const troubles = keepers.length > 0 ? keepers.map(({ server }) => server.trouble) : [trouble];
-    return [...problems(troubles), ...this.others(keepers)];
+    const lockServers = this.lockServers();
+    const { failure } = this.deps.servers;
+    const failures = lockServers.length > 0 ? lockServers.map(({ server }) => server.failure) : [failure];
+    return [...problems(failures), ...this.otherProblems(lockServers)];
   }
 
-  private keepers(): readonly Keeper[] {
-    return this.deps.servers.keepers(this.deps.prefix);
+  private lockServers(): readonly LockServer[] {
+    return this.deps.servers.lockServers(this.deps.prefix);
   }
 
   /** Problems that don't keep anybody from getting a lock. */
-  private others(keepers: readonly Keeper[]): readonly LockProblem[] {
+  private otherProblems(lockServers: readonly LockServer[]): readonly LockProblem[] {
     const isPolling = [...this.deps.inboxes].some(({ usable }) => !usable);
-    const reachable = keepers.flatMap(({ server }) => (server.trouble ? [] : [server]));
+    const reachable = lockServers.flatMap(({ server }) => (server.failure ? [] : [server]));
     return [...(isPolling ? [POLLING] : []), ...this.replicas.problems(reachable)];
   }
 
   private async checkReplicas(server: RedisConnection, withinMs: number): Promise<void> {
-    if (!this.replicas.matter || server.trouble) return;
-    const late = (): Error => new Error('no response');
-    await withTimeout(this.replicas.check(server), PATIENCE * withinMs, late).catch(() => undefined);
+    if (!this.replicas.areRequired || server.failure) return;
+    const onTimeout = (): Error => new Error('no response');
+    await withTimeout(this.replicas.check(server), TIMEOUT_FRACTION * withinMs, onTimeout).catch(() => undefined);
   }
 }
 
-function problems(servers: Troubles): readonly LockProblem[] {
-  return problemsOf(servers, 1, 'the locks in their slots cannot be acquired until replicas take over');
+function problems(servers: ServerFailures): readonly LockProblem[] {
+  return toProblems(servers, 1, 'the locks in their slots cannot be acquired until replicas take over');
 }

@@ -23,17 +23,17 @@ import type {
   RenewReply,
   TraceCommand,
 } from '../lock-store.js';
-import { holdOf } from '../layout.js';
+import { formatHold } from '../layout.js';
 import type { RationingStore } from '../token-ranges.js';
 import { ADMIN_SCRIPTS, RedisAdmin } from './admin.js';
-import { arrivalOf, markOf, tooLate } from './acquire-arguments.js';
+import { toArrivalArg, toUnseenArg, tooLateError } from './acquire-arguments.js';
 import { ClusterConnection } from './connection/cluster-connection.js';
 import { RedisGrantInbox } from './grant-inbox.js';
 import { RedisPeers } from './peers.js';
 import type { Ack } from './server/greeting.js';
 import { ObservedCommands } from './server/observed-commands.js';
-import { onceEach } from './server/once-each.js';
-import { namesOf, physicalKey, tokenCounterKey } from './physical-key.js';
+import { dedupeWarnings } from './server/once-each.js';
+import { toScriptKeys, physicalKey, tokenCounterKey } from './physical-key.js';
 import { RedisConnection } from './connection/redis-connection.js';
 import { RedisHealth } from './redis-health.js';
 import type { Login } from './ioredis/login.js';
@@ -84,7 +84,7 @@ const SCRIPTS = [
 
 const SHARE_SCRIPTS = [shareAcquireScript, shareReleaseScript, shareReduceScript, shareRenewScript, shareHoldersScript];
 
-const ANSWER_SCRIPTS = [readResultScript, storeResultScript];
+const RESULT_SCRIPTS = [readResultScript, storeResultScript];
 
 const TRACE_SCRIPTS = [keepTraceScript, readTraceScript];
 
@@ -93,22 +93,29 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
   readonly rationsTokens = true;
   readonly answers: LockAnswers = {
     read: (key) => this.run(readResultScript, key, []),
-    keep: (command) => this.run(storeResultScript, command.key, [holdOf(command), command.answer, command.keepMs]),
+    keep: (command) => this.run(storeResultScript, command.key, [formatHold(command), command.answer, command.keepMs]),
   };
   private readonly servers: Servers;
   private readonly fence: string;
   private readonly commands = new ObservedCommands();
   readonly admin: LockAdmin;
   readonly peers: RedisPeers;
-  private readonly opened = new Set<GrantInbox>();
+  private readonly inboxes = new Set<GrantInbox>();
   private readonly health: RedisHealth;
   private readonly replicated: ReplicatedRenewals;
 
   /** @throws LockArgumentError if `connection` is invalid. */
   constructor(private readonly options: RedisLockStoreOptions) {
     const { connection, commandTimeoutMs, warnings, acks = [] } = options;
-    const scripts = [...SCRIPTS, ...SHARE_SCRIPTS, ...ANSWER_SCRIPTS, ...TRACE_SCRIPTS, ...ADMIN_SCRIPTS];
-    const shared = { commands: this.commands, commandTimeoutMs, warnings, common: onceEach(warnings), scripts, acks };
+    const scripts = [...SCRIPTS, ...SHARE_SCRIPTS, ...RESULT_SCRIPTS, ...TRACE_SCRIPTS, ...ADMIN_SCRIPTS];
+    const shared = {
+      commands: this.commands,
+      commandTimeoutMs,
+      warnings,
+      common: dedupeWarnings(warnings),
+      scripts,
+      acks,
+    };
     this.fence = tokenCounterKey(options.prefix);
     const batching = { script: batchScript, fence: this.fence, mayBlock: options.watchdog === 'thread' };
     this.servers = isCluster(connection)
@@ -121,20 +128,20 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
     });
     const own = { ...options, servers: this.servers };
     this.peers = new RedisPeers({ ...options, servers: [this.servers] });
-    this.health = new RedisHealth({ ...own, inboxes: this.opened });
+    this.health = new RedisHealth({ ...own, inboxes: this.inboxes });
     const release = async (command: ReleaseCommand): Promise<ReleaseReply> => this.release(command);
     this.replicated = new ReplicatedRenewals({ ...own, replicas: this.health.replicas, release });
   }
 
   acquire(command: AcquireCommand): Promise<AcquireReply> {
-    return this.ask(command, now());
+    return this.sendAcquire(command, now());
   }
 
   release({ key, member, token, share, minHoldMs, successor: next }: ReleaseCommand): Promise<ReleaseReply> {
     const held = token === undefined ? '' : String(token);
     if (share) return this.run(shareReleaseScript, key, [member, held, share.permits, minHoldMs]);
     if (!next) return this.run(releaseScript, key, [member, held, minHoldMs]);
-    const successor = [next.member, next.leaseMs, arrivalOf(next), markOf(next)] as const;
+    const successor = [next.member, next.leaseMs, toArrivalArg(next), toUnseenArg(next)] as const;
     return this.run(releaseScript, key, [member, held, minHoldMs, ...successor]);
   }
 
@@ -149,8 +156,8 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
     const { key, leaseMs, share, replicas } = command;
     if (replicas) return this.replicated.renew(command, replicas);
     return share
-      ? this.run(shareRenewScript, key, [holdOf(command), share.permits, leaseMs])
-      : this.run(renewScript, key, [holdOf(command), leaseMs]);
+      ? this.run(shareRenewScript, key, [formatHold(command), share.permits, leaseMs])
+      : this.run(renewScript, key, [formatHold(command), leaseMs]);
   };
 
   join({ key, member, token, leaseMs }: JoinCommand): Promise<RenewReply> {
@@ -170,7 +177,7 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
   }
 
   reduce(command: ReduceCommand): Promise<boolean> {
-    return this.run(shareReduceScript, command.key, [holdOf(command), command.share.permits]);
+    return this.run(shareReduceScript, command.key, [formatHold(command), command.share.permits]);
   }
 
   inspect(key: string): Promise<LockState> {
@@ -193,7 +200,7 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
     const { prefix, commandTimeoutMs, warnings } = this.options;
     const { servers } = this;
     const inbox = new RedisGrantInbox({ prefix, instance, commandTimeoutMs, warnings, servers, listener });
-    this.opened.add(inbox);
+    this.inboxes.add(inbox);
     return inbox;
   }
 
@@ -209,24 +216,29 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
     await Promise.all([
       this.servers.close(),
       this.peers.close(),
-      ...[...this.opened].map(async (inbox) => inbox.close()),
+      ...[...this.inboxes].map(async (inbox) => inbox.close()),
     ]);
   }
 
   /** If a command is refused as late, learns the server's clock and sends it once more, with the time that is left. */
-  private ask(command: AcquireCommand, called: Moment, at = called, wasLate = false): Promise<AcquireReply> {
+  private sendAcquire(
+    command: AcquireCommand,
+    calledAt: Moment,
+    at = calledAt,
+    wasLate = false,
+  ): Promise<AcquireReply> {
     const { key, member, leaseMs, share, withinMs, queue, stillWanted } = command;
-    const left = withinMs - (at.monotonic - called.monotonic);
-    if (left <= 0) return Promise.reject(tooLate(command));
+    const left = withinMs - (at.monotonic - calledAt.monotonic);
+    if (left <= 0) return Promise.reject(tooLateError(command));
     const lock = physicalKey(this.options.prefix, key);
-    const node = this.servers.nodeOf(lock);
-    if (!node?.isReady) {
-      return this.servers.untilReady(key, left, lock).then(() => this.ask(command, called, now(), wasLate));
+    const server = this.servers.serverFor(lock);
+    if (!server?.isReady) {
+      return this.servers.untilReady(key, left, lock).then(() => this.sendAcquire(command, calledAt, now(), wasLate));
     }
     // In whole ms, so that the calls of a batch can share their arguments.
-    const notAfter = Math.ceil(node.clock.in(left, at) / 1_000) * 1_000;
-    const place = queue ? ([arrivalOf(queue), markOf(queue)] as const) : ([] as const);
-    const asked = share
+    const notAfter = Math.ceil(server.clock.timeAfter(left, at) / 1_000) * 1_000;
+    const place = queue ? ([toArrivalArg(queue), toUnseenArg(queue)] as const) : ([] as const);
+    const request = share
       ? this.run(
           shareAcquireScript,
           key,
@@ -235,11 +247,11 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
           lock,
         )
       : this.run(acquireScript, key, [member, leaseMs, notAfter, ...place], stillWanted, lock);
-    return asked.then((reply) => {
+    return request.then((reply) => {
       if (reply.status !== 'late') return reply;
-      this.servers.nodeOf(lock)?.clock.learn(reply.serverTimeUs, at.monotonic);
-      if (wasLate) throw tooLate(command);
-      return this.ask(command, called, now(), true);
+      this.servers.serverFor(lock)?.clock.sync(reply.serverTimeUs, at.monotonic);
+      if (wasLate) throw tooLateError(command);
+      return this.sendAcquire(command, calledAt, now(), true);
     });
   }
 
@@ -251,7 +263,7 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
     stillWanted?: () => boolean,
     lock = physicalKey(this.options.prefix, key),
   ): Promise<Reply> {
-    const names = namesOf(script.keys, lock, this.fence);
+    const names = toScriptKeys(script.keys, lock, this.fence);
     return this.servers.run(script, key, names, args, stillWanted);
   }
 }

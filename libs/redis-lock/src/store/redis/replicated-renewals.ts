@@ -1,5 +1,5 @@
 import { LockUnavailableError } from '../../shared/lock.errors.js';
-import { holdOf } from '../layout.js';
+import { formatHold } from '../layout.js';
 import type { LockStore, RenewCommand, RenewReply, ReplicaDemand } from '../lock-store.js';
 import type { ConnectedReplicas } from './connection/connected-replicas.js';
 import type { Servers } from './connection/servers.js';
@@ -26,18 +26,18 @@ export class ReplicatedRenewals {
     const { prefix, commandTimeoutMs, servers, replicas, release } = this.deps;
     const lock = physicalKey(prefix, key);
     await servers.untilReady(key, commandTimeoutMs, lock);
-    const node = servers.nodeOf(lock);
-    if (!node) throw new LockUnavailableError(key, 'the node for its slot is unknown', { mayHaveRun: false });
-    const pool = node.replicaPool;
-    replicas.wanted(ack);
+    const server = servers.serverFor(lock);
+    if (!server) throw new LockUnavailableError(key, 'the node for its slot is unknown', { mayHaveRun: false });
+    const pool = server.replicaPool;
+    replicas.addRequirement(ack);
     return pool.use(async (connection) => {
       const count = ack === 'quorum' ? await pool.quorum(connection, key) : ack;
       const reply = share
-        ? await connection.run(shareRenewScript, key, [lock], [holdOf(command), share.permits, leaseMs, 'write'])
-        : await connection.run(renewScript, key, [lock], [holdOf(command), leaseMs, 'write']);
+        ? await connection.run(shareRenewScript, key, [lock], [formatHold(command), share.permits, leaseMs, 'write'])
+        : await connection.run(renewScript, key, [lock], [formatHold(command), leaseMs, 'write']);
       if (reply.status === 'gone') return reply;
-      const acknowledged = await connection.acknowledged(key, count, timeoutMs);
-      replicas.confirmed(node, acknowledged, count);
+      const acknowledged = await connection.waitForReplicas(key, count, timeoutMs);
+      replicas.recordAcknowledged(server, acknowledged, count);
       if (acknowledged >= count) return reply;
       await release({ key, member, token, share, minHoldMs: 0 });
       const what = `${acknowledged} of ${count} replicas acknowledged it within ${timeoutMs} ms, so it was released`;

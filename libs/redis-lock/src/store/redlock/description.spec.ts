@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import type { NodeDescription } from '../redis/scripts/describe.js';
+import type { ServerDescription } from '../redis/scripts/describe.js';
 import { mergeDescriptions } from './description.js';
 
-const FREE: NodeDescription = {
+const FREE: ServerDescription = {
   holders: [],
   waiters: [],
   queued: 0,
@@ -11,13 +11,13 @@ const FREE: NodeDescription = {
   handedOff: false,
 };
 
-function heldBy(member: string, waiting: readonly string[] = []): NodeDescription {
+function heldBy(member: string, waiting: readonly string[] = []): ServerDescription {
   const waiters = waiting.map((each) => ({ member: each, since: 1, share: undefined, listening: undefined }));
   const holder = { member, token: 7, remainingMs: 1_000, confirmed: true, permits: undefined };
   return { ...FREE, holders: [holder], waiters, queued: waiters.length };
 }
 
-function merged(...nodes: NodeDescription[]): object {
+function merged(...nodes: ServerDescription[]): object {
   const { holders, waiters, queued } = mergeDescriptions('order', nodes, 2);
   return {
     holders: holders.map(({ member, nodes: count }) => [member, count]),

@@ -1,28 +1,28 @@
 import { DESCRIBED_WAITERS, type DescribedHolder, type DescribedWaiter, type LockDescription } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
-import type { NodeDescription } from '../redis/scripts/describe.js';
+import type { ServerDescription } from '../redis/scripts/describe.js';
 import type { Script } from '../redis/scripts/script.js';
 import { Vote } from './vote.js';
 
 /** Asks all nodes the same. A majority has to answer, and the others have until the time of the nodes is over. */
-export class Survey<Answer> extends Vote<Answer, ReadonlyMap<RedisConnection, Answer>> {
-  private readonly answers = new Map<RedisConnection, Answer>();
+export class Survey<Reply> extends Vote<Reply, ReadonlyMap<RedisConnection, Reply>> {
+  private readonly replies = new Map<RedisConnection, Reply>();
 
-  start(script: Script<readonly [], Answer>, keys: readonly string[]): Promise<ReadonlyMap<RedisConnection, Answer>> {
-    return this.ask(script, keys, () => [] as const);
+  start(script: Script<readonly [], Reply>, keys: readonly string[]): Promise<ReadonlyMap<RedisConnection, Reply>> {
+    return this.broadcast(script, keys, () => [] as const);
   }
 
-  protected answered(node: RedisConnection, answer: Answer): void {
-    if (!this.decided) this.answers.set(node, answer);
+  protected onReply(server: RedisConnection, reply: Reply): void {
+    if (!this.decided) this.replies.set(server, reply);
   }
 
   protected decide(lost: number): void {
-    if (this.answers.size + lost >= this.nodes.all.length) this.settle(this.answers);
+    if (this.replies.size + lost >= this.servers.all.length) this.settle(this.replies);
   }
 }
 
 /** Merges what the nodes say about a lock. */
-export function mergeDescriptions(key: string, all: readonly NodeDescription[], majority: number): LockDescription {
+export function mergeDescriptions(key: string, all: readonly ServerDescription[], majority: number): LockDescription {
   const holders = mergeHolders(
     all.flatMap((each) => each.holders),
     majority,
@@ -36,14 +36,14 @@ export function mergeDescriptions(key: string, all: readonly NodeDescription[], 
   for (const { member } of holders) waiters.delete(member);
   const waiting = [...waiters.values()].sort((one, other) => one.since - other.since);
   const longest = Math.max(...all.map(({ queued }) => queued));
-  const rests = all.flatMap(({ restMs }) => restMs ?? []).sort((one, other) => one - other);
+  const cooldowns = all.flatMap(({ restMs }) => restMs ?? []).sort((one, other) => one - other);
   return {
     key,
     holders,
     waiters: waiting.slice(0, DESCRIBED_WAITERS),
     queued: longest > DESCRIBED_WAITERS ? longest : waiting.length,
     limit: undefined,
-    restMs: rests[majority - 1],
+    restMs: cooldowns[majority - 1],
     handedOff: false,
   };
 }
@@ -54,9 +54,9 @@ export function mergeDescriptions(key: string, all: readonly NodeDescription[], 
  *
  * The lease of a holder lasts until so many nodes are free that others can have a majority.
  */
-export function mergeHolders(named: readonly DescribedHolder[], majority: number): DescribedHolder[] {
+export function mergeHolders(reported: readonly DescribedHolder[], majority: number): DescribedHolder[] {
   const byMember = new Map<string, DescribedHolder[]>();
-  for (const holder of named) byMember.set(holder.member, [...(byMember.get(holder.member) ?? []), holder]);
+  for (const holder of reported) byMember.set(holder.member, [...(byMember.get(holder.member) ?? []), holder]);
   const holders = [...byMember.values()].map((same) => {
     const sorted = [...same].sort((one, other) => other.remainingMs - one.remainingMs);
     const last = sorted[Math.min(majority, sorted.length) - 1] as DescribedHolder;

@@ -1,21 +1,21 @@
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
-import type { Taken } from '../redis/scripts/replies.js';
+import type { ForceOutcome } from '../redis/scripts/replies.js';
 import { forceScript } from './scripts/force.js';
 import { Vote } from './vote.js';
 
 /** Takes a lock away on every node. A majority has to answer, or it may still be held. */
-export class Forcing extends Vote<Taken, readonly Taken[]> {
-  private readonly answers: Taken[] = [];
+export class ForceRelease extends Vote<ForceOutcome, readonly ForceOutcome[]> {
+  private readonly replies: ForceOutcome[] = [];
 
-  start(keys: readonly [lock: string, queue: string], member: string): Promise<readonly Taken[]> {
-    return this.ask(forceScript, keys, () => [member] as const);
+  start(keys: readonly [lock: string, queue: string], member: string): Promise<readonly ForceOutcome[]> {
+    return this.broadcast(forceScript, keys, () => [member] as const);
   }
 
-  protected answered(_: RedisConnection, taken: Taken): void {
-    if (!this.decided) this.answers.push(taken);
+  protected onReply(_: RedisConnection, outcome: ForceOutcome): void {
+    if (!this.decided) this.replies.push(outcome);
   }
 
   protected decide(lost: number): void {
-    if (this.answers.length + lost >= this.nodes.all.length) this.settle(this.answers);
+    if (this.replies.length + lost >= this.servers.all.length) this.settle(this.replies);
   }
 }

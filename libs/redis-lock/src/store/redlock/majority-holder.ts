@@ -1,22 +1,22 @@
 import type { HeldReply } from '../lock-store.js';
 
 /** Returns the answers about the holder that most nodes name. */
-export function mostNamed(answers: readonly HeldReply[]): HeldReply[] {
+export function repliesForTopHolder(replies: readonly HeldReply[]): HeldReply[] {
   const byHolder = new Map<string, HeldReply[]>();
   let most: HeldReply[] = [];
-  for (const answer of answers) {
-    const name = `${answer.holder}/${answer.token}`;
+  for (const reply of replies) {
+    const name = `${reply.holder}/${reply.token}`;
     const same = byHolder.get(name) ?? [];
     byHolder.set(name, same);
-    same.push(answer);
+    same.push(reply);
     if (same.length > most.length) most = same;
   }
   return most;
 }
 
 /** Merges several nodes' answers about one holder. It holds the lock until `needed` of them are free. */
-export function heldBy(answers: readonly HeldReply[], needed: number): HeldReply {
-  const sorted = [...answers].sort((a, b) => a.remainingMs - b.remainingMs);
+export function mergeHeldReplies(replies: readonly HeldReply[], needed: number): HeldReply {
+  const sorted = [...replies].sort((a, b) => a.remainingMs - b.remainingMs);
   const last = sorted[Math.min(sorted.length, Math.max(1, needed)) - 1] as HeldReply;
-  return { ...last, queued: Math.max(...answers.map(({ queued }) => queued)) };
+  return { ...last, queued: Math.max(...replies.map(({ queued }) => queued)) };
 }

@@ -3,7 +3,7 @@ import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { releaseScript } from './scripts/release.js';
 
 /** How many are kept for each node. The earliest count: a node that is away grants no new locks. */
-const MOST = 1_000;
+const MAX_PER_SERVER = 1_000;
 
 /** One call of the release script. It's safe to repeat at any time, because a member's name is never used again. */
 export interface ReleaseCall {
@@ -17,23 +17,23 @@ export interface ReleaseCall {
  * leases end, and one more failure could leave a free key without a majority.
  */
 export class MissedReleases {
-  private readonly byNode = new Map<RedisConnection, ReleaseCall[]>();
+  private readonly byServer = new Map<RedisConnection, ReleaseCall[]>();
 
-  add(node: RedisConnection, call: ReleaseCall, { retryable }: LockUnavailableError): void {
+  add(server: RedisConnection, call: ReleaseCall, { retryable }: LockUnavailableError): void {
     if (!retryable) return;
-    const missed = this.byNode.get(node) ?? [];
-    if (missed.length < MOST) missed.push(call);
-    this.byNode.set(node, missed);
+    const missed = this.byServer.get(server) ?? [];
+    if (missed.length < MAX_PER_SERVER) missed.push(call);
+    this.byServer.set(server, missed);
   }
 
   /** Call this when a node is ready again. */
-  resend(node: RedisConnection): void {
-    const missed = this.byNode.get(node) ?? [];
-    this.byNode.delete(node);
+  resend(server: RedisConnection): void {
+    const missed = this.byServer.get(server) ?? [];
+    this.byServer.delete(server);
     for (const call of missed) {
-      node
+      server
         .run(releaseScript, call.key, call.keys, call.args)
-        .catch((error: LockUnavailableError) => this.add(node, call, error));
+        .catch((error: LockUnavailableError) => this.add(server, call, error));
     }
   }
 }

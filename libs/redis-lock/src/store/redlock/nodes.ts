@@ -3,14 +3,14 @@ import type { Notices } from '../../shared/warnings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ScriptText } from '../redis/capabilities/adapt-script.js';
 import type { ObservedCommands } from '../redis/server/observed-commands.js';
-import { onceEach } from '../redis/server/once-each.js';
+import { dedupeWarnings } from '../redis/server/once-each.js';
 import { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
 import type { RedisServerSource } from '../redis/ioredis/redis-options.js';
 import type { Batching } from '../redis/connection/script-sender.js';
 import { MissedReleases } from './missed-releases.js';
 
-export interface NodesOptions {
+export interface ServerGroupOptions {
   readonly sources: readonly RedisServerSource[];
   /** For each node whose password may change. */
   readonly logins?: readonly (Login | undefined)[] | undefined;
@@ -24,7 +24,7 @@ export interface NodesOptions {
 }
 
 /** Independent Redis servers, with one connection each. */
-export class Nodes {
+export class ServerGroup {
   readonly all: readonly RedisConnection[];
   readonly majority: number;
   readonly timeoutMs: number;
@@ -32,10 +32,19 @@ export class Nodes {
   readonly missed = new MissedReleases();
 
   /** @throws LockArgumentError if a source is invalid. */
-  constructor({ sources, logins, timeoutMs, commandTimeoutMs, warnings, scripts, batching, commands }: NodesOptions) {
+  constructor({
+    sources,
+    logins,
+    timeoutMs,
+    commandTimeoutMs,
+    warnings,
+    scripts,
+    batching,
+    commands,
+  }: ServerGroupOptions) {
     this.timeoutMs = timeoutMs;
     this.majority = Math.floor(sources.length / 2) + 1;
-    const common = onceEach(warnings);
+    const common = dedupeWarnings(warnings);
     const opened: RedisConnection[] = [];
     this.all = opened;
     try {
@@ -43,7 +52,7 @@ export class Nodes {
         const named: Notices = {
           warn: (code, message) => warnings.warn(code, `Node ${index + 1} of ${sources.length}: ${message}`),
         };
-        const node: RedisConnection = new RedisConnection({
+        const server: RedisConnection = new RedisConnection({
           source,
           login: logins?.[index],
           commandTimeoutMs,
@@ -53,9 +62,9 @@ export class Nodes {
           batching,
           commands,
           isOneOfMany: true,
-          onReady: () => this.missed.resend(node),
+          onReady: () => this.missed.resend(server),
         });
-        opened.push(node);
+        opened.push(server);
       }
     } catch (error) {
       void this.close();
@@ -64,9 +73,9 @@ export class Nodes {
   }
 
   /** Whether a majority is ready. */
-  get areReady(): boolean {
+  get isMajorityReady(): boolean {
     let ready = 0;
-    for (const node of this.all) if (node.isReady) ready++;
+    for (const server of this.all) if (server.isReady) ready++;
     return ready >= this.majority;
   }
 
@@ -86,12 +95,13 @@ export class Nodes {
   async untilReady(name: string, withinMs: number): Promise<void> {
     const failures: unknown[] = [];
     await new Promise<void>((resolve, reject) => {
-      for (const node of this.all) {
-        node.untilReady(name, withinMs).then(
-          () => this.areReady && resolve(),
+      for (const server of this.all) {
+        server.untilReady(name, withinMs).then(
+          () => this.isMajorityReady && resolve(),
           (error: unknown) => {
             failures.push(error);
-            if (failures.length === this.all.length - this.majority + 1) reject(this.tooFewReady(name, failures[0]));
+            if (failures.length === this.all.length - this.majority + 1)
+              reject(this.tooFewReadyError(name, failures[0]));
           },
         );
       }
@@ -99,17 +109,17 @@ export class Nodes {
   }
 
   /** The error for a node that isn't asked. */
-  outOfReach(name: string, node: RedisConnection): LockUnavailableError {
-    const what = `node ${this.all.indexOf(node) + 1} is unreachable`;
+  unreachableError(name: string, server: RedisConnection): LockUnavailableError {
+    const what = `node ${this.all.indexOf(server) + 1} is unreachable`;
     return new LockUnavailableError(name, what, { mayHaveRun: false });
   }
 
   async close(): Promise<void> {
     this.deadlines.clear();
-    await Promise.all(this.all.map(async (node) => node.close()));
+    await Promise.all(this.all.map(async (server) => server.close()));
   }
 
-  private tooFewReady(name: string, cause: unknown): LockUnavailableError {
+  private tooFewReadyError(name: string, cause: unknown): LockUnavailableError {
     if (cause instanceof LockUnavailableError && cause.premature) return cause;
     const ready = this.all.filter(({ isReady }) => isReady).length;
     const why = cause instanceof LockUnavailableError ? ` (${cause.what})` : '';

@@ -1,11 +1,11 @@
-import type { Nodes } from './nodes.js';
+import type { ServerGroup } from './nodes.js';
 import type { Cancellations } from './cancellations.js';
-import type { Tokens } from './tokens.js';
+import type { TokenProposer } from './tokens.js';
 
 /** What the votes of a store share. */
 export interface RedlockDeps {
-  readonly nodes: Nodes;
-  readonly tokens: Tokens;
+  readonly servers: ServerGroup;
+  readonly tokens: TokenProposer;
   readonly cancellations: Cancellations;
   readonly fencing: boolean;
 }

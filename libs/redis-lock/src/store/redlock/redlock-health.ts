@@ -1,15 +1,15 @@
 import type { LockProblem } from '../../shared/health.js';
 import type { HealthStore, PingReply } from '../lock-store.js';
-import { ping, slowest } from '../redis/connection/ping.js';
-import { POLLING, problemsOf, type Troubles } from '../redis/errors/health-problems.js';
+import { ping, slowestRoundTrip } from '../redis/connection/ping.js';
+import { POLLING, toProblems, type ServerFailures } from '../redis/errors/health-problems.js';
 import { scratchKey, tokenCounterKey } from '../redis/physical-key.js';
-import type { Nodes } from './nodes.js';
+import type { ServerGroup } from './nodes.js';
 import type { WakeInbox } from './wake-inbox.js';
 
 /** Knows what is wrong with the nodes of Redlock. */
 export class RedlockHealth implements Required<HealthStore> {
   constructor(
-    private readonly nodes: Nodes,
+    private readonly servers: ServerGroup,
     private readonly prefix: string,
     /** The inboxes of the clients. */
     private readonly inboxes: ReadonlySet<WakeInbox>,
@@ -18,17 +18,17 @@ export class RedlockHealth implements Required<HealthStore> {
 
   async ping(withinMs: number): Promise<PingReply> {
     const keys = [scratchKey(this.prefix), ...(this.fencing ? [tokenCounterKey(this.prefix)] : [])];
-    const pongs = await Promise.all(this.nodes.all.map(async (node) => ping(node, keys, withinMs)));
-    return { roundTripMs: slowest(pongs), problems: this.judge(pongs.map(({ error }) => error)) };
+    const pongs = await Promise.all(this.servers.all.map(async (server) => ping(server, keys, withinMs)));
+    return { roundTripMs: slowestRoundTrip(pongs), problems: this.evaluate(pongs.map(({ error }) => error)) };
   }
 
   problems(): readonly LockProblem[] {
-    return this.judge(this.nodes.all.map(({ trouble }) => trouble));
+    return this.evaluate(this.servers.all.map(({ failure }) => failure));
   }
 
-  private judge(troubles: Troubles): readonly LockProblem[] {
+  private evaluate(failures: ServerFailures): readonly LockProblem[] {
     const isPolling = [...this.inboxes].some(({ isRefused }) => isRefused);
-    const away = problemsOf(troubles, this.nodes.majority, 'fault tolerance is reduced');
-    return isPolling ? [...away, POLLING] : away;
+    const unavailable = toProblems(failures, this.servers.majority, 'fault tolerance is reduced');
+    return isPolling ? [...unavailable, POLLING] : unavailable;
   }
 }

@@ -29,7 +29,7 @@ import { ADMIN_SCRIPTS, RedlockAdmin } from './admin.js';
 import { Acquisition } from './acquisition.js';
 import { Release } from './release.js';
 import { Inspection } from './inspection.js';
-import { Nodes } from './nodes.js';
+import { ServerGroup } from './nodes.js';
 import { RedlockHealth } from './redlock-health.js';
 import type { RedlockDeps } from './redlock-deps.js';
 import { Renewal } from './renewal.js';
@@ -45,7 +45,7 @@ import { renewScript } from './scripts/renew.js';
 import { tokenScript } from './scripts/token.js';
 import { undoScript } from './scripts/undo.js';
 import { Cancellations } from './cancellations.js';
-import { Tokens } from './tokens.js';
+import { TokenProposer } from './tokens.js';
 import { WakeInbox } from './wake-inbox.js';
 import { time } from '../../shared/time.js';
 
@@ -94,7 +94,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   readonly admin: LockAdmin;
   readonly peers: RedisPeers;
   private readonly fence: string;
-  private readonly opened = new Set<WakeInbox>();
+  private readonly inboxes = new Set<WakeInbox>();
   private readonly health: RedlockHealth;
 
   /** @throws LockArgumentError unless `nodes` is an odd number of different servers, at least 3. */
@@ -102,7 +102,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
     const { prefix, nodeTimeoutMs, commandTimeoutMs, fencing, warnings } = options;
     const sources = checkNodes(options.nodes);
     this.fence = tokenCounterKey(prefix);
-    const nodes = new Nodes({
+    const servers = new ServerGroup({
       sources,
       logins: options.logins,
       timeoutMs: nodeTimeoutMs,
@@ -116,27 +116,29 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       },
       commands: this.commands,
     });
-    this.deps = { nodes, tokens: new Tokens(nodes), cancellations: new Cancellations(), fencing };
-    this.admin = new RedlockAdmin(nodes, prefix, commandTimeoutMs);
-    this.peers = new RedisPeers({ prefix, commandTimeoutMs, servers: nodes.all });
-    this.health = new RedlockHealth(nodes, prefix, this.opened, fencing);
+    this.deps = { servers, tokens: new TokenProposer(servers), cancellations: new Cancellations(), fencing };
+    this.admin = new RedlockAdmin(servers, prefix, commandTimeoutMs);
+    this.peers = new RedisPeers({ prefix, commandTimeoutMs, servers: servers.all });
+    this.health = new RedlockHealth(servers, prefix, this.inboxes, fencing);
     this.unsupported = fencing ? REDLOCK_UNSUPPORTED : [...REDLOCK_UNSUPPORTED, 'fencing'];
   }
 
   acquire(command: AcquireCommand): Promise<AcquireReply> {
     const { deps: parts } = this;
     const keys = this.keysOf(command.key);
-    const called = time.now();
-    const start = (): Promise<AcquireReply> => new Acquisition(parts, command, keys, called).start();
+    const calledAt = time.now();
+    const start = (): Promise<AcquireReply> => new Acquisition(parts, command, keys, calledAt).start();
     return this.whenReady(command.key, command.withinMs, start);
   }
 
   release(command: ReleaseCommand): Promise<ReleaseReply> {
-    const { nodes, cancellations } = this.deps;
+    const { servers, cancellations } = this.deps;
     const { key, member } = command;
     const [lock, queue] = this.keysOf(key);
     cancellations.cancel(member);
-    return this.whenReady(key, this.options.commandTimeoutMs, () => new Release(nodes, command, [lock, queue]).start());
+    return this.whenReady(key, this.options.commandTimeoutMs, () =>
+      new Release(servers, command, [lock, queue]).start(),
+    );
   }
 
   renew(commands: readonly RenewCommand[]): Promise<RenewReply>[] {
@@ -146,14 +148,14 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       return this.whenReady(command.key, this.options.commandTimeoutMs, start);
     });
     // The next callback may block the event loop.
-    for (const node of this.deps.nodes.all) node.flush();
+    for (const server of this.deps.servers.all) server.flush();
     return replies;
   }
 
   inspect(key: string): Promise<LockState> {
-    const { nodes } = this.deps;
+    const { servers } = this.deps;
     const [lock, queue] = this.keysOf(key);
-    const start = (): Promise<LockState> => new Inspection(nodes, key).start([lock, queue]);
+    const start = (): Promise<LockState> => new Inspection(servers, key).start([lock, queue]);
     return this.whenReady(key, this.options.commandTimeoutMs, start);
   }
 
@@ -172,9 +174,9 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
 
   grants(instance: string, listener: GrantListener): GrantInbox {
     const { prefix, commandTimeoutMs, warnings } = this.options;
-    const { nodes } = this.deps;
-    const inbox = new WakeInbox({ prefix, instance, commandTimeoutMs, warnings, nodes, listener });
-    this.opened.add(inbox);
+    const { servers } = this.deps;
+    const inbox = new WakeInbox({ prefix, instance, commandTimeoutMs, warnings, group: servers, listener });
+    this.inboxes.add(inbox);
     return inbox;
   }
 
@@ -188,14 +190,14 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
 
   async close(): Promise<void> {
     await Promise.all([
-      this.deps.nodes.close(),
+      this.deps.servers.close(),
       this.peers.close(),
-      ...[...this.opened].map(async (inbox) => inbox.close()),
+      ...[...this.inboxes].map(async (inbox) => inbox.close()),
     ]);
   }
 
   private get firstReady(): RedisConnection | undefined {
-    return this.deps.nodes.all.find(({ isReady }) => isReady);
+    return this.deps.servers.all.find(({ isReady }) => isReady);
   }
 
   private traceOf(key: string): string {
@@ -203,8 +205,8 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   }
 
   private whenReady<T>(key: string, withinMs: number, start: () => Promise<T>): Promise<T> {
-    const { nodes } = this.deps;
-    return nodes.areReady ? start() : nodes.untilReady(key, withinMs).then(start);
+    const { servers } = this.deps;
+    return servers.isMajorityReady ? start() : servers.untilReady(key, withinMs).then(start);
   }
 
   private keysOf(key: string): Keys {
@@ -217,13 +219,14 @@ function checkNodes(nodes: unknown): RedisServerSource[] {
   const isList = Array.isArray(nodes);
   if (!isList || nodes.length < 3 || nodes.length % 2 === 0) {
     const given = isList ? `a list of ${nodes.length}` : inspect(nodes, { depth: 0 });
-    throw refused(`must be an odd number of servers, at least 3 (got ${given})`);
+    throw invalidNodesError(`must be an odd number of servers, at least 3 (got ${given})`);
   }
-  if (new Set(nodes).size < nodes.length) throw refused('lists a server twice; each node must be a different server');
-  if (nodes.some(isCluster)) throw refused('contains a Cluster; each node must be a standalone server');
+  if (new Set(nodes).size < nodes.length)
+    throw invalidNodesError('lists a server twice; each node must be a different server');
+  if (nodes.some(isCluster)) throw invalidNodesError('contains a Cluster; each node must be a standalone server');
   return nodes as RedisServerSource[];
 }
 
-function refused(what: string): LockArgumentError {
+function invalidNodesError(what: string): LockArgumentError {
   return new LockArgumentError(`Option "nodes" ${what}.`, 'nodes');
 }

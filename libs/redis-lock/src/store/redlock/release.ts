@@ -2,7 +2,7 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ReleaseCommand, ReleaseReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { ReleaseCall } from './missed-releases.js';
-import type { Nodes } from './nodes.js';
+import type { ServerGroup } from './nodes.js';
 import { Vote } from './vote.js';
 import { releaseScript } from './scripts/release.js';
 
@@ -16,33 +16,33 @@ export class Release extends Vote<Status, ReleaseReply> {
   private readonly call: ReleaseCall;
 
   constructor(
-    nodes: Nodes,
+    servers: ServerGroup,
     { key, member, token, minHoldMs }: ReleaseCommand,
     keys: readonly [lock: string, queue: string],
   ) {
-    super(nodes, key);
+    super(servers, key);
     this.call = { key, keys, args: [member, token === undefined ? '' : String(token), String(minHoldMs)] };
   }
 
   start(): Promise<ReleaseReply> {
     const { keys, args } = this.call;
-    return this.ask(releaseScript, keys, () => args);
+    return this.broadcast(releaseScript, keys, () => args);
   }
 
-  protected override missedBy(node: RedisConnection, error: LockUnavailableError): void {
-    this.nodes.missed.add(node, this.call, error);
+  protected override onServerFailure(server: RedisConnection, error: LockUnavailableError): void {
+    this.servers.missed.add(server, this.call, error);
   }
 
-  protected answered(_: RedisConnection, status: Status): void {
+  protected onReply(_: RedisConnection, status: Status): void {
     this[status]++;
   }
 
-  protected decide(unanswered: number): void {
-    const { majority, all } = this.nodes;
+  protected decide(missing: number): void {
+    const { majority, all } = this.servers;
     const { released, kept, lost } = this;
     if (released + kept >= majority) this.settle({ status: kept > 0 ? 'kept' : 'released' });
     else if (lost >= majority) this.settle({ status: 'lost' });
-    else if (released + kept + lost + unanswered >= all.length) {
+    else if (released + kept + lost + missing >= all.length) {
       const what = `${released + kept} of ${all.length} nodes have released it and ${lost} did not have it`;
       this.fail(new LockUnavailableError(this.key, what));
     }

@@ -1,8 +1,8 @@
 import { LockUnavailableError } from '../../shared/lock.errors.js';
-import { holdOf } from '../layout.js';
+import { formatHold } from '../layout.js';
 import type { RenewCommand, RenewReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
-import { NodeCount } from './node-count.js';
+import { ServerCount } from './node-count.js';
 import { Vote } from './vote.js';
 import type { RedlockDeps } from './redlock-deps.js';
 import { acquireScript } from './scripts/acquire.js';
@@ -19,7 +19,7 @@ export class Renewal extends Vote<number, RenewReply> {
   private readonly leases: number[] = [];
   private readonly gone: RedisConnection[] = [];
   /** The nodes that have the lock, once a majority does. */
-  private count: NodeCount | undefined;
+  private count: ServerCount | undefined;
   private readonly cancellation: Cancellation;
   private repairs = 0;
 
@@ -28,38 +28,38 @@ export class Renewal extends Vote<number, RenewReply> {
     private readonly command: RenewCommand,
     private readonly keys: readonly [lock: string, queue: string, fence: string],
   ) {
-    super(deps.nodes, command.key);
+    super(deps.servers, command.key);
     this.cancellation = deps.cancellations.watch(command.member);
   }
 
   start(): Promise<RenewReply> {
     const [lock] = this.keys;
     const { leaseMs } = this.command;
-    return this.ask(renewScript, [lock], () => [this.owner, leaseMs] as const);
+    return this.broadcast(renewScript, [lock], () => [this.owner, leaseMs] as const);
   }
 
   private get owner(): string {
-    return holdOf(this.command);
+    return formatHold(this.command);
   }
 
-  protected answered(node: RedisConnection, remainingMs: number): void {
+  protected onReply(server: RedisConnection, remainingMs: number): void {
     if (remainingMs < 0) {
-      if (this.count) this.repair(node);
-      else this.gone.push(node);
+      if (this.count) this.repair(server);
+      else this.gone.push(server);
     } else if (this.count) this.count.add();
     else this.leases.push(remainingMs);
   }
 
   protected decide(lost: number): void {
-    const { all, majority } = this.nodes;
+    const { all, majority } = this.servers;
     if (this.leases.length >= majority) {
       this.leases.sort((a, b) => b - a);
       const remainingMs = this.leases[majority - 1] ?? 0;
-      this.count = new NodeCount(this.leases.length);
-      for (const node of this.gone) this.repair(node);
+      this.count = new ServerCount(this.leases.length);
+      for (const server of this.gone) this.repair(server);
       this.settle({ status: 'renewed', remainingMs, nodes: this.count.read });
     } else if (this.gone.length > all.length - majority) {
-      this.end();
+      this.releaseRemainder();
       this.settle({ status: 'gone' });
     } else if (this.leases.length + this.gone.length + lost >= all.length) {
       const what = `only ${this.leases.length} of ${all.length} nodes have renewed it, ${majority} are needed`;
@@ -67,22 +67,22 @@ export class Renewal extends Vote<number, RenewReply> {
     }
   }
 
-  protected override ended(): void {
+  protected override onAllSettled(): void {
     if (this.repairs === 0) this.deps.cancellations.unwatch(this.command.member, this.cancellation);
   }
 
-  private repair(node: RedisConnection): void {
-    if (this.cancellation.cancelled || !node.isReady) return;
+  private repair(server: RedisConnection): void {
+    if (this.cancellation.cancelled || !server.isReady) return;
     const { member, token, leaseMs } = this.command;
     const [lock] = this.keys;
     this.repairs++;
-    const notAfter = node.clock.in(this.nodes.timeoutMs);
-    const repaired = node.run(acquireScript, this.key, this.keys, [member, String(token), String(leaseMs), notAfter]);
+    const notAfter = server.clock.timeAfter(this.servers.timeoutMs);
+    const repaired = server.run(acquireScript, this.key, this.keys, [member, String(token), String(leaseMs), notAfter]);
     repaired
       .then(
         ({ status }) => {
           if (status !== 'granted') return;
-          if (this.cancellation.cancelled) return node.run(undoScript, this.key, [lock], [this.owner]);
+          if (this.cancellation.cancelled) return server.run(undoScript, this.key, [lock], [this.owner]);
           this.count?.add();
         },
         () => undefined,
@@ -90,17 +90,17 @@ export class Renewal extends Vote<number, RenewReply> {
       .catch(() => undefined)
       .finally(() => {
         this.repairs--;
-        if (this.pending === 0) this.ended();
+        if (this.pending === 0) this.onAllSettled();
       });
   }
 
   /** Too few nodes have the lock, so nobody holds it. Frees it on the others. */
-  private end(): void {
+  private releaseRemainder(): void {
     const { member, token } = this.command;
     const [lock, queue] = this.keys;
-    for (const node of this.nodes.all) {
-      if (this.gone.includes(node) || !node.isReady) continue;
-      node.run(releaseScript, this.key, [lock, queue], [member, String(token), '0']).catch(() => undefined);
+    for (const server of this.servers.all) {
+      if (this.gone.includes(server) || !server.isReady) continue;
+      server.run(releaseScript, this.key, [lock, queue], [member, String(token), '0']).catch(() => undefined);
     }
   }
 }

@@ -2,56 +2,61 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { AcquireCommand } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { Vote } from './vote.js';
-import { NodeCount } from './node-count.js';
-import type { Nodes } from './nodes.js';
+import { ServerCount } from './node-count.js';
+import type { ServerGroup } from './nodes.js';
 import { tokenScript } from './scripts/token.js';
 
 /** The nodes on which a token was written, and how long the member has the lock on a majority. */
-export interface Written {
-  readonly count: NodeCount;
+export interface WriteBackResult {
+  readonly count: ServerCount;
   readonly remainingMs: number;
 }
 
 /** The second round: writes a token to all nodes where the member owns the lock. */
-export class TokenWriting extends Vote<number, Written> {
-  private count: NodeCount | undefined;
+export class TokenWriteBack extends Vote<number, WriteBackResult> {
+  private count: ServerCount | undefined;
   private readonly leases: number[] = [];
   private gone = 0;
 
   constructor(
-    nodes: Nodes,
+    servers: ServerGroup,
     private readonly command: AcquireCommand,
     private readonly keys: readonly string[],
     private readonly token: number,
   ) {
-    super(nodes, command.key);
+    super(servers, command.key);
   }
 
   /** Writes the token to one node that granted the lock later. */
-  static at(node: RedisConnection, { key, member }: AcquireCommand, keys: readonly string[], token: number): void {
-    node.run(tokenScript, key, keys, [member, token]).catch(() => undefined);
+  static writeTo(
+    server: RedisConnection,
+    { key, member }: AcquireCommand,
+    keys: readonly string[],
+    token: number,
+  ): void {
+    server.run(tokenScript, key, keys, [member, token]).catch(() => undefined);
   }
 
-  start(): Promise<Written> {
-    return this.ask(tokenScript, this.keys, () => [this.command.member, this.token] as const);
+  start(): Promise<WriteBackResult> {
+    return this.broadcast(tokenScript, this.keys, () => [this.command.member, this.token] as const);
   }
 
-  protected answered(_: RedisConnection, remainingMs: number): void {
+  protected onReply(_: RedisConnection, remainingMs: number): void {
     if (remainingMs < 0) this.gone++;
     else if (this.count) this.count.add();
     else this.leases.push(remainingMs);
   }
 
   protected decide(lost: number): void {
-    const { all, majority } = this.nodes;
+    const { all, majority } = this.servers;
     if (this.leases.length >= majority) {
       this.leases.sort((a, b) => b - a);
-      this.count = new NodeCount(this.leases.length);
+      this.count = new ServerCount(this.leases.length);
       this.settle({ count: this.count, remainingMs: this.leases[majority - 1] ?? 0 });
-    } else if (this.gone + lost > all.length - majority) this.fail(this.wasGone());
+    } else if (this.gone + lost > all.length - majority) this.fail(this.goneError());
   }
 
-  private wasGone(): LockUnavailableError {
+  private goneError(): LockUnavailableError {
     return new LockUnavailableError(this.key, 'too few nodes still held the lock when its token was written');
   }
 }

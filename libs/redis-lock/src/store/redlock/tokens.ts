@@ -1,5 +1,5 @@
 import { RESERVED_TOKENS } from '../lock-store.js';
-import type { Nodes } from './nodes.js';
+import type { ServerGroup } from './nodes.js';
 
 /**
  * Proposes fencing tokens.
@@ -13,28 +13,28 @@ import type { Nodes } from './nodes.js';
  * If fewer nodes have accepted T, a number above all that the majority reported is written to a majority of nodes that
  * the member still owns, before anybody works under it. The same argument holds for that number.
  */
-export class Tokens {
+export class TokenProposer {
   private highest = 0;
 
-  constructor(private readonly nodes: Nodes) {}
+  constructor(private readonly servers: ServerGroup) {}
 
   /**
    * The median of the servers' clocks in µs, or the next number above all that this client has seen if that is higher.
    */
   propose(): number {
     const clocks: number[] = [];
-    for (const node of this.nodes.all) if (node.isReady) clocks.push(node.clock.in(0));
+    for (const server of this.servers.all) if (server.isReady) clocks.push(server.clock.timeAfter(0));
     clocks.sort((a, b) => a - b);
-    return this.seen(Math.max(clocks[clocks.length >> 1] ?? 0, this.next));
+    return this.record(Math.max(clocks[clocks.length >> 1] ?? 0, this.next));
   }
 
   /** Returns a number above all that nodes have reported. */
   above(fence: number): number {
-    this.seen(fence);
-    return this.seen(this.next);
+    this.record(fence);
+    return this.record(this.next);
   }
 
-  seen(number: number): number {
+  record(number: number): number {
     if (number > this.highest) this.highest = number;
     return number;
   }

@@ -2,64 +2,64 @@ import type { Deadline } from '../../shared/deadlines.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Script } from '../redis/scripts/script.js';
-import type { Nodes } from './nodes.js';
+import type { ServerGroup } from './nodes.js';
 
 /**
  * Asks all nodes at once. The vote is decided as soon as the answers suffice, or when the nodes' time is over. Later
- * answers still go to {@link answered}.
+ * answers still go to {@link onReply}.
  */
-export abstract class Vote<Answer, Outcome> {
+export abstract class Vote<Reply, Outcome> {
   protected decided = false;
   /** How many nodes may still answer. */
   protected pending: number;
   private failures = 0;
-  private lasting = 0;
+  private permanentFailures = 0;
   private firstFailure: LockUnavailableError | undefined;
-  private limit: Deadline | undefined;
+  private deadline: Deadline | undefined;
   private resolve!: (outcome: Outcome) => void;
   private reject!: (error: LockUnavailableError) => void;
 
   constructor(
-    protected readonly nodes: Nodes,
+    protected readonly servers: ServerGroup,
     protected readonly key: string,
   ) {
-    this.pending = nodes.all.length;
+    this.pending = servers.all.length;
   }
 
   /** Takes an answer into account, before and after the decision. */
-  protected abstract answered(node: RedisConnection, answer: Answer): void;
+  protected abstract onReply(server: RedisConnection, reply: Reply): void;
 
   /** Calls {@link settle} or {@link fail} if the answers suffice. `lost`: how many answers won't come. */
-  protected abstract decide(lost: number): void;
+  protected abstract decide(missing: number): void;
 
   /** Called for a node that wasn't asked, or whose command failed. */
-  protected missedBy?(node: RedisConnection, error: LockUnavailableError): void;
+  protected onServerFailure?(server: RedisConnection, error: LockUnavailableError): void;
 
   /** Called when no more answers can come. */
-  protected ended(): void {}
+  protected onAllSettled(): void {}
 
   /** Called when too few nodes have answered. */
-  protected unanswered(error: LockUnavailableError): void {
+  protected onTooFewReplies(error: LockUnavailableError): void {
     this.fail(error);
   }
 
-  protected ask<Args extends readonly unknown[]>(
-    script: Script<Args, Answer>,
+  protected broadcast<Args extends readonly unknown[]>(
+    script: Script<Args, Reply>,
     keys: readonly string[],
-    argsOf: (node: RedisConnection) => Args,
+    argsOf: (server: RedisConnection) => Args,
   ): Promise<Outcome> {
-    const { nodes, key } = this;
+    const { servers, key } = this;
     const outcome = new Promise<Outcome>((resolve, reject) => {
       this.resolve = resolve;
       this.reject = reject;
     });
-    this.limit = nodes.deadlines.schedule(nodes.timeoutMs, () => this.timeIsOver());
-    for (const node of nodes.all) {
-      if (!node.isReady) this.miss(node, nodes.outOfReach(key, node));
+    this.deadline = servers.deadlines.schedule(servers.timeoutMs, () => this.onTimeout());
+    for (const server of servers.all) {
+      if (!server.isReady) this.countFailure(server, servers.unreachableError(key, server));
       else {
-        node.run(script, key, keys, argsOf(node)).then(
-          (answer) => this.heard(node, answer),
-          (error: LockUnavailableError) => this.miss(node, error),
+        server.run(script, key, keys, argsOf(server)).then(
+          (reply) => this.countReply(server, reply),
+          (error: LockUnavailableError) => this.countFailure(server, error),
         );
       }
     }
@@ -79,43 +79,43 @@ export abstract class Vote<Answer, Outcome> {
   /** Ends the vote without an outcome yet, because something else has to be done first. */
   protected postpone(): void {
     this.decided = true;
-    this.limit?.cancel();
+    this.deadline?.cancel();
   }
 
-  private miss(node: RedisConnection, error: LockUnavailableError): void {
-    this.missedBy?.(node, error);
+  private countFailure(server: RedisConnection, error: LockUnavailableError): void {
+    this.onServerFailure?.(server, error);
     this.firstFailure ??= error;
     this.failures++;
-    if (!error.retryable) this.lasting++;
-    this.next();
+    if (!error.retryable) this.permanentFailures++;
+    this.afterServerSettled();
   }
 
-  private heard(node: RedisConnection, answer: Answer): void {
-    this.answered(node, answer);
-    this.next();
+  private countReply(server: RedisConnection, reply: Reply): void {
+    this.onReply(server, reply);
+    this.afterServerSettled();
   }
 
-  private next(): void {
+  private afterServerSettled(): void {
     this.pending--;
-    if (!this.decided) this.consider(this.failures);
-    if (this.pending === 0) this.ended();
+    if (!this.decided) this.evaluate(this.failures);
+    if (this.pending === 0) this.onAllSettled();
   }
 
-  private timeIsOver(): void {
-    if (!this.decided) this.consider(this.failures + this.pending);
+  private onTimeout(): void {
+    if (!this.decided) this.evaluate(this.failures + this.pending);
   }
 
-  private consider(lost: number): void {
-    const { all, majority } = this.nodes;
-    if (lost > all.length - majority) this.unanswered(this.tooFew(all.length - lost));
-    else this.decide(lost);
+  private evaluate(missing: number): void {
+    const { all, majority } = this.servers;
+    if (missing > all.length - majority) this.onTooFewReplies(this.tooFewRepliesError(all.length - missing));
+    else this.decide(missing);
   }
 
-  private tooFew(answers: number): LockUnavailableError {
-    const { all, majority, timeoutMs } = this.nodes;
+  private tooFewRepliesError(replies: number): LockUnavailableError {
+    const { all, majority, timeoutMs } = this.servers;
     const why = this.firstFailure?.what ?? `the others timed out after ${Math.round(timeoutMs)} ms`;
-    const what = `only ${answers} of ${all.length} nodes responded, ${majority} are needed (${why})`;
-    const retryable = this.lasting <= all.length - majority;
+    const what = `only ${replies} of ${all.length} nodes responded, ${majority} are needed (${why})`;
+    const retryable = this.permanentFailures <= all.length - majority;
     return new LockUnavailableError(this.key, what, { cause: this.firstFailure, retryable });
   }
 }

@@ -1,21 +1,21 @@
 import { runOutsideContext } from '../../shared/async-context.js';
 import type { Grant, GrantInbox, GrantListener } from '../lock-store.js';
 import { RedisGrantInbox, type RedisGrantInboxOptions } from '../redis/grant-inbox.js';
-import { onceEach } from '../redis/server/once-each.js';
-import type { Nodes } from './nodes.js';
+import { dedupeWarnings } from '../redis/server/once-each.js';
+import type { ServerGroup } from './nodes.js';
 import { time } from '../../shared/time.js';
 
 /** How long to wait for the other nodes after the first one reports that a lock is free, in ms. */
-const TOGETHER_MS = 10;
+const COLLECT_MS = 10;
 
 /** How many nodes have told a member that a lock is free. */
 interface Hint {
-  nodes: number;
+  votes: number;
   readonly timer: NodeJS.Timeout;
 }
 
 export interface WakeInboxOptions extends Omit<RedisGrantInboxOptions, 'servers' | 'listener'> {
-  readonly nodes: Nodes;
+  readonly group: ServerGroup;
   readonly listener: GrantListener;
 }
 
@@ -28,32 +28,32 @@ export class WakeInbox implements GrantInbox {
   readonly wakes = true;
   private readonly inboxes: readonly RedisGrantInbox[];
   private readonly hints = new Map<string, Hint>();
-  private opened = 0;
-  private asked = false;
+  private openCount = 0;
+  private wasOpened = false;
 
   constructor(private readonly options: WakeInboxOptions) {
     const listener: GrantListener = {
-      granted: (grant) => this.hinted(grant),
+      granted: (grant) => this.onHint(grant),
       forced: (notice) => options.listener.forced?.(notice),
-      opened: () => this.nodeOpened(),
+      opened: () => this.onServerOpened(),
       refused: () => undefined,
     };
-    const warnings = onceEach(options.warnings);
-    this.inboxes = options.nodes.all.map((servers) => new RedisGrantInbox({ ...options, warnings, servers, listener }));
+    const warnings = dedupeWarnings(options.warnings);
+    this.inboxes = options.group.all.map((servers) => new RedisGrantInbox({ ...options, warnings, servers, listener }));
   }
 
   get generation(): number {
-    return this.options.nodes.generation;
+    return this.options.group.generation;
   }
 
   /** Whether too few nodes may tell anybody anything. */
   get isRefused(): boolean {
-    return this.inboxes.filter(({ usable }) => usable).length < this.options.nodes.majority;
+    return this.inboxes.filter(({ usable }) => usable).length < this.options.group.majority;
   }
 
   open(): void {
-    if (this.asked) return;
-    this.asked = true;
+    if (this.wasOpened) return;
+    this.wasOpened = true;
     for (const inbox of this.inboxes) inbox.open();
   }
 
@@ -63,24 +63,24 @@ export class WakeInbox implements GrantInbox {
     await Promise.all(this.inboxes.map(async (inbox) => inbox.close()));
   }
 
-  private nodeOpened(): void {
-    if (++this.opened === this.options.nodes.majority) this.options.listener.opened();
+  private onServerOpened(): void {
+    if (++this.openCount === this.options.group.majority) this.options.listener.opened();
   }
 
-  private hinted({ key, member }: Grant): void {
+  private onHint({ key, member }: Grant): void {
     const known = this.hints.get(member);
     if (known) {
-      if (++known.nodes === this.options.nodes.majority) this.wake(key, member, known);
+      if (++known.votes === this.options.group.majority) this.wake(key, member, known);
       return;
     }
     const hint: Hint = {
-      nodes: 1,
+      votes: 1,
       timer: runOutsideContext(() =>
         time
           .setTimeout(() => {
             this.hints.delete(member);
-            if (hint.nodes < this.options.nodes.majority) this.wake(key, member, hint);
-          }, TOGETHER_MS)
+            if (hint.votes < this.options.group.majority) this.wake(key, member, hint);
+          }, COLLECT_MS)
           .unref(),
       ),
     };
@@ -89,7 +89,7 @@ export class WakeInbox implements GrantInbox {
 
   /** Wakes a member once. What other nodes say about the same release is ignored until the time is over. */
   private wake(key: string, member: string, hint: Hint): void {
-    hint.nodes = Math.max(hint.nodes, this.options.nodes.majority);
+    hint.votes = Math.max(hint.votes, this.options.group.majority);
     this.options.listener.freed?.({ key, member });
   }
 }

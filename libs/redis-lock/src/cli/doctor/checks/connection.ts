@@ -1,5 +1,5 @@
-import { evictionPolicyOf } from '../../../store/redis/server/server-info.js';
-import { whyTooOld } from '../../../store/redis/server/too-old.js';
+import { parseEvictionPolicy } from '../../../store/redis/server/server-info.js';
+import { checkServerVersion } from '../../../store/redis/server/too-old.js';
 import { durationText } from '../../output/duration-text.js';
 import { DEFAULTS } from '../../../client/options/option-table.js';
 import { fail, pass, skip, warn, type Check } from '../check.js';
@@ -17,7 +17,7 @@ const version: Check = {
     const redis = await server.info('server', 'redis_version');
     if (redis === undefined) return skip('INFO does not report a version');
     const call = server.call.bind(server);
-    const tooOld = await whyTooOld(`redis_version:${redis}`, { prefix, slot: server.slot, call });
+    const tooOld = await checkServerVersion(`redis_version:${redis}`, { prefix, slot: server.slot, call });
     if (tooOld !== undefined) return fail(tooOld, 'Upgrade it, or use another server for the locks.');
     for (const name of ['Valkey', 'Kvrocks']) {
       const own = await server.info('server', `${name.toLowerCase()}_version`);
@@ -58,7 +58,7 @@ const eviction: Check = {
       const remedy = "Turn off eviction in your provider's settings, or keep memory from filling up.";
       return warn('INFO does not report maxmemory_policy: locks may be evicted when memory is full', remedy);
     }
-    const evicts = evictionPolicyOf(`maxmemory:${limit}\nmaxmemory_policy:${policy}`);
+    const evicts = parseEvictionPolicy(`maxmemory:${limit}\nmaxmemory_policy:${policy}`);
     if (evicts !== undefined) {
       return fail(
         `maxmemory-policy ${evicts}: locks are evicted when memory is full`,

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { adaptKeys } from '../../../store/redis/capabilities/adapt-script.js';
 import { tagOf } from '../../../store/redis/connection/slots.js';
-import { namesOf, physicalKey, tokenCounterKey } from '../../../store/redis/physical-key.js';
+import { toScriptKeys, physicalKey, tokenCounterKey } from '../../../store/redis/physical-key.js';
 import type { Server } from '../server.js';
 
 /** How long a scratch key lasts if it can't be deleted, in ms. */
@@ -32,7 +32,7 @@ export class Scratch {
   keysOf(parts: readonly string[]): string[] {
     // The key of a ping is never written, so it may be that of a lock that is free.
     const known = parts.map((part) => (part === 'ping' ? 'lock' : part));
-    return namesOf(known, this.lock, this.fence);
+    return toScriptKeys(known, this.lock, this.fence);
   }
 
   /** Lets the counter expire by itself, which no other lock's does. */

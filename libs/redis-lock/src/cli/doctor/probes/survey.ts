@@ -1,5 +1,5 @@
-import { HOLDS_FIELD, REST_FIELD, UNTIL_FIELD } from '../../../store/layout.js';
-import { lookScript, type Found, type Kind } from '../../../store/redis/scripts/look.js';
+import { HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../../store/layout.js';
+import { lookScript, type KeyContents, type KeyType } from '../../../store/redis/scripts/look.js';
 import { HOLD_PATTERN } from '../../../store/redis/scripts/pieces/names.js';
 import type { Server } from '../server.js';
 
@@ -25,7 +25,7 @@ const OURS =
   /^(?:[\w.:-]+:)?(?:(?<fence>fence)(?::\{\w+\})?|\{.*\}(?:.*\})?(?::(?<part>queue|members|highest|answer|trace))?)$/s;
 
 /** What each part of a lock is stored as. */
-const KINDS: Readonly<Record<string, Kind>> = {
+const KINDS: Readonly<Record<string, KeyType>> = {
   queue: 'zset',
   members: 'hash',
   highest: 'string',
@@ -38,7 +38,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
 const HOLD = new RegExp(HOLD_PATTERN.replaceAll('%w', '[A-Za-z0-9]').replaceAll('%d', '\\d'), 's');
 
 /** Fields that a lock has besides its holds. After `minHold`, the first may be the only one. */
-const MARKS: readonly string[] = [REST_FIELD, UNTIL_FIELD, HOLDS_FIELD];
+const MARKS: readonly string[] = [COOLDOWN_FIELD, UNTIL_FIELD, HOLDS_FIELD];
 
 const surveys = new WeakMap<Server, Promise<Survey>>();
 
@@ -71,7 +71,7 @@ async function classify(
 ): Promise<void> {
   const ours = OURS.exec(rest);
   if (!ours) return void found.foreign.push(name);
-  const [[kind, field, lasts, isOurs] = ['', '', 0, 0] as Found] = await server.run(lookScript, [name], []);
+  const [[kind, field, lasts, isOurs] = ['', '', 0, 0] as KeyContents] = await server.run(lookScript, [name], []);
   // It has gone in the meantime.
   if (kind === '') return;
   const part = ours.groups?.['part'] ?? ours.groups?.['fence'];

@@ -9,7 +9,7 @@ export type ScriptText = Pick<Script<never, unknown>, 'lua' | 'keys'>;
 export interface AdaptedScript {
   readonly lua: string;
   /** Publishes the messages in an answer, if any, and returns what the original script would have answered. */
-  readonly unwrap: (answer: unknown, publish: (channel: string, message: string) => void) => unknown;
+  readonly unwrap: (reply: unknown, publish: (channel: string, message: string) => void) => unknown;
 }
 
 /** How every script publishes. */
@@ -19,13 +19,13 @@ const PUBLISH = "redis.pcall('PUBLISH', ";
 export function adaptScript({ lua, keys }: ScriptText, { relays, tokenFloor }: Capabilities): AdaptedScript {
   const fence = keys.indexOf('fence') + 1;
   const text = tokenFloor > 0 && fence > 0 ? raiseCounter(`KEYS[${fence}]`, tokenFloor) + lua : lua;
-  if (!relays || !lua.includes(PUBLISH)) return { lua: text, unwrap: (answer) => answer };
+  if (!relays || !lua.includes(PUBLISH)) return { lua: text, unwrap: (reply) => reply };
   return {
     lua: withOutbox(text),
     unwrap: (wrapped, publish) => {
-      const [messages, answer = null] = wrapped as [[channel: string, message: string][], unknown];
+      const [messages, reply = null] = wrapped as [[channel: string, message: string][], unknown];
       for (const [channel, message] of messages) publish(channel, message);
-      return answer;
+      return reply;
     },
   };
 }

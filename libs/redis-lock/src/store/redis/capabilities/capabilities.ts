@@ -1,5 +1,5 @@
 import { time } from '../../../shared/time.js';
-import { redirectionOf } from '../connection/redirection.js';
+import { parseRedirection } from '../connection/redirection.js';
 import { tagOf } from '../connection/slots.js';
 import { isCrossSlot, isRefusal } from '../errors/redis-errors.js';
 import { inboxPrefix, scratchKey, tokenCounterKey } from '../physical-key.js';
@@ -22,7 +22,7 @@ export interface Capabilities {
 }
 
 /** Where to try things out. */
-export interface Probed {
+export interface ProbeTarget {
   /** The prefix of the locks, so that the same permissions apply. */
   readonly prefix: string;
   /** One of the server's slots, if it was given as part of a Cluster. */
@@ -60,51 +60,51 @@ const TAGS = Array.from({ length: 16 }, (_, index) => index.toString(16));
  * takes one round trip.
  * @throws the error that prevented an answer, such as a broken connection or a slot that is moving.
  */
-export async function probeCapabilities({ prefix, slot, call }: Probed): Promise<Capabilities> {
+export async function probeCapabilities({ prefix, slot, call }: ProbeTarget): Promise<Capabilities> {
   const tag = slot === undefined ? '0' : tagOf(slot);
   const key = scratchKey(prefix, tag);
   // Like most inboxes, it's in another slot than the key.
   const channel = `${inboxPrefix(prefix)}@{${tag === '1' ? '2' : '1'}}`;
   const run = (...keys: string[]): Promise<unknown> => call('eval', PROBE, keys.length, ...keys, channel);
   const relays = async (published: unknown): Promise<boolean> =>
-    published === 0 && (await unless(isRefusal, call('publish', channel, ''))) !== undefined;
+    published === 0 && (await ignoringError(isRefusal, call('publish', channel, ''))) !== undefined;
 
   let tokenFloor = 0;
   if (slot === undefined) {
     const spread = TAGS.map((each) => scratchKey(prefix, each));
-    const [published, ids] = await Promise.all([unless(spansSlots, run(...spread)), serverIds(spread, call)]);
+    const [published, ids] = await Promise.all([ignoringError(spansSlots, run(...spread)), serverIds(spread, call)]);
     if (published !== undefined) {
       // A proxy over independent servers routes a script by its first key and checks no others, so it would store most
       // locks of a batch where nobody else looks for them.
-      const batches = ids.has(undefined) ? await shareData(spread, call) : ids.size === 1;
+      const batches = ids.has(undefined) ? await sharesData(spread, call) : ids.size === 1;
       return { ...assumedCapabilities(false), batches, relays: await relays(published) };
     }
     try {
       await Promise.all(spread.map((each) => call('exists', each)));
-      tokenFloor = tokenIn(await unless(isUnreadable, call('get', tokenCounterKey(prefix))));
+      tokenFloor = parseToken(await ignoringError(isUnreadable, call('get', tokenCounterKey(prefix))));
     } catch (error) {
-      if (redirectionOf(error)?.kind !== 'MOVED') throw error;
+      if (parseRedirection(error)?.kind !== 'MOVED') throw error;
       return { ...assumedCapabilities(false), redirects: error as Error };
     }
   }
-  const published = await unless(spansSlots, run(key, `${key}0}`, `${key}1}`));
+  const published = await ignoringError(spansSlots, run(key, `${key}0}`, `${key}1}`));
   const greedyTags = published === undefined;
   return { perSlot: true, batches: false, greedyTags, tokenFloor, relays: await relays(published ?? (await run(key))) };
 }
 
 /** The servers that run the scripts on these keys. Undefined stands for one that doesn't tell a script. */
-async function serverIds(keys: readonly string[], call: Probed['call']): Promise<Set<string | undefined>> {
+async function serverIds(keys: readonly string[], call: ProbeTarget['call']): Promise<Set<string | undefined>> {
   const infos = keys.map((key) => call('eval', "return redis.call('INFO', 'server')", 1, key).catch(() => ''));
   return new Set((await Promise.all(infos)).map((info) => /^run_id:(\w+)/m.exec(String(info))?.[1]));
 }
 
 /** Whether each key that one script has written is found by a script on that key alone. */
-async function shareData(spread: readonly string[], call: Probed['call']): Promise<boolean> {
+async function sharesData(spread: readonly string[], call: ProbeTarget['call']): Promise<boolean> {
   // Other clients may be probing too.
   const suffix = time.random().toString(36).slice(2);
   const keys = spread.map((key) => `${key}:${suffix}`);
   const run = (lua: string, ...on: string[]): Promise<unknown> =>
-    unless(isRefusal, call('eval', lua, on.length, ...on));
+    ignoringError(isRefusal, call('eval', lua, on.length, ...on));
   await run(WRITE, ...keys);
   const deleted = await Promise.all(keys.map((key) => run(DELETE, key)));
   if (deleted.every((count) => count === 1)) return true;
@@ -113,8 +113,8 @@ async function shareData(spread: readonly string[], call: Probed['call']): Promi
 }
 
 /** The answer, or undefined after an expected error. */
-async function unless(isExpected: (error: unknown) => boolean, answer: Promise<unknown>): Promise<unknown> {
-  return answer.catch((error: unknown) => {
+async function ignoringError(isExpected: (error: unknown) => boolean, reply: Promise<unknown>): Promise<unknown> {
+  return reply.catch((error: unknown) => {
     if (!isExpected(error)) throw error;
   });
 }
@@ -128,7 +128,7 @@ function isUnreadable(error: unknown): boolean {
   return isRefusal(error) || /\bWRONGTYPE /.test(String(error));
 }
 
-function tokenIn(counter: unknown): number {
+function parseToken(counter: unknown): number {
   const token = Number(counter);
   return Number.isInteger(token) && token > 0 && token <= HIGHEST_TOKEN ? token : 0;
 }

@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import type { Notices } from '../../../shared/warnings.js';
 import { toUnavailable } from '../errors/redis-errors.js';
-import { digestOf, type Script } from '../scripts/script.js';
+import { sha1, type Script } from '../scripts/script.js';
 import { adaptScript, type ScriptText } from './adapt-script.js';
-import { assumedCapabilities, probeCapabilities, type Capabilities, type Probed } from './capabilities.js';
+import { assumedCapabilities, probeCapabilities, type Capabilities, type ProbeTarget } from './capabilities.js';
 
 /** What a {@link ScriptAdapter} needs of its connection. */
 export interface ScriptAdapterOptions {
@@ -13,7 +13,7 @@ export interface ScriptAdapterOptions {
   /** Returns one of the server's slots. Only for a node of a Cluster. */
   readonly ownSlot?: () => number;
   readonly scripts: readonly ScriptText[];
-  readonly call: Probed['call'];
+  readonly call: ProbeTarget['call'];
   /** Logs each message once. */
   readonly warnings: Notices;
 }
@@ -36,7 +36,7 @@ export class ScriptAdapter {
   capabilities: Capabilities;
   private adapted = new WeakMap<object, unknown>();
   private probing: Promise<unknown> | undefined;
-  private isUnsure = false;
+  private shouldProbeAgain = false;
 
   constructor(private readonly options: ScriptAdapterOptions) {
     // A Redlock node isn't probed: it has to be a single server anyway.
@@ -50,11 +50,11 @@ export class ScriptAdapter {
   probe(mayRepeat = true): Promise<unknown> {
     const { prefix, ownSlot, call } = this.options;
     if (prefix === undefined) return Promise.resolve();
-    this.isUnsure = false;
+    this.shouldProbeAgain = false;
     this.probing ??= probeCapabilities({ prefix, slot: ownSlot?.(), call })
       .then((found) => this.adopt(found))
       .catch((error: unknown) => {
-        this.isUnsure = mayRepeat;
+        this.shouldProbeAgain = mayRepeat;
         return error;
       })
       .finally(() => (this.probing = undefined));
@@ -76,8 +76,8 @@ export class ScriptAdapter {
   }
 
   /** Call this when a script has run: a probe that failed gets one more chance. */
-  scriptRan(): void {
-    if (this.isUnsure) void this.probe(false);
+  onScriptRan(): void {
+    if (this.shouldProbeAgain) void this.probe(false);
   }
 
   /** The script to send in place of this one. */
@@ -86,8 +86,8 @@ export class ScriptAdapter {
     if (known) return known;
     const { lua, unwrap } = adaptScript(script, this.capabilities);
     const publish = (channel: string, message: string): void => this.send('publish', channel, message);
-    const read = (answer: unknown, args: Args): Reply => script.read(unwrap(answer, publish), args);
-    const adapted = lua === script.lua ? script : { ...script, lua, sha: digestOf(lua), read };
+    const read = (reply: unknown, args: Args): Reply => script.read(unwrap(reply, publish), args);
+    const adapted = lua === script.lua ? script : { ...script, lua, sha: sha1(lua), read };
     this.adapted.set(script, adapted);
     return adapted;
   }

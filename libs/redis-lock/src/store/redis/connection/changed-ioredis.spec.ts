@@ -4,7 +4,7 @@ import { describe, expect, jest, test } from '@jest/globals';
 import type { Cluster, Redis } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
 import { SlotTable } from './slot-table.js';
-import { socketOf } from './socket-of.js';
+import { createSocketGetter } from './socket-of.js';
 
 const warningAbout = (member: string): unknown[] => ['DEPENDENCY_CHANGED', expect.stringContaining(member)];
 
@@ -15,7 +15,7 @@ describe('Undocumented members of ioredis', () => {
     [{ write: () => true }, [warningAbout('Redis.stream')]],
   ])('a socket is used only if it is one (%#)', (stream, warnings) => {
     const warn = jest.fn<Notices['warn']>();
-    const socket = socketOf({ stream } as Redis, { warn });
+    const socket = createSocketGetter({ stream } as Redis, { warn });
     const found = warnings.length === 0 ? stream : undefined;
     expect([socket() === found, socket() === found, warn.mock.calls]).toEqual([true, true, warnings]);
   });

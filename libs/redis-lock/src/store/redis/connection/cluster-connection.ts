@@ -3,17 +3,17 @@ import type { Notices } from '../../../shared/warnings.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { Outage } from '../server/outage.js';
-import { isOverdue, PATIENCE, type ServerLinkOptions } from '../server/server-link.js';
-import { closesUnanswered, silent } from '../errors/unanswered.js';
+import { isOverdue, TIMEOUT_FRACTION, type ServerLinkOptions } from '../server/server-link.js';
+import { closedWithoutReplyError, silentServerError } from '../errors/unanswered.js';
 import { scratchKey } from '../physical-key.js';
-import { redirectionOf, type Redirection } from './redirection.js';
-import { RedisConnection, type Keeper } from './redis-connection.js';
-import { isHousekeeping, noNode } from '../errors/redis-errors.js';
+import { parseRedirection, type Redirection } from './redirection.js';
+import { RedisConnection, type LockServer } from './redis-connection.js';
+import { isDisconnectNoise, noClusterNodeError } from '../errors/redis-errors.js';
 import { closeCluster, openCluster, openRedis, type RedisClusterSource } from '../ioredis/redis-options.js';
 import type { Script } from '../scripts/script.js';
 import type { Servers } from './servers.js';
 import { SlotTable } from './slot-table.js';
-import { oneSlotEach, slotOf, tagOf } from './slots.js';
+import { oneSlotPerMaster, slotOf, tagOf } from './slots.js';
 import { time } from '../../../shared/time.js';
 
 /** The error of ioredis when no node returns the slots, with the error of the last node. */
@@ -29,17 +29,17 @@ const SLOTS_REFRESH_MS = 5_000;
 /** The pause between two attempts while a slot is moving or isn't served, in ms. */
 const RETRY_MS = 50;
 
-const CHECK = 'run redis-cli --cluster check';
+const CHECK_REMEDY = 'run redis-cli --cluster check';
 
 /** From this attempt on, there is a pause before each redirection: two nodes may point at each other. */
-const AT_ONCE = 3;
+const PAUSE_FROM_ATTEMPT = 3;
 
 /**
  * Our own connections to the masters of a Cluster. An ioredis Cluster finds out which node has which slot. Nothing else
  * goes through it, because it resends commands when the connection breaks.
  */
 export class ClusterConnection implements Servers {
-  readonly isOne = false;
+  readonly isSingleServer = false;
   private readonly cluster: Cluster;
   private readonly slots: SlotTable;
   private readonly nodes = new Map<string, RedisConnection>();
@@ -47,7 +47,7 @@ export class ClusterConnection implements Servers {
   private readonly moved = new Map<number, string>();
   /** Nodes that are receiving a slot. A new node has none until then, so it isn't in the table. */
   private readonly importing = new Set<string>();
-  private broken = 0;
+  private retiredGenerations = 0;
   private closed = false;
   private readonly outage: Outage;
   private readonly refreshing: NodeJS.Timeout;
@@ -57,34 +57,34 @@ export class ClusterConnection implements Servers {
     const { source, commandTimeoutMs, warnings } = options;
     this.outage = new Outage({
       warnings,
-      begins: 'The Cluster is unreachable, so locks cannot be acquired until it is back',
-      ends: 'The Cluster is back.',
+      startMessage: 'The Cluster is unreachable, so locks cannot be acquired until it is back',
+      endMessage: 'The Cluster is back.',
     });
     this.cluster = openCluster(source, commandTimeoutMs, options.login, warnings);
-    this.slots = new SlotTable(this.cluster, warnings, () => this.learn());
-    this.cluster.on('error', (error: ClusterError) => this.explain(error));
+    this.slots = new SlotTable(this.cluster, warnings, () => this.onSlotsChanged());
+    this.cluster.on('error', (error: ClusterError) => this.onClusterError(error));
     this.refreshing = time.setInterval(() => this.refresh(), SLOTS_REFRESH_MS).unref();
   }
 
   get generation(): number {
-    let sum = this.broken;
+    let sum = this.retiredGenerations;
     for (const { generation } of this.nodes.values()) sum += generation;
     return sum;
   }
 
-  nodeOf(lock: string): RedisConnection | undefined {
+  serverFor(lock: string): RedisConnection | undefined {
     const slot = this.slotOf(lock);
     const address = this.moved.get(slot) ?? this.slots.table[slot]?.[0];
     if (address === undefined || this.closed) return undefined;
     return this.connectionTo(address);
   }
 
-  get trouble(): LockUnavailableError | undefined {
-    return this.outage.reason && noNode('ping', this.outage.reason);
+  get failure(): LockUnavailableError | undefined {
+    return this.outage.reason && noClusterNodeError('ping', this.outage.reason);
   }
 
-  keepers(prefix: string): readonly Keeper[] {
-    const owned = this.closed ? [] : [...oneSlotEach(this.slots.table)];
+  lockServers(prefix: string): readonly LockServer[] {
+    const owned = this.closed ? [] : [...oneSlotPerMaster(this.slots.table)];
     const scratch = (slot: number): string => scratchKey(prefix, tagOf(slot));
     return owned.map(([name, slot]) => ({ name, server: this.connectionTo(name), scratch: scratch(slot) }));
   }
@@ -93,14 +93,14 @@ export class ClusterConnection implements Servers {
     const since = time.now();
     let reason: LockUnavailableError | undefined;
     for (;;) {
-      const node = this.nodeOf(lock);
+      const node = this.serverFor(lock);
       if (node?.isReady) return;
-      if (this.closed) throw this.unreachable(name);
+      if (this.closed) throw this.unreachableError(name);
       // Before measuring the time: this opens connections, and a caller that is late here never learns the reason.
       this.refresh();
-      const left = PATIENCE * withinMs - (time.now() - since);
+      const left = TIMEOUT_FRACTION * withinMs - (time.now() - since);
       if (left <= 0 && node && !reason) return node.untilReady(name, 0);
-      if (left <= 0) throw reason ?? this.unreachable(name, withinMs);
+      if (left <= 0) throw reason ?? this.unreachableError(name, withinMs);
       // The slot may move to another node in the meantime, so don't wait long for this one.
       if (node)
         await node
@@ -122,35 +122,35 @@ export class ClusterConnection implements Servers {
     const { commandTimeoutMs } = this.options;
     let asking: RedisConnection | undefined;
     for (let attempt = 1; ; attempt++) {
-      if (!asking && !this.nodeOf(keys[0])?.isReady) {
+      if (!asking && !this.serverFor(keys[0])?.isReady) {
         await this.untilReady(name, commandTimeoutMs - (time.now() - since), keys[0]);
       }
-      const node = asking ?? this.nodeOf(keys[0]);
+      const node = asking ?? this.serverFor(keys[0]);
       try {
         if (node) return await node.run(script, name, keys, args, stillWanted, asking !== undefined);
       } catch (error) {
         asking = undefined;
-        const redirection = redirectionOf(error);
+        const redirection = parseRedirection(error);
         if (!redirection || this.closed) throw error;
         const { kind, address } = redirection;
-        if (time.now() - since >= commandTimeoutMs) throw stillMoving(name, kind, error);
+        if (time.now() - since >= commandTimeoutMs) throw toSlotMovingError(name, kind, error);
         if (kind === 'ASK' && address) {
-          this.importing.add(this.mapped(address));
-          asking = this.connectionTo(this.mapped(address));
+          this.importing.add(this.applyNatMap(address));
+          asking = this.connectionTo(this.applyNatMap(address));
         } else {
-          if (kind === 'MOVED' && address) this.moved.set(this.slotOf(keys[0]), this.mapped(address));
+          if (kind === 'MOVED' && address) this.moved.set(this.slotOf(keys[0]), this.applyNatMap(address));
           this.refresh();
         }
-        if (!address || attempt >= AT_ONCE) await time.pause(RETRY_MS * (0.5 + time.random()));
+        if (!address || attempt >= PAUSE_FROM_ATTEMPT) await time.pause(RETRY_MS * (0.5 + time.random()));
       }
     }
   }
 
   /** Any node will do. */
-  async askPermissionToPublish(channel: string): Promise<void> {
+  async checkPublishPermission(channel: string): Promise<void> {
     const node = [...this.nodes.values()].find(({ isReady }) => isReady);
-    if (!node) throw this.unreachable(channel);
-    await node.askPermissionToPublish(channel);
+    if (!node) throw this.unreachableError(channel);
+    await node.checkPublishPermission(channel);
   }
 
   openInbox(): Redis | undefined {
@@ -185,7 +185,7 @@ export class ClusterConnection implements Servers {
     };
     const onBroken = (): void => this.refresh();
     const options = { ...this.options, source: this.optionsOf(address), warnings, isOneOfMany: true, onBroken };
-    const ownSlot = (): number => oneSlotEach(this.slots.table).get(address) ?? 0;
+    const ownSlot = (): number => oneSlotPerMaster(this.slots.table).get(address) ?? 0;
     const node = runOutsideContext(() => new RedisConnection({ ...options, ownSlot }));
     this.nodes.set(address, node);
     return node;
@@ -198,7 +198,7 @@ export class ClusterConnection implements Servers {
   }
 
   /** The address at which this process reaches a node, which may know itself by another one. */
-  private mapped(address: string): string {
+  private applyNatMap(address: string): string {
     const { natMap } = this.cluster.options;
     const mapped = typeof natMap === 'function' ? natMap(address) : natMap?.[address];
     return mapped ? `${mapped.host}:${mapped.port}` : address;
@@ -209,11 +209,12 @@ export class ClusterConnection implements Servers {
   }
 
   /** Connects to every master once the slots were read, and retires other nodes unless they are receiving a slot. */
-  private learn(): void {
+  private onSlotsChanged(): void {
     if (this.closed) return;
     this.moved.clear();
-    if (this.slots.table.length === 0) return this.outage.is(new Error(`no slots are assigned yet; ${CHECK}`));
-    this.outage.over();
+    if (this.slots.table.length === 0)
+      return this.outage.report(new Error(`no slots are assigned yet; ${CHECK_REMEDY}`));
+    this.outage.end();
     const masters = new Set(this.slots.table.map((addresses) => addresses?.[0]));
     for (const address of masters) {
       if (address === undefined) continue;
@@ -223,33 +224,35 @@ export class ClusterConnection implements Servers {
     for (const [address, node] of this.nodes) {
       if (masters.has(address) || this.importing.has(address)) continue;
       this.nodes.delete(address);
-      this.broken += node.generation + 1;
+      this.retiredGenerations += node.generation + 1;
       void node.retire();
     }
   }
 
-  private unreachable(name: string, waitedMs = Infinity): LockUnavailableError {
+  private unreachableError(name: string, waitedMs = Infinity): LockUnavailableError {
     if (this.closed)
       return new LockUnavailableError(name, 'the client was closed', { mayHaveRun: false, retryable: false });
     // The slots are known, but no node has this one.
-    const unserved = this.slots.table.length > 0 ? new Error(`no node serves this key's slot; ${CHECK}`) : undefined;
+    const unserved =
+      this.slots.table.length > 0 ? new Error(`no node serves this key's slot; ${CHECK_REMEDY}`) : undefined;
     const { login, commandTimeoutMs } = this.options;
-    const noLogin = isOverdue(waitedMs, commandTimeoutMs) ? login?.whyNotYet : undefined;
-    return noNode(name, noLogin ?? this.outage.reason ?? unserved);
+    const noLogin = isOverdue(waitedMs, commandTimeoutMs) ? login?.pendingReason : undefined;
+    return noClusterNodeError(name, noLogin ?? this.outage.reason ?? unserved);
   }
 
   /** ioredis reports that every node failed, but gives a reason only if a node answered. */
-  private explain({ lastNodeError }: ClusterError): void {
+  private onClusterError({ lastNodeError }: ClusterError): void {
     const [node] = this.cluster.nodes();
-    if (!node || this.options.login?.whyNotYet) return;
-    if (lastNodeError?.message === 'timeout') this.outage.hear(node, silent(node));
-    else if (!lastNodeError || isHousekeeping(lastNodeError)) this.outage.hear(node, closesUnanswered(node));
-    else this.outage.is(lastNodeError);
+    if (!node || this.options.login?.pendingReason) return;
+    if (lastNodeError?.message === 'timeout') this.outage.investigate(node, silentServerError(node));
+    else if (!lastNodeError || isDisconnectNoise(lastNodeError))
+      this.outage.investigate(node, closedWithoutReplyError(node));
+    else this.outage.report(lastNodeError);
   }
 }
 
 /** A command that is redirected again and again can safely be retried later. */
-function stillMoving(name: string, kind: Redirection['kind'], error: unknown): unknown {
+function toSlotMovingError(name: string, kind: Redirection['kind'], error: unknown): unknown {
   if (kind !== 'MOVED' && kind !== 'ASK') return error;
   const cause = error instanceof Error ? error.cause : undefined;
   return new LockUnavailableError(name, "this key's slot is moving to another Cluster node", {

@@ -1,8 +1,8 @@
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
-import { otherKind, somethingElse } from '../../store-errors.js';
+import { otherKindError, foreignDataError } from '../../store-errors.js';
 import { toUnavailable } from '../errors/redis-errors.js';
 import type { Script } from '../scripts/script.js';
-import type { Found, Kind } from '../scripts/look.js';
+import type { KeyContents, KeyType } from '../scripts/look.js';
 import { FOREIGN } from '../scripts/pieces/names.js';
 
 const WRONG_TYPE = /\bWRONGTYPE /;
@@ -11,12 +11,12 @@ const WRONG_TYPE = /\bWRONGTYPE /;
  * Matches the error of a script that found something this library didn't write. The number is the index of the key in
  * KEYS.
  */
-const SIGN = new RegExp(`${WRONG_TYPE.source}|${FOREIGN} KEYS\\[(\\d)\\]`);
+const FOREIGN_ERROR = new RegExp(`${WRONG_TYPE.source}|${FOREIGN} KEYS\\[(\\d)\\]`);
 
 /** Lua couldn't calculate with a value. That may be somebody else's, but the fault may also be in the script or the server. */
 const LUA_ERROR = /user_script:\d+: (?:attempt to|bad argument) /;
 
-const WORDS: Record<Kind, string> = {
+const TYPE_NAMES: Record<KeyType, string> = {
   hash: 'a hash',
   zset: 'a sorted set',
   string: 'a string',
@@ -24,10 +24,10 @@ const WORDS: Record<Kind, string> = {
   '': 'nothing',
 };
 
-const NOTHING: Found = ['', '', 0, 0];
+const NOTHING: KeyContents = ['', '', 0, 0];
 
 /** What each of a script's KEYS can be if we wrote it, by the name of the key. */
-const EXPECTED: Readonly<Record<string, readonly Kind[]>> = {
+const EXPECTED: Readonly<Record<string, readonly KeyType[]>> = {
   lock: ['hash', 'zset'],
   queue: ['zset'],
   members: ['hash'],
@@ -38,14 +38,15 @@ const EXPECTED: Readonly<Record<string, readonly Kind[]>> = {
 };
 
 /** Whether a script may have failed because it found something that isn't ours. */
-export function isForeign(error: unknown): error is Error {
-  return error instanceof Error && (SIGN.test(error.message) || LUA_ERROR.test(error.message));
+export function mayBeForeignData(error: unknown): error is Error {
+  return error instanceof Error && (FOREIGN_ERROR.test(error.message) || LUA_ERROR.test(error.message));
 }
 
 /** Whether a command is known to have failed because of that, on one server or on several. */
-export function isAboutForeign(error: unknown): boolean {
+export function isForeignDataError(error: unknown): boolean {
   return (
-    error instanceof LockUnavailableError && (error.what.startsWith('something else ') || isAboutForeign(error.cause))
+    error instanceof LockUnavailableError &&
+    (error.what.startsWith('something else ') || isForeignDataError(error.cause))
   );
 }
 
@@ -55,38 +56,39 @@ export function isAboutForeign(error: unknown): boolean {
  * @throws LockUnavailableError that names the key, what is stored there, and what to do; or with the script's own
  * error, if nothing that is stored explains it.
  */
-export function answerToForeign<Reply>(
+export function handleForeignData<Reply>(
   { gone, keys: parts }: Pick<Script<never, Reply>, 'gone' | 'keys'>,
   name: string,
   keys: readonly string[],
-  found: readonly Found[],
+  found: readonly KeyContents[],
   cause: Error,
 ): Reply {
-  const told = SIGN.exec(cause.message)?.[1];
-  const index = told === undefined ? parts.findIndex((part, at) => !isExpected(part, found[at])) : Number(told) - 1;
+  const keyNumber = FOREIGN_ERROR.exec(cause.message)?.[1];
+  const index =
+    keyNumber === undefined ? parts.findIndex((part, at) => !isExpected(part, found[at])) : Number(keyNumber) - 1;
   if (index < 0 && !WRONG_TYPE.test(cause.message)) throw toUnavailable(name, cause);
   if (index <= 0 && gone !== undefined) return gone;
   const at = Math.max(index, 0);
-  const [key = name, there = NOTHING] = [keys[at], found[at]];
-  const isLock = there[3] === 1;
-  if (index < 0 && isLock && WRONG_TYPE.test(cause.message)) throw otherKind(name);
-  if (index < 0 || there[0] === '') {
+  const [key = name, contents = NOTHING] = [keys[at], found[at]];
+  const isLock = contents[3] === 1;
+  if (index < 0 && isLock && WRONG_TYPE.test(cause.message)) throw otherKindError(name);
+  if (index < 0 || contents[0] === '') {
     const what = `something else was stored as "${key}" in Redis a moment ago`;
     throw new LockUnavailableError(name, what, { cause, mayHaveRun: false });
   }
   const part = parts[at];
   const isToken = part === 'fence' || part === 'highest';
-  const what = `something else is stored as "${key}" in Redis: ${describe(there, isToken)}`;
-  throw somethingElse(name, what, cause, part === 'fence' ? '"prefix"' : undefined);
+  const what = `something else is stored as "${key}" in Redis: ${describe(contents, isToken)}`;
+  throw foreignDataError(name, what, cause, part === 'fence' ? '"prefix"' : undefined);
 }
 
-function describe([kind, field, lasts, isOurs]: Found, isToken: boolean): string {
+function describe([kind, field, ttlMs, isOurs]: KeyContents, isToken: boolean): string {
   if (kind === 'string' && isToken && !isOurs) return 'a string that is not a fencing token';
-  const end = lasts === -1 ? ' without an expiry' : '';
-  return WORDS[kind] + end + (field === '' ? '' : ` that contains ${JSON.stringify(field)}`);
+  const end = ttlMs === -1 ? ' without an expiry' : '';
+  return TYPE_NAMES[kind] + end + (field === '' ? '' : ` that contains ${JSON.stringify(field)}`);
 }
 
-function isExpected(part: string, [kind, , , isOurs]: Found = NOTHING): boolean {
+function isExpected(part: string, [kind, , , isOurs]: KeyContents = NOTHING): boolean {
   const kinds = EXPECTED[part] ?? [];
   return kind === '' || (kinds.includes(kind) && (kinds.length === 1 || isOurs === 1));
 }

@@ -1,8 +1,8 @@
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { pingScript } from '../scripts/ping.js';
-import { PATIENCE } from '../server/server-link.js';
-import { redirectionOf } from './redirection.js';
+import { TIMEOUT_FRACTION } from '../server/server-link.js';
+import { parseRedirection } from './redirection.js';
 import type { RedisConnection } from './redis-connection.js';
 import { time } from '../../../shared/time.js';
 
@@ -15,7 +15,7 @@ export interface Pong {
 }
 
 /** How often to look whether a server can be reached while we connect to it, in ms. */
-const LOOK_MS = 10;
+const CHECK_INTERVAL_MS = 10;
 
 /**
  * Asks a server whether it can keep locks. Never rejects, and resolves within `withinMs`, or as soon as the server is
@@ -23,34 +23,34 @@ const LOOK_MS = 10;
  * @param keys a key that doesn't exist, in one of the server's slots, and the token counter if locks use one.
  */
 export async function ping(server: RedisConnection, keys: readonly string[], withinMs: number): Promise<Pong> {
-  const left = await untilKnown(PATIENCE * withinMs, () => server.isReady || server.trouble !== undefined);
-  const { trouble } = server;
-  if (trouble) return { roundTripMs: undefined, error: trouble };
+  const left = await pollUntil(TIMEOUT_FRACTION * withinMs, () => server.isReady || server.failure !== undefined);
+  const { failure } = server;
+  if (failure) return { roundTripMs: undefined, error: failure };
   const sent = time.now();
   try {
-    const answer = server.run(pingScript, 'ping', keys, []);
-    await withTimeout(answer, left, () => new LockUnavailableError('ping', 'Redis did not respond in time'));
+    const reply = server.run(pingScript, 'ping', keys, []);
+    await withTimeout(reply, left, () => new LockUnavailableError('ping', 'Redis did not respond in time'));
   } catch (error) {
     if (!(error instanceof LockUnavailableError)) throw error;
     // A slot that moves is no problem of the server.
-    const kind = server.isInCluster ? redirectionOf(error)?.kind : undefined;
+    const kind = server.isInCluster ? parseRedirection(error)?.kind : undefined;
     if (kind === undefined || kind === 'CLUSTERDOWN') return { roundTripMs: undefined, error };
   }
   return { roundTripMs: time.now() - sent, error: undefined };
 }
 
 /** Waits until something is known, and returns how much of the time is left, in ms. */
-export async function untilKnown(withinMs: number, isKnown: () => boolean): Promise<number> {
+export async function pollUntil(withinMs: number, isDone: () => boolean): Promise<number> {
   const since = time.now();
   for (;;) {
     const left = withinMs - (time.now() - since);
-    if (left <= 0 || isKnown()) return Math.max(1, left);
-    await time.pause(Math.min(left, LOOK_MS));
+    if (left <= 0 || isDone()) return Math.max(1, left);
+    await time.pause(Math.min(left, CHECK_INTERVAL_MS));
   }
 }
 
 /** How long the slowest server that answered took, in ms. */
-export function slowest(pongs: readonly Pong[]): number | undefined {
+export function slowestRoundTrip(pongs: readonly Pong[]): number | undefined {
   const times = pongs.flatMap(({ roundTripMs }) => roundTripMs ?? []);
   return times.length > 0 ? Math.max(...times) : undefined;
 }

@@ -8,7 +8,7 @@ export interface Redirection {
 }
 
 /** Returns undefined if the error isn't a redirection. */
-export function redirectionOf(error: unknown): Redirection | undefined {
+export function parseRedirection(error: unknown): Redirection | undefined {
   const cause = error instanceof LockUnavailableError ? error.cause : error;
   if (!(cause instanceof Error)) return undefined;
   const [, kind, address] = /^(MOVED|ASK|TRYAGAIN|CLUSTERDOWN)\b(?: \d+ (\S+:\d+))?/.exec(cause.message) ?? [];

@@ -5,9 +5,9 @@ import { markLogged } from '../../../shared/logger.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { adaptKeys } from '../capabilities/adapt-script.js';
 import type { Capabilities } from '../capabilities/capabilities.js';
-import { answerToForeign, isForeign } from './foreign-keys.js';
+import { handleForeignData, mayBeForeignData } from './foreign-keys.js';
 import { ServerLink, type ServerLinkOptions } from '../server/server-link.js';
-import { replicasIn, type ReplicaCount } from '../server/server-info.js';
+import { parseReplicas, type ReplicaCount } from '../server/server-info.js';
 import { NO_INFO, NO_WAIT } from '../server/server-warnings.js';
 import { scratchKey } from '../physical-key.js';
 import { isCrossSlot, isRefusal, toUnavailable } from '../errors/redis-errors.js';
@@ -23,7 +23,7 @@ import { spansSlots } from '../capabilities/capabilities.js';
 const MUTE = { warn: (): void => undefined };
 
 /** A server that keeps locks. */
-export interface Keeper {
+export interface LockServer {
   readonly server: RedisConnection;
   /** A name that it keeps. */
   readonly name: string;
@@ -63,16 +63,16 @@ export class RedisConnection {
     return this.link.clock;
   }
 
-  /** See {@link ServerLink.trouble}. */
-  get trouble(): LockUnavailableError | undefined {
-    return this.link.trouble;
+  /** See {@link ServerLink.failure}. */
+  get failure(): LockUnavailableError | undefined {
+    return this.link.failure;
   }
 
-  nodeOf(): this {
+  serverFor(): this {
     return this;
   }
 
-  keepers(prefix: string): readonly Keeper[] {
+  lockServers(prefix: string): readonly LockServer[] {
     return [{ server: this, name: '', scratch: scratchKey(prefix) }];
   }
 
@@ -80,7 +80,7 @@ export class RedisConnection {
     return this.link.adapter.capabilities;
   }
 
-  get isOne(): boolean {
+  get isSingleServer(): boolean {
     return !this.capabilities.perSlot;
   }
 
@@ -103,16 +103,16 @@ export class RedisConnection {
     stillWanted?: () => boolean,
     asking = false,
   ): Promise<Reply> {
-    const { isReady, unfit } = this.link;
+    const { isReady, unusableReason } = this.link;
     if (!isReady) {
       const ready = this.untilReady(name, this.options.commandTimeoutMs);
       return ready.then(() => this.run(script, name, keys, args, stillWanted, asking));
     }
-    if (unfit !== undefined) {
-      const error = new LockUnavailableError(name, unfit, { mayHaveRun: false, retryable: false });
+    if (unusableReason !== undefined) {
+      const error = new LockUnavailableError(name, unusableReason, { mayHaveRun: false, retryable: false });
       return Promise.reject(markLogged(error));
     }
-    const observed = this.options.commands?.sent(script.name);
+    const observed = this.options.commands?.onSent(script.name);
     return new Promise((resolve) => {
       this.sender.add({ script, name, keys, args, stillWanted, asking, observed, resolve } as unknown as ScriptCall);
     });
@@ -132,7 +132,7 @@ export class RedisConnection {
    * Publishes an empty message to find out whether the server allows publishing to a channel.
    * @throws the server's answer.
    */
-  async askPermissionToPublish(channel: string): Promise<void> {
+  async checkPublishPermission(channel: string): Promise<void> {
     const { commandTimeoutMs } = this.options;
     await this.untilReady(channel, commandTimeoutMs);
     await withTimeout(this.redis.publish(channel, ''), commandTimeoutMs, () => new Error('no response'));
@@ -143,9 +143,9 @@ export class RedisConnection {
    * @returns how many have it.
    * @throws LockUnavailableError
    */
-  async acknowledged(name: string, count: number, ms: number): Promise<number> {
-    return this.tell(name, async () => this.redis.wait(count, ms), ms + this.options.commandTimeoutMs, {
-      without: NO_WAIT,
+  async waitForReplicas(name: string, count: number, ms: number): Promise<number> {
+    return this.runCommand(name, async () => this.redis.wait(count, ms), ms + this.options.commandTimeoutMs, {
+      consequence: NO_WAIT,
       logged: Boolean(this.options.acks?.length),
     });
   }
@@ -154,23 +154,23 @@ export class RedisConnection {
    * Counts the replicas. Returns undefined if INFO leaves them out.
    * @throws LockUnavailableError
    */
-  async replicas(name: string): Promise<ReplicaCount | undefined> {
-    const ask = async (): Promise<unknown> => this.redis.call('INFO', 'replication');
-    const info = await this.tell(name, ask, this.options.commandTimeoutMs, {
-      without: NO_INFO,
+  async countReplicas(name: string): Promise<ReplicaCount | undefined> {
+    const sendInfo = async (): Promise<unknown> => this.redis.call('INFO', 'replication');
+    const info = await this.runCommand(name, sendInfo, this.options.commandTimeoutMs, {
+      consequence: NO_INFO,
       logged: this.options.acks?.includes('quorum'),
     });
-    return replicasIn(String(info));
+    return parseReplicas(String(info));
   }
 
   /**
    * Runs a command that isn't about a single lock.
-   * @param without what follows if the server refuses it.
+   * @param consequence what follows if the server refuses it.
    * @throws LockUnavailableError
    */
-  async call(name: string, [command, ...args]: readonly [string, ...string[]], without: string): Promise<unknown> {
+  async call(name: string, [command, ...args]: readonly [string, ...string[]], consequence: string): Promise<unknown> {
     const run = async (): Promise<unknown> => this.redis.call(command, ...args);
-    return this.tell(name, run, this.options.commandTimeoutMs, { without, logged: false });
+    return this.runCommand(name, run, this.options.commandTimeoutMs, { consequence, logged: false });
   }
 
   /** The connections on which this server's locks wait for its replicas. */
@@ -207,24 +207,25 @@ export class RedisConnection {
     }
     // This script may have run in part, so only the next one is adapted.
     if (!used.perSlot && spansSlots(error)) await adapter.probe();
-    if (!isForeign(error) || script.sha === lookScript.sha) throw toUnavailable(name, error, this.link.brokeBecause);
+    if (!mayBeForeignData(error) || script.sha === lookScript.sha)
+      throw toUnavailable(name, error, this.link.disconnectCause);
     const names = adaptKeys(script, keys, used);
     const found = await this.run(lookScript, name, names, [], undefined, asking);
-    return answerToForeign(script, name, names, found, error);
+    return handleForeignData(script, name, names, found, error);
   };
 
   /** A command, not a script. `without`: what follows if it's unavailable; `logged`: that was logged at the start. */
-  private async tell<T>(
+  private async runCommand<T>(
     name: string,
     command: () => Promise<T>,
     withinMs: number,
-    { without, logged }: { without: string; logged: boolean | undefined },
+    { consequence, logged }: { consequence: string; logged: boolean | undefined },
   ): Promise<T> {
     await this.untilReady(name, this.options.commandTimeoutMs);
     this.flush();
-    return this.link.inTime(command(), withinMs).catch((error: unknown) => {
-      if (!isRefusal(error)) throw toUnavailable(name, error, this.link.brokeBecause);
-      const what = `${without} (${error.message.trim()})`;
+    return this.link.disconnectOnTimeout(command(), withinMs).catch((error: unknown) => {
+      if (!isRefusal(error)) throw toUnavailable(name, error, this.link.disconnectCause);
+      const what = `${consequence} (${error.message.trim()})`;
       const refused = new LockUnavailableError(name, what, { cause: error, mayHaveRun: false, retryable: false });
       throw logged ? markLogged(refused) : refused;
     });

@@ -9,7 +9,7 @@ const SIZE = 8;
 
 interface PooledConnection {
   /** How many replicas are connected now, if the server tells. */
-  replicas(name: string): Promise<{ readonly connected: number } | undefined>;
+  countReplicas(name: string): Promise<{ readonly connected: number } | undefined>;
   retire(): Promise<void>;
   close(): Promise<void>;
 }
@@ -20,7 +20,7 @@ export class ReplicaPool<Connection extends PooledConnection> {
   private readonly idle: Connection[] = [];
   private readonly queue: ((connection: Connection) => void)[] = [];
   /** The most replicas that were ever connected at the same time. */
-  private mostReplicas = 0;
+  private maxReplicas = 0;
 
   constructor(
     private readonly connect: () => Connection,
@@ -40,10 +40,10 @@ export class ReplicaPool<Connection extends PooledConnection> {
 
   /** How many replicas form a majority together with the master, of those seen so far. */
   async quorum(connection: Connection, name: string): Promise<number> {
-    const connected = (await connection.replicas(name))?.connected;
+    const connected = (await connection.countReplicas(name))?.connected;
     if (connected === undefined) this.warnings.warn('REPLICA_COUNT_UNKNOWN', UNCOUNTED);
-    else this.mostReplicas = Math.max(this.mostReplicas, connected);
-    return quorumOf(this.mostReplicas);
+    else this.maxReplicas = Math.max(this.maxReplicas, connected);
+    return quorumSize(this.maxReplicas);
   }
 
   /** For a node that has no slots any more: waiting callers may ask again, and reach another node. */
@@ -66,6 +66,6 @@ export class ReplicaPool<Connection extends PooledConnection> {
 }
 
 /** How many of these replicas form a majority together with the master. */
-export function quorumOf(replicas: number): number {
+export function quorumSize(replicas: number): number {
   return Math.max(1, Math.ceil(replicas / 2));
 }

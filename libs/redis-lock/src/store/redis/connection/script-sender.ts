@@ -1,6 +1,6 @@
 import { time } from '../../../shared/time.js';
 import type { Notices } from '../../../shared/warnings.js';
-import { notWanted } from '../../store-errors.js';
+import { notWantedError } from '../../store-errors.js';
 import { adaptKeys } from '../capabilities/adapt-script.js';
 import { spansSlots, type Capabilities } from '../capabilities/capabilities.js';
 import { isCrossSlot, isRefusal } from '../errors/redis-errors.js';
@@ -9,7 +9,7 @@ import type { BatchScript } from '../scripts/define-batch.js';
 import type { Script } from '../scripts/script.js';
 import type { ServerLink } from '../server/server-link.js';
 import { SilenceWatch } from './silence-watch.js';
-import { socketOf, type RedisSocket } from './socket-of.js';
+import { createSocketGetter, type RedisSocket } from './socket-of.js';
 import { WriteBatch } from './socket-cork.js';
 
 /** The most calls in one batch. Redis serves nobody else while it runs, and this process can fill the next meanwhile. */
@@ -75,12 +75,12 @@ export class ScriptSender {
 
   constructor(private readonly deps: ScriptSenderDeps) {
     this.batching = deps.batching;
-    this.socket = socketOf(deps.link.redis, deps.warnings);
+    this.socket = createSocketGetter(deps.link.redis, deps.warnings);
     this.silence = new SilenceWatch(deps.link.redis, this.socket, 2 * deps.commandTimeoutMs);
   }
 
   add(call: ScriptCall): void {
-    const isBusy = this.silence.unanswered > 0;
+    const isBusy = this.silence.pending > 0;
     if (!(isBusy || this.resuming > 1) || !this.batchingNow?.script.scripts.includes(call.script)) {
       this.flush();
       this.send([call]);
@@ -125,13 +125,13 @@ export class ScriptSender {
     const words = [inFull ? lua : sha, keys.length, ...adaptKeys(script, keys, capabilities), ...args];
     if (first.asking) redis.asking().catch(() => undefined);
     // A batch is worth a packet of its own: Redis works on it while this process fills the next.
-    if (calls.length === 1) this.writes.writing(this.socket(), this.silence.unanswered > 0);
-    this.silence.asked();
+    if (calls.length === 1) this.writes.writing(this.socket(), this.silence.pending > 0);
+    this.silence.onSent();
     this.inFlight += calls.length;
     // Not a Command of ours: the user's client may come from another copy of ioredis, which wouldn't accept it.
     redis.call(inFull ? 'eval' : 'evalsha', ...(words as string[])).then(
       (answer) => {
-        adapter.scriptRan();
+        adapter.onScriptRan();
         if (calls.length === 1) this.settle(first, read, answer, capabilities);
         else this.settleBatch(calls, () => read(answer, args) as unknown[], capabilities);
         this.onReply(calls);
@@ -145,7 +145,7 @@ export class ScriptSender {
 
   private readonly keepIfWanted = (call: ScriptCall): boolean => {
     if (call.stillWanted?.() !== false) return true;
-    this.fail(call, notWanted(call.name), this.deps.link.adapter.capabilities);
+    this.fail(call, notWantedError(call.name), this.deps.link.adapter.capabilities);
     return false;
   };
 
@@ -157,9 +157,9 @@ export class ScriptSender {
       if (this.resuming === 0) process.nextTick(this.onResumed);
       this.resuming = underWay;
     }
-    this.silence.answered();
+    this.silence.onReply();
     this.writes.flush();
-    if (this.silence.unanswered === 0) this.flush();
+    if (this.silence.pending === 0) this.flush();
   }
 
   private readonly onResumed = (): void => {

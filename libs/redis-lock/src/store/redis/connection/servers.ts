@@ -1,24 +1,24 @@
 import type { Redis } from 'ioredis';
 import type { LockUnavailableError } from '../../../shared/lock.errors.js';
-import type { Keeper, RedisConnection } from './redis-connection.js';
+import type { LockServer, RedisConnection } from './redis-connection.js';
 import type { Script } from '../scripts/script.js';
 
 /** Where a store's scripts run: one Redis, or the Cluster node that has the lock's slot. */
 export interface Servers {
   /** Whether a script may use the keys of several locks, as far as is known: the server isn't sharded. */
-  readonly isOne: boolean;
+  readonly isSingleServer: boolean;
 
   /** How often a connection for commands has broken. */
   readonly generation: number;
 
   /** Where a lock's commands go now. Undefined until that is known. */
-  nodeOf(lock: string): RedisConnection | undefined;
+  serverFor(lock: string): RedisConnection | undefined;
 
   /** The servers that keep the locks, as far as they are known. */
-  keepers(prefix: string): readonly Keeper[];
+  lockServers(prefix: string): readonly LockServer[];
 
   /** Why no server is known. */
-  readonly trouble: LockUnavailableError | undefined;
+  readonly failure: LockUnavailableError | undefined;
 
   /**
    * Waits until a lock's commands can be sent.
@@ -42,7 +42,7 @@ export interface Servers {
    * Publishes an empty message to find out whether publishing to a channel is allowed.
    * @throws the server's answer.
    */
-  askPermissionToPublish(channel: string): Promise<void>;
+  checkPublishPermission(channel: string): Promise<void>;
 
   /**
    * Opens a connection for subscriptions. Undefined until a server is known. If another server would do, it ends

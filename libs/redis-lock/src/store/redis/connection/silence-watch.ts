@@ -10,11 +10,11 @@ import type { RedisSocket } from './socket-of.js';
  * clear our timer: it doesn't keep the process alive, and ends by itself.
  */
 export class SilenceWatch {
-  private due = 0;
+  private pendingReplies = 0;
   /** Since when at least one answer has been due, in ms of the monotonic clock. */
   private since = 0;
   /** How many bytes had arrived by then, or by the last look. */
-  private read = 0;
+  private bytesRead = 0;
   private timer: NodeJS.Timeout | undefined;
 
   constructor(
@@ -25,42 +25,42 @@ export class SilenceWatch {
     redis.on('close', () => this.reset());
   }
 
-  get unanswered(): number {
-    return this.due;
+  get pending(): number {
+    return this.pendingReplies;
   }
 
   /** Call this for each command that is sent. */
-  asked(): void {
-    if (this.due++ === 0) {
+  onSent(): void {
+    if (this.pendingReplies++ === 0) {
       this.since = time.now();
-      this.read = this.socket()?.bytesRead ?? 0;
+      this.bytesRead = this.socket()?.bytesRead ?? 0;
     }
-    if (!this.timer) this.listen(this.limitMs);
+    if (!this.timer) this.startTimer(this.limitMs);
   }
 
   /** Call this when an answer has arrived, or will never come. */
-  answered(): void {
-    if (this.due > 0) this.due--;
+  onReply(): void {
+    if (this.pendingReplies > 0) this.pendingReplies--;
   }
 
-  private listen(ms: number): void {
+  private startTimer(ms: number): void {
     const stream = this.socket();
     if (!stream) return;
-    this.read = stream.bytesRead;
+    this.bytesRead = stream.bytesRead;
     runOutsideContext(() => {
       this.timer = setTimeoutAfterIo(() => {
         this.timer = undefined;
-        if (this.due === 0 || this.socket() !== stream) return;
+        if (this.pendingReplies === 0 || this.socket() !== stream) return;
         const left = this.limitMs - (time.now() - this.since);
-        if (stream.bytesRead > this.read) this.listen(this.limitMs);
-        else if (left > 0) this.listen(left);
+        if (stream.bytesRead > this.bytesRead) this.startTimer(this.limitMs);
+        else if (left > 0) this.startTimer(left);
         else stream.destroy(new Error(`No response for ${this.limitMs} ms`));
       }, ms).unref();
     });
   }
 
   private reset(): void {
-    this.due = 0;
+    this.pendingReplies = 0;
     time.clearTimeout(this.timer);
     this.timer = undefined;
   }

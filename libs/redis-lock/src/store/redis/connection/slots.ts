@@ -20,7 +20,7 @@ export function tagOf(slot: number): string {
 }
 
 /** The masters of a Cluster, each with one of its slots. */
-export function oneSlotEach(slots: readonly (readonly string[] | undefined)[]): ReadonlyMap<string, number> {
+export function oneSlotPerMaster(slots: readonly (readonly string[] | undefined)[]): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
   slots.forEach((addresses, slot) => {
     const [master] = addresses ?? [];

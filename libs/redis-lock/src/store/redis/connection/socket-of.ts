@@ -10,7 +10,7 @@ export type RedisSocket = Pick<Socket, 'bytesRead' | 'cork' | 'uncork' | 'destro
  * Returns a function that gives the current socket of a connected client. ioredis declares `stream`, but doesn't
  * document it. Without it, the function warns once and gives undefined.
  */
-export function socketOf(redis: Redis, warnings: Notices): () => RedisSocket | undefined {
+export function createSocketGetter(redis: Redis, warnings: Notices): () => RedisSocket | undefined {
   let hasWarned = false;
   return () => {
     const socket = redis.stream as Partial<RedisSocket> | undefined;

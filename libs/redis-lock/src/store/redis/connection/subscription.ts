@@ -11,11 +11,11 @@ export interface SubscriptionOptions {
   readonly commandTimeoutMs: number;
   /** The first one is asked for permission to publish. */
   readonly channels: readonly [string, ...string[]];
-  readonly hear: (message: string) => void;
+  readonly onMessage: (message: string) => void;
   /** It's subscribed, maybe again. Earlier messages may not have arrived. */
-  readonly opened?: () => void;
+  readonly onOpened?: () => void;
   /** Redis refuses pub/sub, so the subscription has closed. */
-  readonly refused: (error: Error) => void;
+  readonly onRefused: (error: Error) => void;
 }
 
 /** How long to wait before reopening a subscription after its connection has ended for good, in ms. */
@@ -56,7 +56,7 @@ export class Subscription {
     redis.on('close', () => this.generation++);
     redis.once('end', () => this.openLater());
     // An empty one only asks for permission to publish.
-    redis.on('message', (_, message: string) => message !== '' && this.options.hear(message));
+    redis.on('message', (_, message: string) => message !== '' && this.options.onMessage(message));
     return redis;
   }
 
@@ -77,18 +77,18 @@ export class Subscription {
   private async subscribe(redis: Redis): Promise<void> {
     if (this.opening) return;
     this.opening = true;
-    const { commandTimeoutMs, servers, channels, opened, refused } = this.options;
+    const { commandTimeoutMs, servers, channels, onOpened, onRefused } = this.options;
     const { generation } = this;
     try {
       // One command each: a server that shards its channels refuses several slots at once.
       const subscribed = Promise.all(channels.map((channel) => redis.subscribe(channel)));
       await withTimeout(subscribed, commandTimeoutMs, () => new Error('no response'));
-      await servers.askPermissionToPublish(channels[0]);
-      if (!this.closed && generation === this.generation) opened?.();
+      await servers.checkPublishPermission(channels[0]);
+      if (!this.closed && generation === this.generation) onOpened?.();
     } catch (error) {
       if (isRefusal(error) && !this.closed) {
         void this.close();
-        refused(error);
+        onRefused(error);
       } else if (redis.status === 'ready' && !this.closed) redis.disconnect(true);
     } finally {
       this.opening = false;

@@ -1,6 +1,6 @@
 import type { LockProblem } from '../../../shared/health.js';
 import type { LockUnavailableError } from '../../../shared/lock.errors.js';
-import { meaningOf } from './redis-errors.js';
+import { explainRedisError } from './redis-errors.js';
 
 export const POLLING: LockProblem = {
   reason: 'polling',
@@ -10,33 +10,33 @@ export const POLLING: LockProblem = {
 };
 
 /** What is known of each server: why it can't keep locks, or undefined if it can. */
-export type Troubles = readonly (LockUnavailableError | undefined)[];
+export type ServerFailures = readonly (LockUnavailableError | undefined)[];
 
 /**
  * What is wrong with a group of servers.
  * @param needed how many of them it takes to acquire a lock.
- * @param partly what follows if some are missing, but fewer than that.
+ * @param degradedEffect what follows if some are missing, but fewer than that.
  */
-export function problemsOf(servers: Troubles, needed: number, partly: string): readonly LockProblem[] {
+export function toProblems(servers: ServerFailures, needed: number, degradedEffect: string): readonly LockProblem[] {
   const errors = servers.filter((error) => error !== undefined);
   const [first] = errors;
   if (!first) return [];
-  const left = servers.length - errors.length;
-  const { reason, message } = problemOf(first);
+  const available = servers.length - errors.length;
+  const { reason, message } = toProblem(first);
   if (servers.length === 1) return [{ reason, message }];
-  if (left >= needed) {
-    const who = `${errors.length} of ${servers.length} Redis servers ${errors.length === 1 ? 'is' : 'are'} unavailable`;
-    return [{ reason: 'node_away', message: `${who}, so ${partly}: ${message}` }];
+  if (available >= needed) {
+    const summary = `${errors.length} of ${servers.length} Redis servers ${errors.length === 1 ? 'is' : 'are'} unavailable`;
+    return [{ reason: 'node_away', message: `${summary}, so ${degradedEffect}: ${message}` }];
   }
-  const who = `Only ${left} of ${servers.length} Redis servers are available (${needed} required)`;
-  return [{ reason, message: `${who}: ${message}` }];
+  const summary = `Only ${available} of ${servers.length} Redis servers are available (${needed} required)`;
+  return [{ reason, message: `${summary}: ${message}` }];
 }
 
 /** Leaves out what the server or the socket said, because that may name an address, a user or a key. */
-export function problemOf(error: LockUnavailableError): LockProblem {
+export function toProblem(error: LockUnavailableError): LockProblem {
   const { cause, retryable, what } = error;
-  const meaning = meaningOf(cause) ?? (retryable || cause !== undefined ? undefined : withoutReply(what));
-  if (meaning !== undefined) return { reason: 'refusing', message: sentenceOf(meaning) };
+  const meaning = explainRedisError(cause) ?? (retryable || cause !== undefined ? undefined : withoutReply(what));
+  if (meaning !== undefined) return { reason: 'refusing', message: toSentence(meaning) };
   return { reason: 'unreachable', message: 'Redis is unreachable. Check Redis and the network; the log has details.' };
 }
 
@@ -45,6 +45,6 @@ export function withoutReply(what: string): string {
   return what.replace(/ \(.*/s, '');
 }
 
-export function sentenceOf(text: string): string {
+export function toSentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }

@@ -1,11 +1,11 @@
 /** How the parsers of ioredis 5 and 6 report an answer that isn't from Redis, with its first character. */
-const NO_REPLY = /^(?:Protocol error, got|Unknown RESP type \d+) "(.)/s;
+const NOT_RESP = /^(?:Protocol error, got|Unknown RESP type \d+) "(.)/s;
 
 /** The cause in an OpenSSL error, which is surrounded by file names and numbers. */
 const OPENSSL = /:SSL routines:[^:]*:([^:]+)/;
 
 /** How the answers of other servers begin. ioredis 6 keeps only one character. */
-const OTHERS: readonly [begins: RegExp, what: string][] = [
+const OTHER_PROTOCOLS: readonly [begins: RegExp, what: string][] = [
   [/^(HTTP|H$|<)/, 'HTTP'],
   [/^(SSH-|S$)/, 'SSH'],
   [/^2(20|$)/, 'SMTP or FTP'],
@@ -14,16 +14,16 @@ const OTHERS: readonly [begins: RegExp, what: string][] = [
 ];
 
 /** The parser of ioredis 5 keeps everything it received, as JSON. */
-function textIn(buffer: string): string {
+function decodeBuffer(buffer: string): string {
   return Buffer.from((JSON.parse(buffer) as { data: number[] }).data).toString('latin1');
 }
 
 /** Explains an error that was written for authors of parsers or TLS. Returns any other error unchanged. */
 export function explainProtocolError(error: Error & { readonly buffer?: string; readonly code?: string }): Error {
-  const [, first] = NO_REPLY.exec(error.message) ?? [];
+  const [, first] = NOT_RESP.exec(error.message) ?? [];
   if (first !== undefined) {
-    const words = error.buffer ? textIn(error.buffer) : first;
-    const [, other] = OTHERS.find(([begins]) => begins.test(words)) ?? [];
+    const received = error.buffer ? decodeBuffer(error.buffer) : first;
+    const [, other] = OTHER_PROTOCOLS.find(([begins]) => begins.test(received)) ?? [];
     const speaks = other ? `: it speaks ${other}` : '';
     return new Error(`the server is not Redis${speaks}; check host and port`, { cause: error });
   }

@@ -1,10 +1,10 @@
 import { isLockError, LockUnavailableError } from '../../../shared/lock.errors.js';
-import { unwrapped } from './script-errors.js';
+import { unwrapScriptError } from './script-errors.js';
 
 /** One kind of error that Redis answers: how its text begins, what it means, and what follows from it. */
-interface Answer {
+interface KnownError {
   readonly begins: RegExp;
-  readonly means: string;
+  readonly meaning: string;
   /** What to do about it. Undefined if you can only wait, or if nobody knows. */
   readonly remedy: string | undefined;
   /** The problem passes by itself. */
@@ -13,25 +13,25 @@ interface Answer {
   readonly mayHaveRun: boolean;
 }
 
-function passing(begins: RegExp, means: string, remedy?: string): Answer {
-  return { begins, means, remedy, retryable: true, mayHaveRun: false };
+function transient(begins: RegExp, meaning: string, remedy?: string): KnownError {
+  return { begins, meaning, remedy, retryable: true, mayHaveRun: false };
 }
 
-function lasting(begins: RegExp, means: string, remedy?: string): Answer {
-  return { begins, means, remedy, retryable: false, mayHaveRun: true };
+function permanent(begins: RegExp, meaning: string, remedy?: string): KnownError {
+  return { begins, meaning, remedy, retryable: false, mayHaveRun: true };
 }
 
 /** What twemproxy does with INFO, TIME, SCRIPT, PUBLISH and every other command that it doesn't know. */
 export const CLOSES_ON_INFO = 'it responds to PING but closes the connection on INFO, as twemproxy does';
 
-const NO_CLUSTER = lasting(
+const NO_CLUSTER = permanent(
   /^ERR This instance has cluster support disabled/,
   'this Redis is not a Cluster',
   'connect to it without { cluster: … } (see docs/deployment.md)',
 );
 
-const CROSS_SLOT: Answer = {
-  ...lasting(
+const CROSS_SLOT: KnownError = {
+  ...permanent(
     /^(ERR )?CROSSSLOT |^ERR .*keys must (be )?in same slot/,
     'this Redis puts the keys of one lock into different slots',
     'let it hash keys by their {tags}, and use neither a Cluster nor a sharded database as a Redlock node',
@@ -39,68 +39,72 @@ const CROSS_SLOT: Answer = {
   mayHaveRun: false,
 };
 
-const ANSWERS: readonly Answer[] = [
-  passing(/^LOADING /, 'Redis is still loading its data'),
-  passing(/^BUSY /, 'Redis is busy with a long-running script'),
-  passing(/^READONLY /, 'this Redis is a replica', 'connect to the master'),
-  passing(/^MASTERDOWN /, 'Redis lost its master'),
-  passing(/^NOREPLICAS /, 'Redis refuses writes because too few replicas are connected'),
-  passing(/^OOM /, 'Redis is out of memory', 'raise maxmemory'),
-  passing(/^MISCONF /, 'Redis refuses writes because it cannot save its data'),
-  passing(
+const KNOWN_ERRORS: readonly KnownError[] = [
+  transient(/^LOADING /, 'Redis is still loading its data'),
+  transient(/^BUSY /, 'Redis is busy with a long-running script'),
+  transient(/^READONLY /, 'this Redis is a replica', 'connect to the master'),
+  transient(/^MASTERDOWN /, 'Redis lost its master'),
+  transient(/^NOREPLICAS /, 'Redis refuses writes because too few replicas are connected'),
+  transient(/^OOM /, 'Redis is out of memory', 'raise maxmemory'),
+  transient(/^MISCONF /, 'Redis refuses writes because it cannot save its data'),
+  transient(
     /^ERR max number of clients/,
     'Redis has reached its connection limit',
     'raise maxclients, or close other connections',
   ),
-  passing(/^DENIED /, 'Redis is in protected mode and rejects remote connections', 'set a password'),
-  passing(
+  transient(/^DENIED /, 'Redis is in protected mode and rejects remote connections', 'set a password'),
+  transient(
     /^CLUSTERDOWN /,
     "the Cluster is not serving this key's slot",
     'if this persists, run redis-cli --cluster check',
   ),
-  passing(/^TRYAGAIN /, "this key's slot is moving to another Cluster node"),
+  transient(/^TRYAGAIN /, "this key's slot is moving to another Cluster node"),
   {
     // The script deleted a key and then went on using it, which the node that gives the slot away doesn't allow.
-    ...passing(
+    ...transient(
       /^ERR (Lua s|S)cript attempted to access (a non local key|keys that do not hash)/,
       "this key's slot moved while a script was running",
     ),
     mayHaveRun: true,
   },
   {
-    ...lasting(/^(MOVED|ASK) /, 'this Redis is a Cluster node', 'connect to it as a Cluster (see docs/deployment.md)'),
+    ...permanent(
+      /^(MOVED|ASK) /,
+      'this Redis is a Cluster node',
+      'connect to it as a Cluster (see docs/deployment.md)',
+    ),
     mayHaveRun: false,
   },
-  lasting(
+  permanent(
     /^(NOPERM |ERR The user executing the script can't |ERR ACL failure in script)/,
     'the Redis user lacks a permission',
     'see the ACL in docs/deployment.md',
   ),
-  lasting(
+  permanent(
     /^ERR Unknown (\w+ )?command called from (Lua )?script/i,
     'this Redis lacks a command that locks need',
     'see the ACL in docs/deployment.md for the list',
   ),
-  lasting(/^ERR .*command [`'"]?eval/i, 'this Redis does not support scripts, which locks need'),
-  lasting(
+  permanent(/^ERR .*command [`'"]?eval/i, 'this Redis does not support scripts, which locks need'),
+  permanent(
     /^ERR This Redis command is not allowed from script/,
     'this Redis does not let scripts run a command that locks need, such as TIME',
     'upgrade it, or use another server for the locks',
   ),
-  lasting(
+  permanent(
     /^ERR bad lua script for redis cluster/,
     'the Redis proxy rejects the lock scripts',
     'turn its script check off (see docs/deployment.md)',
   ),
-  lasting(new RegExp(`^${CLOSES_ON_INFO}`), 'this proxy is not supported', 'connect to Redis directly'),
+  permanent(new RegExp(`^${CLOSES_ON_INFO}`), 'this proxy is not supported', 'connect to Redis directly'),
   CROSS_SLOT,
   NO_CLUSTER,
-  lasting(/^ERR .*command [`'"]?cluster/i, "this Redis does not report the Cluster's slot map"),
-  lasting(/^WRONGPASS /, 'Redis rejected the password', 'check the credentials'),
-  lasting(/^NOAUTH /, 'Redis requires a password', 'add one to the connection'),
+  permanent(/^ERR .*command [`'"]?cluster/i, "this Redis does not report the Cluster's slot map"),
+  permanent(/^WRONGPASS /, 'Redis rejected the password', 'check the credentials'),
+  permanent(/^NOAUTH /, 'Redis requires a password', 'add one to the connection'),
 ];
 
-const REFUSED = lasting(/^[A-Z]+ /, 'Redis refused the command');
+const REFUSED = permanent(/^[A-Z]+ /, 'Redis refused the command');
 
 const RECOVERING = /^(LOADING|READONLY|MASTERDOWN|CLUSTERDOWN|TRYAGAIN) /;
 
@@ -117,30 +121,32 @@ const REFUSALS: readonly RegExp[] = [
  * Turns what a command was rejected with into our own error, with the original as its cause. `broke`: why the
  * connection broke, if it did and that is known.
  */
-export function toUnavailable(key: string, error: unknown, broke?: Error): LockUnavailableError {
+export function toUnavailable(key: string, error: unknown, disconnectCause?: Error): LockUnavailableError {
   if (error instanceof LockUnavailableError) return error;
-  if (isHousekeeping(error)) {
-    const why = broke ? `: ${broke.message}` : '';
-    return new LockUnavailableError(key, `Redis is unreachable (the connection was lost${why})`, { cause: broke });
+  if (isDisconnectNoise(error)) {
+    const why = disconnectCause ? `: ${disconnectCause.message}` : '';
+    return new LockUnavailableError(key, `Redis is unreachable (the connection was lost${why})`, {
+      cause: disconnectCause,
+    });
   }
-  const text = textOf(error);
-  const answer = answerOf(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
-  if (!answer) return new LockUnavailableError(key, `Redis is unreachable (${text})`, { cause: error });
-  const { retryable, mayHaveRun } = answer;
-  const options = { cause: error, retryable, mayHaveRun, recovering: RECOVERING.test(unwrapped(text)) };
-  return new LockUnavailableError(key, `${explain(answer)} (${text})`, options);
+  const text = toText(error);
+  const known = findKnownError(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
+  if (!known) return new LockUnavailableError(key, `Redis is unreachable (${text})`, { cause: error });
+  const { retryable, mayHaveRun } = known;
+  const options = { cause: error, retryable, mayHaveRun, recovering: RECOVERING.test(unwrapScriptError(text)) };
+  return new LockUnavailableError(key, `${explain(known)} (${text})`, options);
 }
 
 /** The same for a missing connection. Connecting is retried forever, whatever the reason. */
-export function notConnected(key: string, reason: unknown): LockUnavailableError {
-  const text = reason === undefined ? '' : ` (${textOf(reason)})`;
-  const answer = answerOf(textOf(reason));
-  const what = `${answer ? explain(answer) : 'Redis is unreachable'}${text}`;
+export function notConnectedError(key: string, reason: unknown): LockUnavailableError {
+  const text = reason === undefined ? '' : ` (${toText(reason)})`;
+  const known = findKnownError(toText(reason));
+  const what = `${known ? explain(known) : 'Redis is unreachable'}${text}`;
   return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false });
 }
 
 /** The same if a caller's time ended before the first connection was made, and nothing points to a fault. */
-export function stillConnecting(key: string): LockUnavailableError {
+export function stillConnectingError(key: string): LockUnavailableError {
   return new LockUnavailableError(key, 'the connection to Redis is still being made', {
     mayHaveRun: false,
     premature: true,
@@ -148,31 +154,31 @@ export function stillConnecting(key: string): LockUnavailableError {
 }
 
 /** The same if no node of a Cluster is known. A server that refuses to name them does so until somebody changes it. */
-export function noNode(key: string, reason: Error | undefined): LockUnavailableError {
-  if (!reason) return stillConnecting(key);
-  const text = textOf(reason);
-  const refusal = isRefusal(reason) || NO_CLUSTER.begins.test(text) ? (answerOf(text) ?? REFUSED) : undefined;
+export function noClusterNodeError(key: string, reason: Error | undefined): LockUnavailableError {
+  if (!reason) return stillConnectingError(key);
+  const text = toText(reason);
+  const refusal = isRefusal(reason) || NO_CLUSTER.begins.test(text) ? (findKnownError(text) ?? REFUSED) : undefined;
   const what = `${refusal ? explain(refusal) : 'no Cluster node is reachable'} (${text})`;
   return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false, retryable: !refusal });
 }
 
 /** What an error that Redis answered means, with what to do about it. Undefined if Redis didn't answer. */
-export function meaningOf(error: unknown): string | undefined {
-  const text = textOf(error);
-  const answer = answerOf(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
-  return answer && explain(answer);
+export function explainRedisError(error: unknown): string | undefined {
+  const text = toText(error);
+  const known = findKnownError(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
+  return known && explain(known);
 }
 
 /** Whether Redis answered something that stays true until somebody changes it, such as that the password is wrong. */
-export function isLasting(error: unknown): boolean {
-  const text = textOf(isLockError(error) ? error.cause : error);
-  return answerOf(text)?.retryable === false;
+export function isPermanent(error: unknown): boolean {
+  const text = toText(isLockError(error) ? error.cause : error);
+  return findKnownError(text)?.retryable === false;
 }
 
 /** The message of a server that refuses connections, for the log, with what to do about it if that is known. */
 export function withRemedy({ message }: Error): string {
-  const answer = answerOf(message);
-  return answer?.remedy ? `${message} (${explain(answer)})` : message;
+  const known = findKnownError(message);
+  return known?.remedy ? `${message} (${explain(known)})` : message;
 }
 
 /**
@@ -187,7 +193,7 @@ export function isRefusal(error: unknown): error is Error {
  * Whether ioredis is reporting its own cleanup after a lost connection. Such an error says neither what happened nor
  * what to do, but names options that we set.
  */
-export function isHousekeeping(error: unknown): boolean {
+export function isDisconnectNoise(error: unknown): boolean {
   return (
     error instanceof Error &&
     /enableOfflineQueue|maxRetriesPerRequest|^Connection is closed|due to connection close|queue state error/.test(
@@ -198,35 +204,35 @@ export function isHousekeeping(error: unknown): boolean {
 
 /** Whether a script was refused before it ran, because its keys are in several slots. */
 export function isCrossSlot(error: unknown): boolean {
-  return CROSS_SLOT.begins.test(textOf(error));
+  return CROSS_SLOT.begins.test(toText(error));
 }
 
 /** An error that Redis answered, and the command that it refused. */
-interface Refused extends Error {
+interface CommandError extends Error {
   readonly command?: { readonly name: string; readonly args: readonly unknown[] };
 }
 
 /** Whether the server refused the connection's database. ioredis reports that, and goes on in database 0. */
-export function isAboutDatabase(error: Refused): boolean {
+export function isSelectError(error: CommandError): boolean {
   return error.command?.name === 'select';
 }
 
 /** Why this connection must not keep locks: clients in the right database wouldn't see them. */
-export function wrongDatabase({ command, message }: Refused): string | undefined {
+export function describeSelectError({ command, message }: CommandError): string | undefined {
   // A Cluster has only one database.
   if (/cluster mode/.test(message)) return undefined;
   const remedy = `grant SELECT to this user, or correct the connection's "db"`;
   return `Redis refuses database ${String(command?.args[0])}; ${remedy} (${message.trim()})`;
 }
 
-function explain({ means, remedy }: Answer): string {
-  return remedy ? `${means}; ${remedy}` : means;
+function explain({ meaning, remedy }: KnownError): string {
+  return remedy ? `${meaning}; ${remedy}` : meaning;
 }
 
-function answerOf(text: string): Answer | undefined {
-  return ANSWERS.find(({ begins }) => begins.test(unwrapped(text)));
+function findKnownError(text: string): KnownError | undefined {
+  return KNOWN_ERRORS.find(({ begins }) => begins.test(unwrapScriptError(text)));
 }
 
-function textOf(error: unknown): string {
+function toText(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis';
 import { time } from '../../../shared/time.js';
 import { withTimeout } from '../../../shared/timeout.js';
-import { CLOSES_ON_INFO, isHousekeeping } from './redis-errors.js';
-import { isClosed, isUnanswered, silent } from './unanswered.js';
+import { CLOSES_ON_INFO, isDisconnectNoise } from './redis-errors.js';
+import { isClosedByPeer, isAwaitingFirstReply, silentServerError } from './unanswered.js';
 
 /** How long the probe lasts at most, in ms. */
 const PROBE_MS = 1_000;
@@ -30,7 +30,7 @@ const MUTE = {
  */
 export class RefusalProbe {
   /** What the server said or did, or why there was no connection. Undefined if that shows nothing. */
-  readonly heard: Promise<Error | undefined>;
+  readonly reason: Promise<Error | undefined>;
   /** Whether the server has replied to a command, which rules out a TLS mismatch. */
   hasReplied = false;
   private readonly redis: Redis;
@@ -39,11 +39,11 @@ export class RefusalProbe {
   constructor(client: Redis) {
     const redis = client.duplicate(MUTE);
     this.redis = redis;
-    const heard = new Promise<Error | undefined>((resolve) => {
-      let isAsking = false;
+    const outcome = new Promise<Error | undefined>((resolve) => {
+      let isSending = false;
       let awaitsInfo = false;
-      const ask = async (): Promise<void> => {
-        isAsking = true;
+      const sendCommands = async (): Promise<void> => {
+        isSending = true;
         const pong = await redis.call('ping').catch((error: unknown) => error);
         if (pong instanceof Error && !/^(NOAUTH|NOPERM) /.test(pong.message)) {
           if (pong.name === 'ReplyError') resolve(pong);
@@ -54,16 +54,16 @@ export class RefusalProbe {
         awaitsInfo = info instanceof Error && info.name !== 'ReplyError';
       };
       // ioredis reports an answer that no command asked for as an error of its own.
-      redis.on('error', (error) => isHousekeeping(error) || (isAsking && isClosed(error)) || resolve(error));
+      redis.on('error', (error) => isDisconnectNoise(error) || (isSending && isClosedByPeer(error)) || resolve(error));
       redis.on('connect', () => {
-        redis.stream.once('data', (chunk: Buffer) => isAsking || resolve(errorIn(chunk)));
-        this.timer = time.setTimeout(() => void ask(), LISTEN_MS);
+        redis.stream.once('data', (chunk: Buffer) => isSending || resolve(parseErrorReply(chunk)));
+        this.timer = time.setTimeout(() => void sendCommands(), LISTEN_MS);
       });
       redis.on('end', () => resolve(awaitsInfo ? new Error(CLOSES_ON_INFO) : undefined));
     });
-    const late = (): Error | undefined => (isUnanswered(redis) ? silent(redis) : undefined);
-    this.heard = withTimeout(heard, PROBE_MS, () => new Error('Nothing was said'))
-      .catch(late)
+    const onTimeout = (): Error | undefined => (isAwaitingFirstReply(redis) ? silentServerError(redis) : undefined);
+    this.reason = withTimeout(outcome, PROBE_MS, () => new Error('Nothing was said'))
+      .catch(onTimeout)
       .finally(() => this.stop());
   }
 
@@ -74,7 +74,7 @@ export class RefusalProbe {
 }
 
 /** Before it closes, a server says why, as an error in the Redis protocol. */
-function errorIn(chunk: Buffer): Error | undefined {
-  const [, words] = /^-([^\r\n]+)/.exec(chunk.toString()) ?? [];
-  return words === undefined ? undefined : new Error(words);
+function parseErrorReply(chunk: Buffer): Error | undefined {
+  const [, message] = /^-([^\r\n]+)/.exec(chunk.toString()) ?? [];
+  return message === undefined ? undefined : new Error(message);
 }

@@ -1,13 +1,13 @@
 import type { AbstractConnector, Redis } from 'ioredis';
 import { time } from '../../../shared/time.js';
 import { hidePassword } from './hide-password.js';
-import { renewalIn, type Login, type Secret } from './login.js';
+import { renewalDelayMs, type Login, type Secret } from './login.js';
 
 /**
  * Makes a client that hasn't connected yet ask for a secret each time it connects. ioredis has no option for that, so
  * its connector waits for the secret before it opens the socket.
  */
-export function authenticate(redis: Redis, ask: () => Promise<Secret | undefined>): void {
+export function authenticate(redis: Redis, getSecret: () => Promise<Secret | undefined>): void {
   const { connector } = redis as unknown as { connector?: AbstractConnector };
   // A stand-in for ioredis has none.
   if (!connector) return;
@@ -28,11 +28,11 @@ export function authenticate(redis: Redis, ask: () => Promise<Secret | undefined
       };
       const open = (secret: Secret | undefined): void => {
         if (isAborted) return;
-        if (secret && redis.condition) redis.condition.auth = authOf(redis, secret);
+        if (secret && redis.condition) redis.condition.auth = toAuthArgs(redis, secret);
         hasOpened = true;
         resolve(connect(emit));
       };
-      ask()
+      getSecret()
         .then(open)
         .catch((error: Error) => {
           // It may still listen to Sentinels. Once is enough: each time adds a listener to the old socket.
@@ -51,7 +51,7 @@ export function stayAuthenticated(redis: Redis, login: Login): void {
   let timer: NodeJS.Timeout | undefined;
   const renewLater = (): void => {
     time.clearTimeout(timer);
-    timer = time.setTimeout(() => void renew(), renewalIn(used)).unref();
+    timer = time.setTimeout(() => void renew(), renewalDelayMs(used)).unref();
   };
   const renew = async (): Promise<void> => {
     const { stream } = redis;
@@ -62,23 +62,23 @@ export function stayAuthenticated(redis: Redis, login: Login): void {
       if (secret && (secret.password !== used?.password || secret.username !== used.username)) {
         // Redis accepts no AUTH from a subscriber. Waiting callers ask again once it's back.
         if (redis.condition?.subscriber) return redis.disconnect(true);
-        await redis.call('auth', [authOf(redis, secret)].flat());
+        await redis.call('auth', [toAuthArgs(redis, secret)].flat());
       }
       used = secret;
-      login.report();
+      login.reportRenewal();
     } catch (error) {
       hidePassword(error as Error);
-      if (isOpen()) login.report(error as Error);
+      if (isOpen()) login.reportRenewal(error as Error);
     }
     if (isOpen()) renewLater();
   };
   authenticate(redis, async () => (used = await login.freshOrLast()));
-  redis.on('error', ({ message }: Error) => message.startsWith('WRONGPASS') && login.refused());
+  redis.on('error', ({ message }: Error) => message.startsWith('WRONGPASS') && login.onRefused());
   redis.on('ready', renewLater);
   redis.on('close', () => time.clearTimeout(timer));
 }
 
-function authOf({ options }: Redis, { username, password }: Secret): string | [string, string] {
+function toAuthArgs({ options }: Redis, { username, password }: Secret): string | [string, string] {
   const user = username || options.username;
   return user ? [user, password] : password;
 }

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterNode, RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
-import { isRedisUrl, optionsIn } from './redis-url.js';
+import { isRedisUrl, parseRedisUrl } from './redis-url.js';
 
 /** The nodes given at the start, and the options given with them that apply to every node. */
-export interface KnownNodes {
+export interface StartupNodes {
   readonly nodes: { host: string; port: number }[];
   /** Their hosts as you named them. */
   readonly hosts: readonly string[];
@@ -16,17 +16,17 @@ export interface KnownNodes {
  * that node alone, or not at all, but nodes that the Cluster names later have no URL.
  * @throws LockArgumentError if the nodes contradict each other.
  */
-export function knownNodes(given: readonly ClusterNode[]): KnownNodes {
+export function parseStartupNodes(given: readonly ClusterNode[]): StartupNodes {
   const common: Record<string, unknown> = {};
-  const all = given.map(optionsOf);
+  const all = given.map(toNodeOptions);
   const nodes = all.map(({ host = '127.0.0.1', port = 6_379, db = 0, ...others }) => {
     if (Number(db) !== 0) {
       // The first release ignores it, so its locks would be in database 0 and wouldn't exclude ours.
       const remedy = 'Remove it, or on Valkey 9 or later set "db" in "redisOptions"';
-      throw refusedNode(`specifies database ${db}, but the database cannot be set per node. ${remedy}`);
+      throw invalidNodeError(`specifies database ${db}, but the database cannot be set per node. ${remedy}`);
     }
     for (const [name, value] of Object.entries(others)) {
-      if (name in common && !isDeepStrictEqual(common[name], value)) throw contradiction(name);
+      if (name in common && !isDeepStrictEqual(common[name], value)) throw conflictError(name);
       common[name] = value;
     }
     return { host, port: Number(port) };
@@ -38,18 +38,18 @@ export function knownNodes(given: readonly ClusterNode[]): KnownNodes {
   return { nodes, hosts, common: tls ? { ...rest, tls } : rest };
 }
 
-function optionsOf(node: ClusterNode): Omit<RedisOptions, 'tls'> & { tls?: unknown } {
+function toNodeOptions(node: ClusterNode): Omit<RedisOptions, 'tls'> & { tls?: unknown } {
   if (typeof node === 'object' && node !== null) return node;
   const text = String(node);
   if (/^\d+$/.test(text)) return { port: Number(text) };
-  if (/^[^/]+$/.test(text)) return optionsIn(`redis://${text}`);
+  if (/^[^/]+$/.test(text)) return parseRedisUrl(`redis://${text}`);
   if (!isRedisUrl(text) || text.startsWith('/'))
-    throw refusedNode('must be redis://host:port, rediss://… or { host, port }');
-  const { tls, ...others } = optionsIn(text);
+    throw invalidNodeError('must be redis://host:port, rediss://… or { host, port }');
+  const { tls, ...others } = parseRedisUrl(text);
   return { ...others, tls: tls ? { ...tls } : false };
 }
 
-function contradiction(name: string): LockArgumentError {
+function conflictError(name: string): LockArgumentError {
   const what = name === 'tls' ? 'both with TLS (rediss://) and without' : `with more than one "${name}"`;
   return new LockArgumentError(
     `Option "connection": the Cluster nodes are configured ${what}, but they must all use the same settings.`,
@@ -57,6 +57,6 @@ function contradiction(name: string): LockArgumentError {
   );
 }
 
-function refusedNode(what: string): LockArgumentError {
+function invalidNodeError(what: string): LockArgumentError {
   return new LockArgumentError(`Option "connection": a Cluster node ${what}.`, 'connection');
 }

@@ -29,38 +29,40 @@ export type RedisCredentialsProvider = (server: {
 const EARLIEST_MS = 1e11;
 
 /** The login of each source. Undefined for one whose password can't change. */
-export function loginsOf(
+export function createLogins(
   sources: readonly RedisConnectionSource[],
   credentials: RedisCredentialsProvider | undefined,
   warnings: Notices,
 ): (Login | undefined)[] {
   return sources.map((source, node) => {
-    const ask = credentials ? async (): Promise<Secret> => call(credentials, node) : follow(source);
-    return ask && new Login(ask, warnings);
+    const getSecret = credentials
+      ? async (): Promise<Secret> => callProvider(credentials, node)
+      : trackPassword(source);
+    return getSecret && new Login(getSecret, warnings);
   });
 }
 
-async function call(credentials: RedisCredentialsProvider, node: number): Promise<Secret> {
-  const given = await discreetly('the "credentials" function', async () => {
+async function callProvider(credentials: RedisCredentialsProvider, node: number): Promise<Secret> {
+  const given = await withRedactedErrors('the "credentials" function', async () => {
     // These may be getters too.
     const { username, password, expiresAt } = Object(await credentials({ node })) as RedisCredentials;
     return { username, password, expiresAt };
   });
-  return checked(given);
+  return validateCredentials(given);
 }
 
 /** Only the kind of an error is passed on. Its message may quote a secret, as that of `JSON.parse` does. */
-async function discreetly<T>(who: string, read: () => T | Promise<T>): Promise<T> {
+async function withRedactedErrors<T>(label: string, read: () => T | Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (error) {
     const { name = 'an error', code } = Object(error) as { name?: string; code?: unknown };
     const kind = typeof code === 'string' ? `${name} ${code}` : name;
-    throw new Error(`${who} threw ${kind}; catch it there to see the details`);
+    throw new Error(`${label} threw ${kind}; catch it there to see the details`);
   }
 }
 
-function checked({ username, password, expiresAt: end }: RedisCredentials): Secret {
+function validateCredentials({ username, password, expiresAt: end }: RedisCredentials): Secret {
   if (typeof password !== 'string' || password === '' || typeof (username ?? '') !== 'string') {
     throw new Error('the "credentials" function must return { password } or { username, password }, as strings');
   }
@@ -72,7 +74,7 @@ function checked({ username, password, expiresAt: end }: RedisCredentials): Secr
 }
 
 /** Follows the password of the user's client, or a getter among plain options, from its first change on. */
-function follow(source: RedisConnectionSource): (() => Promise<Secret | undefined>) | undefined {
+function trackPassword(source: RedisConnectionSource): (() => Promise<Secret | undefined>) | undefined {
   if (typeof source !== 'object' || source === null) return undefined;
   const options = (): RedisOptions => {
     if (!isCluster(source)) return isClient(source) ? source.options : source;
@@ -90,7 +92,7 @@ function follow(source: RedisConnectionSource): (() => Promise<Secret | undefine
   const first = { ...options() };
   let hasChanged = false;
   return async () => {
-    const { username, password } = await discreetly('the getter of the password', read);
+    const { username, password } = await withRedactedErrors('the getter of the password', read);
     hasChanged ||= username !== first.username || password !== first.password;
     return hasChanged && password ? { username, password } : undefined;
   };

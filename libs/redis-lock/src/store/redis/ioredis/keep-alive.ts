@@ -16,22 +16,22 @@ export function keepAlive(redis: Redis, limitMs: number): void {
   if (redis.options.keepAlive === 0) redis.options.keepAlive = idleMs;
   let timer: NodeJS.Timeout | undefined;
   let read = 0;
-  const look = (): void => {
+  const checkIdle = (): void => {
     const { stream } = redis;
     // A connection that waits for replicas answers nothing else.
     const isIdle = stream.bytesRead === read && redis.commandQueue?.peekFront?.()?.command?.name !== 'wait';
     read = stream.bytesRead;
     if (!isIdle) return;
     // A refusal is a sign of life too.
-    const answered = touch(redis).catch(() => undefined);
-    withTimeout(answered, limitMs, () => new Error(`No response for ${limitMs} ms`)).catch((error: Error) =>
+    const reply = touch(redis).catch(() => undefined);
+    withTimeout(reply, limitMs, () => new Error(`No response for ${limitMs} ms`)).catch((error: Error) =>
       stream.destroy(error),
     );
   };
   redis.on('ready', () => {
     time.clearInterval(timer);
     read = -1;
-    timer = time.setInterval(look, idleMs / 2).unref();
+    timer = time.setInterval(checkIdle, idleMs / 2).unref();
   });
   redis.on('close', () => time.clearInterval(timer));
 }

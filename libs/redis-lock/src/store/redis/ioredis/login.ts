@@ -13,17 +13,17 @@ export interface Secret {
 const WAIT_MS = { first: 10_000, again: 500 };
 
 /** How long a source that has failed is left alone, in ms. */
-const REST_MS = 1_000;
+const COOLDOWN_MS = 1_000;
 
 /** When to ask for the next secret, in ms: at least, at most, and if there is no expiry ahead. */
 const RENEW_MS = { min: 250, max: 3_600_000, unknown: 60_000 };
 
 /** How long until a secret should be renewed, in ms. A third leaves time to ask again if the source has cached it. */
-export function renewalIn(secret: Secret | undefined): number {
+export function renewalDelayMs(secret: Secret | undefined): number {
   const leftMs = (secret?.expiresAt ?? 0) - time.wallNow();
   if (leftMs > 0) return Math.min(RENEW_MS.max, Math.max(RENEW_MS.min, leftMs / 3));
   // One that has just expired is urgent.
-  return Math.min(RENEW_MS.unknown, Math.max(REST_MS, -leftMs / 3));
+  return Math.min(RENEW_MS.unknown, Math.max(COOLDOWN_MS, -leftMs / 3));
 }
 
 /** The changing password of one server or Cluster, shared by all connections to it. */
@@ -32,11 +32,11 @@ export class Login {
   onSecret: ((secret: Secret) => void) | undefined;
   #last: Secret | undefined;
   #asking: Promise<Secret | undefined> | undefined;
-  private isAsking = false;
+  private isFetching = false;
   /** Until when {@link fresh} and {@link recent} repeat the last outcome, on the monotonic clock. */
-  private restsUntil = 0;
+  private cooldownUntil = 0;
   private recentUntil = 0;
-  private warned: string | undefined;
+  private lastWarning: string | undefined;
 
   /** @param source returns undefined while the connection's own options apply. Its errors must be fit for a log. */
   constructor(
@@ -50,78 +50,78 @@ export class Login {
   }
 
   /** Set while connections can only wait for the source. */
-  get whyNotYet(): Error | undefined {
-    return this.isAsking && !this.last ? new Error('the "credentials" function has not returned yet') : undefined;
+  get pendingReason(): Error | undefined {
+    return this.isFetching && !this.last ? new Error('the "credentials" function has not returned yet') : undefined;
   }
 
   /** Asks the source. Callers at the same time share one answer. */
   async fresh(): Promise<Secret | undefined> {
-    if (!this.isAsking && time.now() >= this.restsUntil) this.#asking = runOutsideContext(() => this.ask());
+    if (!this.isFetching && time.now() >= this.cooldownUntil) this.#asking = runOutsideContext(() => this.fetch());
     return this.#asking;
   }
 
   /** For a new connection. If the source fails or is slow, the last secret may still work. */
   async freshOrLast(): Promise<Secret | undefined> {
     const { last } = this;
-    return last ? within(WAIT_MS.again, this.fresh()).catch(() => last) : this.fresh();
+    return last ? withUnrefTimeout(WAIT_MS.again, this.fresh()).catch(() => last) : this.fresh();
   }
 
-  /** For connections that are opened every few seconds: asks only when a renewal is due, or after {@link doubt}. */
+  /** For connections that are opened every few seconds: asks only when a renewal is due, or after {@link invalidate}. */
   async recent(): Promise<Secret | undefined> {
     return (time.now() < this.recentUntil && this.last) || this.freshOrLast();
   }
 
   /** The last secret may not be valid any more. */
-  doubt(): void {
+  invalidate(): void {
     this.recentUntil = 0;
   }
 
   /** Redis has refused the last secret. Reconnects must not flood the source. */
-  refused(): void {
-    if (time.now() >= this.restsUntil) this.restsUntil = time.now() + REST_MS;
+  onRefused(): void {
+    if (time.now() >= this.cooldownUntil) this.cooldownUntil = time.now() + COOLDOWN_MS;
   }
 
   /** Warns that a renewal failed, once for as long as the reason stays. Call it without an error after one worked. */
-  report(error?: Error): void {
-    if (error && error.message !== this.warned) {
+  reportRenewal(error?: Error): void {
+    if (error && error.message !== this.lastWarning) {
       this.warnings.warn(
         'CREDENTIALS_NOT_RENEWED',
         `The credentials for Redis could not be renewed, so the old ones stay in use: ${error.message}`,
       );
     }
-    this.warned = error?.message;
+    this.lastWarning = error?.message;
   }
 
-  private async ask(): Promise<Secret | undefined> {
-    this.isAsking = true;
+  private async fetch(): Promise<Secret | undefined> {
+    this.isFetching = true;
     try {
       // An answer that comes too late still serves the next connection.
-      return await within(
+      return await withUnrefTimeout(
         WAIT_MS.first,
-        this.source().then((secret) => secret && this.keep(secret)),
+        this.source().then((secret) => secret && this.remember(secret)),
       );
     } catch (error) {
-      this.restsUntil = time.now() + REST_MS;
-      if (this.last) this.report(error as Error);
+      this.cooldownUntil = time.now() + COOLDOWN_MS;
+      if (this.last) this.reportRenewal(error as Error);
       throw error;
     } finally {
-      this.isAsking = false;
+      this.isFetching = false;
     }
   }
 
-  private keep(secret: Secret): Secret {
+  private remember(secret: Secret): Secret {
     this.#last = secret;
-    this.recentUntil = time.now() + renewalIn(secret);
+    this.recentUntil = time.now() + renewalDelayMs(secret);
     this.onSecret?.(secret);
     return secret;
   }
 }
 
 /** A time limit that doesn't keep the process alive: a source may hang long after the client has closed. */
-async function within<T>(ms: number, answer: Promise<T>): Promise<T> {
+async function withUnrefTimeout<T>(ms: number, result: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const late = (): void => reject(new Error(`the "credentials" function did not return within ${ms} ms`));
-    const timer = time.setTimeout(late, ms).unref();
-    void answer.then(resolve, reject).finally(() => time.clearTimeout(timer));
+    const onTimeout = (): void => reject(new Error(`the "credentials" function did not return within ${ms} ms`));
+    const timer = time.setTimeout(onTimeout, ms).unref();
+    void result.then(resolve, reject).finally(() => time.clearTimeout(timer));
   });
 }

@@ -7,17 +7,17 @@ import { LockArgumentError } from '../../../shared/lock.errors.js';
 export type Warn = (what: string) => void;
 
 /** Reads one option. Messages never show its value: in a malformed URL, any part may be the password. */
-type Read = (value: unknown, name: string, warn: Warn) => unknown;
+type OptionParser = (value: unknown, name: string, warn: Warn) => unknown;
 
-const host: Read = (value, name, warn) => {
+const host: OptionParser = (value, name, warn) => {
   const text = String(value).trim();
   if (text === '') warn(`"${name}" is empty, so localhost is used. Set it to your Redis host.`);
   // A URL in this place is refused later, with a remedy of its own.
   if (text.includes('://') || !/[\s"'$,/@]|^[^:]*:[^:]*$/.test(text)) return text;
-  throw refusedValue(name, 'one host name or IP address, without a port or quotes');
+  throw invalidValueError(name, 'one host name or IP address, without a port or quotes');
 };
 
-const flag: Read = (value, name, warn) => {
+const flag: OptionParser = (value, name, warn) => {
   if (typeof value !== 'string') return value;
   const read = value.trim() !== '' && flagFromText(value);
   if (typeof read !== 'boolean') warn(`"${name}" is neither true nor false, and counts as true. Set it to a boolean.`);
@@ -27,29 +27,30 @@ const flag: Read = (value, name, warn) => {
 /** The TLS profiles that ioredis knows by name. */
 const PROFILES: readonly unknown[] = ['RedisCloudFixed', 'RedisCloudFlexible'];
 
-const tls: Read = (value, name, warn) => {
+const tls: OptionParser = (value, name, warn) => {
   if (typeof value !== 'object') return PROFILES.includes(value) ? value : flag(value, name, warn);
-  return readWith({ rejectUnauthorized: verification }, value as object, warn, `${name}.`);
+  return parseWith({ rejectUnauthorized: verification }, value as object, warn, `${name}.`);
 };
 
 /** Only a clear "false" turns the check of certificates off, never an empty variable. */
-const verification: Read = (value) => flagFromText(value);
+const verification: OptionParser = (value) => flagFromText(value);
 
-const sentinels: Read = (value, name, warn) => {
+const sentinels: OptionParser = (value, name, warn) => {
   if (!value) return value;
-  if (!Array.isArray(value) || value.length === 0) throw refusedValue(name, 'a list of at least one { host, port }');
+  if (!Array.isArray(value) || value.length === 0)
+    throw invalidValueError(name, 'a list of at least one { host, port }');
   return value.map((each: unknown, index) =>
-    typeof each === 'object' && each !== null ? readWith(ADDRESS, each, warn, `${name}[${index}].`) : each,
+    typeof each === 'object' && each !== null ? parseWith(ADDRESS, each, warn, `${name}[${index}].`) : each,
   );
 };
 
 /** A number that says where the locks are, so no default can stand in for it. */
-function place(min: number, max: number): Read {
+function requiredInteger(min: number, max: number): OptionParser {
   return (value, name, warn) => {
     // ioredis reads "6379 # default" as 6379.
     const read = typeof value === 'string' ? Number.parseInt(value, 10) : value;
     if (!isBetween(read, min, max) || !Number.isInteger(read)) {
-      throw refusedValue(name, `a whole number from ${min} to ${max}`);
+      throw invalidValueError(name, `a whole number from ${min} to ${max}`);
     }
     if (read !== numberFromText(value)) warn(`"${name}" has text after its number, which is ignored. Remove it.`);
     return read;
@@ -57,7 +58,7 @@ function place(min: number, max: number): Read {
 }
 
 /** A number that only tunes the connection. */
-function tuning(expected: string, isValid: (value: unknown) => boolean): Read {
+function tuningNumber(expected: string, isValid: (value: unknown) => boolean): OptionParser {
   return (value, name, warn) => {
     const read = numberFromText(value);
     if (read === false || isValid(read)) return read;
@@ -67,26 +68,26 @@ function tuning(expected: string, isValid: (value: unknown) => boolean): Read {
 }
 
 const FAMILIES: readonly unknown[] = [0, 4, 6, 'IPv4', 'IPv6'];
-const milliseconds = tuning('a number of milliseconds', (value) => isBetween(value, 0, MAX_DURATION_MS));
-const trimmed: Read = (value) => (typeof value === 'string' ? value.trim() : value);
+const milliseconds = tuningNumber('a number of milliseconds', (value) => isBetween(value, 0, MAX_DURATION_MS));
+const trimmed: OptionParser = (value) => (typeof value === 'string' ? value.trim() : value);
 
 /** A function that was meant to rotate the password. ioredis would send its source code, or ignore it. */
-const misplacedCredentials: Read = (value, name, warn) => {
+const misplacedCredentials: OptionParser = (value, name, warn) => {
   if (typeof value === 'function')
     warn(`"${name}" is a function, which ioredis never calls. Pass it as "credentials", next to "connection".`);
   return value;
 };
 
-const ADDRESS: Record<string, Read> = { host, port: place(1, 65_535) };
+const ADDRESS: Record<string, OptionParser> = { host, port: requiredInteger(1, 65_535) };
 
 /** The other options that the library doesn't override. User names and passwords are never changed. */
-const OTHERS: Record<string, Read> = {
+const OTHERS: Record<string, OptionParser> = {
   password: misplacedCredentials,
   credentials: misplacedCredentials,
-  db: place(0, 2 ** 31 - 1),
+  db: requiredInteger(0, 2 ** 31 - 1),
   path: trimmed,
   name: trimmed,
-  family: tuning('0, 4 or 6', (value) => FAMILIES.includes(value)),
+  family: tuningNumber('0, 4 or 6', (value) => FAMILIES.includes(value)),
   connectTimeout: milliseconds,
   keepAlive: milliseconds,
   maxLoadingRetryTime: milliseconds,
@@ -106,27 +107,27 @@ const OTHERS: Record<string, Read> = {
  * @param hasAddress whether `host` and `port` are used.
  * @throws LockArgumentError that names the option.
  */
-export function readValues(
+export function parseOptionValues(
   options: RedisOptions,
   warn: Warn,
   hasAddress = !options.path && !options.sentinels,
 ): RedisOptions {
   // From here on, only the login calls a getter of the password. It may throw.
   const fixed = 'get' in (Object.getOwnPropertyDescriptor(options, 'password') ?? {}) ? { ...options } : options;
-  return readWith(hasAddress ? { ...ADDRESS, ...OTHERS } : OTHERS, fixed, warn);
+  return parseWith(hasAddress ? { ...ADDRESS, ...OTHERS } : OTHERS, fixed, warn);
 }
 
 /** The error for a value inside the option `connection`. */
-export function refusedValue(name: string, expected: string): LockArgumentError {
+export function invalidValueError(name: string, expected: string): LockArgumentError {
   return new LockArgumentError(
     `Option "connection": "${name}" must be ${expected}. If it comes from an environment variable, check that variable.`,
     'connection',
   );
 }
 
-function readWith(readers: Record<string, Read>, options: object, warn: Warn, path = ''): object {
+function parseWith(parsers: Record<string, OptionParser>, options: object, warn: Warn, path = ''): object {
   let result = options;
-  for (const [name, read] of Object.entries(readers)) {
+  for (const [name, read] of Object.entries(parsers)) {
     const given: unknown = Reflect.get(options, name);
     if (given === undefined || given === null) continue;
     const value = read(given, path + name, warn);

@@ -19,17 +19,17 @@ const DEFAULTS: readonly unknown[] = [lookup, resolveSrv];
  * The same source for another thread, as far as possible. It can't be cloned if a function is left in it that matters,
  * such as a lookup of names.
  */
-export function portableSource(source: RedisConnectionSource): RedisConnectionSource {
+export function toCloneableSource(source: RedisConnectionSource): RedisConnectionSource {
   if (typeof source === 'string') return source;
   if (isCluster(source)) {
     const options: ClusterOptions = source.options ?? {};
-    const redisOptions = portable(options.redisOptions ?? {});
-    return { cluster: [...nodesOf(source)], options: { ...portable(options), redisOptions } };
+    const redisOptions = toCloneable(options.redisOptions ?? {});
+    return { cluster: [...nodesOf(source)], options: { ...toCloneable(options), redisOptions } };
   }
-  return portable(isClient(source) ? (source.options as RedisOptions) : source);
+  return toCloneable(isClient(source) ? (source.options as RedisOptions) : source);
 }
 
-function portable<Options extends object>(options: Options): Options {
+function toCloneable<Options extends object>(options: Options): Options {
   const kept = Object.entries(options).filter(([name, value]) => !REPLACED.includes(name) && !DEFAULTS.includes(value));
   return Object.fromEntries(kept) as Options;
 }

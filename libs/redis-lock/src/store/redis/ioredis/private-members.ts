@@ -1,59 +1,59 @@
 import type { Cluster, Redis } from 'ioredis';
 import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
 import type { Notices } from '../../../shared/warnings.js';
-import { fitsSentinelConnector } from './sentinel-connector.js';
+import { isSentinelConnectorCompatible } from './sentinel-connector.js';
 
 /** A member that ioredis doesn't document, and how to tell that it's still there. */
 interface PrivateMember<Client> {
   readonly member: string;
   readonly consequence: string;
-  readonly fits: (client: Client) => boolean;
+  readonly isPresent: (client: Client) => boolean;
 }
 
 const NO_LOGIN = 'a password from "credentials" or a changed one is not used';
 
 /** ioredis sets these in its constructor. */
-const FROM_THE_START: readonly PrivateMember<Redis>[] = [
+const SET_BY_CONSTRUCTOR: readonly PrivateMember<Redis>[] = [
   {
     member: 'Redis.connector',
     consequence: NO_LOGIN,
-    fits: (redis) => has(Reflect.get(redis, 'connector'), { connect: 'function', disconnect: 'function' }),
+    isPresent: (redis) => has(Reflect.get(redis, 'connector'), { connect: 'function', disconnect: 'function' }),
   },
   {
     member: 'SentinelConnector',
     consequence: 'a Sentinel that hangs can keep the master from being found',
-    fits: fitsSentinelConnector,
+    isPresent: isSentinelConnectorCompatible,
   },
 ];
 
-const ONCE_CONNECTED: readonly PrivateMember<Redis>[] = [
+const SET_ON_CONNECT: readonly PrivateMember<Redis>[] = [
   {
     member: 'Redis.stream',
     consequence: 'a dead connection is not replaced',
-    fits: ({ stream }) => has(stream, { bytesRead: 'number', destroy: 'function', cork: 'function' }),
+    isPresent: ({ stream }) => has(stream, { bytesRead: 'number', destroy: 'function', cork: 'function' }),
   },
   {
     member: 'Redis.condition',
     consequence: `${NO_LOGIN}, and idle subscriptions are not checked`,
-    fits: ({ condition }) => ['auth', 'subscriber'].every((name) => name in Object(condition)),
+    isPresent: ({ condition }) => ['auth', 'subscriber'].every((name) => name in Object(condition)),
   },
   {
     member: 'Redis.commandQueue',
     consequence: 'a long wait for replicas can be taken for a dead connection',
-    fits: ({ commandQueue }) => has(commandQueue, { peekFront: 'function' }),
+    isPresent: ({ commandQueue }) => has(commandQueue, { peekFront: 'function' }),
   },
 ];
 
-const OF_A_CLUSTER: readonly PrivateMember<Cluster>[] = [
+const CLUSTER_MEMBERS: readonly PrivateMember<Cluster>[] = [
   {
     member: 'Cluster.startupNodes',
     consequence: "TLS and the password in the URLs of your own Cluster client don't apply to its other nodes",
-    fits: (cluster) => Array.isArray(Reflect.get(cluster, 'startupNodes')),
+    isPresent: (cluster) => Array.isArray(Reflect.get(cluster, 'startupNodes')),
   },
   {
     member: 'Cluster.refreshSlotsCache',
     consequence: 'locks fail in a Cluster',
-    fits: (cluster) => has(cluster, { refreshSlotsCache: 'function' }),
+    isPresent: (cluster) => has(cluster, { refreshSlotsCache: 'function' }),
   },
 ];
 
@@ -61,26 +61,27 @@ const OF_A_CLUSTER: readonly PrivateMember<Cluster>[] = [
 export function checkPrivateMembers(redis: Redis, warnings: Notices): void {
   // A stand-in for ioredis has only what the library calls.
   if (!has(redis, { pipeline: 'function' })) return;
-  check(redis, FROM_THE_START, warnings);
-  redis.once('connect', () => check(redis, ONCE_CONNECTED, warnings));
+  check(redis, SET_BY_CONSTRUCTOR, warnings);
+  redis.once('connect', () => check(redis, SET_ON_CONNECT, warnings));
   redis.on('error', (error) => {
     if (error.name !== 'ReplyError' || 'command' in error) return;
-    warnOfIoredis(warnings, 'ReplyError.command', 'locks are taken in database 0 if Redis refuses yours');
+    warnOfChangedIoredis(warnings, 'ReplyError.command', 'locks are taken in database 0 if Redis refuses yours');
   });
 }
 
 /** The same for a Cluster. */
 export function checkPrivateClusterMembers(cluster: Cluster, warnings: Notices): void {
-  check(cluster, OF_A_CLUSTER, warnings);
+  check(cluster, CLUSTER_MEMBERS, warnings);
 }
 
 /** See {@link warnOfChangedDependency}. */
-export function warnOfIoredis(warnings: Notices, member: string, consequence: string): void {
+export function warnOfChangedIoredis(warnings: Notices, member: string, consequence: string): void {
   warnOfChangedDependency(warnings, { dependency: 'ioredis', member, consequence });
 }
 
 function check<Client>(client: Client, members: readonly PrivateMember<Client>[], warnings: Notices): void {
-  for (const { member, consequence, fits } of members) if (!fits(client)) warnOfIoredis(warnings, member, consequence);
+  for (const { member, consequence, isPresent } of members)
+    if (!isPresent(client)) warnOfChangedIoredis(warnings, member, consequence);
 }
 
 function has(owner: unknown, types: Readonly<Record<string, string>>): boolean {

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
-import { readConnection } from './read-connection.js';
-import { optionsIn } from './redis-url.js';
+import { parseConnection } from './read-connection.js';
+import { parseRedisUrl } from './redis-url.js';
 
 function read(source: unknown): { options: unknown; warnings: string[] } {
   const warnings: string[] = [];
-  const result = readConnection(source as never, (what) => warnings.push(what));
-  return { options: typeof result === 'string' ? optionsIn(result) : result, warnings };
+  const result = parseConnection(source as never, (what) => warnings.push(what));
+  return { options: typeof result === 'string' ? parseRedisUrl(result) : result, warnings };
 }
 
 describe('A connection from the environment', () => {

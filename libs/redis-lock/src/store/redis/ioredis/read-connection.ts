@@ -1,33 +1,33 @@
 import type { ClusterNode, ClusterOptions, RedisOptions } from 'ioredis';
-import { readValues, refusedValue, type Warn } from './option-values.js';
+import { parseOptionValues, invalidValueError, type Warn } from './option-values.js';
 import { isClient, isCluster, type RedisClusterNodes, type RedisConnectionSource } from './redis-options.js';
-import { isRedisUrl, optionNames, optionsIn } from './redis-url.js';
+import { isRedisUrl, optionNames, parseRedisUrl } from './redis-url.js';
 import { flagFromText } from '../../../shared/from-text.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 
 /** The options that say where the locks are, and how they get there. */
-const PLACE = ['host', 'port', 'path', 'sentinels', 'db', 'tls'];
+const LOCATION_OPTIONS = ['host', 'port', 'path', 'sentinels', 'db', 'tls'];
 
 /**
  * Checks the values of a connection once, before anything is opened, and converts those that came as strings.
  * @throws LockArgumentError that names the option.
  */
-export function readConnection(source: RedisConnectionSource, warn: Warn): RedisConnectionSource {
+export function parseConnection(source: RedisConnectionSource, warn: Warn): RedisConnectionSource {
   if (typeof source === 'string') {
     const url = source.trim();
-    if (isRedisUrl(url)) optionsIn(url, warn);
+    if (isRedisUrl(url)) parseRedisUrl(url, warn);
     return url;
   }
   if (typeof source !== 'object' || source === null) return source;
-  refuseNodeRedis(source);
+  rejectNodeRedis(source);
   // A client's options keep the meaning that they have for the client itself, so they are only checked.
-  if (isClient(source)) readValues(source.options, () => undefined);
+  if (isClient(source)) parseOptionValues(source.options, () => undefined);
   if ('duplicate' in source) return source;
-  return isCluster(source) ? readCluster(source, warn) : readServer(source, warn);
+  return isCluster(source) ? parseCluster(source, warn) : parseServer(source, warn);
 }
 
 /** Recognizes the client by its members, because its class name says nothing: `Class`, `Commander`, or none. */
-function refuseNodeRedis(source: object): void {
+function rejectNodeRedis(source: object): void {
   if ('isOpen' in source && 'sendCommand' in source && !('defineCommand' in source)) {
     throw new LockArgumentError(
       'Option "connection" is a node-redis client. It must be a URL, ioredis options or an ioredis client. ' +
@@ -37,15 +37,15 @@ function refuseNodeRedis(source: object): void {
   }
 }
 
-function readServer(source: RedisOptions, warn: Warn): RedisOptions {
-  const lost = PLACE.find((name) => Reflect.get(source, name) && !Object.keys(source).includes(name));
+function parseServer(source: RedisOptions, warn: Warn): RedisOptions {
+  const lost = LOCATION_OPTIONS.find((name) => Reflect.get(source, name) && !Object.keys(source).includes(name));
   if (lost) warn(`"${lost}" is ignored, because it's a getter of a class. Pass a plain object.`);
-  const options = readValues(source, warn);
+  const options = parseOptionValues(source, warn);
   const { cluster, host, port, path, sentinels, name, Connector } = options as RedisOptions & { cluster?: unknown };
   if (flagFromText(Reflect.get(source, 'ssl')) && !options.tls) warn('"ssl" is ignored, so TLS is off. Write tls: {}.');
   // ioredis would connect to localhost.
-  if (cluster && !(host || port || path || sentinels)) throw refusedValue('cluster', 'a list of nodes');
-  if (sentinels && !name && !Connector) throw refusedValue('name', 'the master name configured in Sentinel');
+  if (cluster && !(host || port || path || sentinels)) throw invalidValueError('cluster', 'a list of nodes');
+  if (sentinels && !name && !Connector) throw invalidValueError('name', 'the master name configured in Sentinel');
   if (host !== '' && !(host || path || sentinels || Connector)) warnOfMisplacedAddress(options, warn);
   return options;
 }
@@ -57,16 +57,16 @@ function warnOfMisplacedAddress(options: RedisOptions, warn: Warn): void {
   if (unknown) warn(`"${unknown}" is not an ioredis option, so localhost is used. Set "host", or pass a URL.`);
 }
 
-function readCluster({ cluster, options }: RedisClusterNodes, warn: Warn): RedisClusterNodes {
+function parseCluster({ cluster, options }: RedisClusterNodes, warn: Warn): RedisClusterNodes {
   return {
-    cluster: cluster.map((node) => readConnection(node as RedisConnectionSource, warn) as ClusterNode),
-    options: { ...options, redisOptions: readValues(options?.redisOptions ?? {}, warn, false) },
+    cluster: cluster.map((node) => parseConnection(node as RedisConnectionSource, warn) as ClusterNode),
+    options: { ...options, redisOptions: parseOptionValues(options?.redisOptions ?? {}, warn, false) },
   };
 }
 
 /** The ioredis `keyPrefix` of a connection, wherever it's set. */
 export function keyPrefixOf(source: unknown): string | undefined {
-  if (typeof source === 'string') return isRedisUrl(source) ? keyPrefixOf(optionsIn(source)) : undefined;
+  if (typeof source === 'string') return isRedisUrl(source) ? keyPrefixOf(parseRedisUrl(source)) : undefined;
   if (typeof source !== 'object' || source === null) return undefined;
   const { keyPrefix, options, redisOptions } = source as ClusterOptions & { options?: unknown };
   return keyPrefix?.toString() || (keyPrefixOf(options) ?? keyPrefixOf(redisOptions));

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 import { isRefusal } from '../errors/redis-errors.js';
 
-type Answered = (error: Error | null | undefined, about?: string) => void;
+type Callback = (error: Error | null | undefined, reply?: string) => void;
 
 /**
  * Lets a connection become ready even if its server doesn't answer INFO. ioredis sends INFO first, and drops the
@@ -9,13 +9,13 @@ type Answered = (error: Error | null | undefined, about?: string) => void;
  * nothing else: {@link greet} finds out whether the server is still loading its data.
  * @param onBypassed called if ioredis has checked the connection in another way
  */
-export function easeReadyCheck(redis: Redis, onBypassed?: () => void): void {
+export function relaxReadyCheck(redis: Redis, onBypassed?: () => void): void {
   let wasCalled = false;
-  const info = async (answered: Answered): Promise<unknown> => {
+  const info = async (callback: Callback): Promise<unknown> => {
     wasCalled = true;
-    return redis.call('info', 'replication', (error, about) => {
-      if (error && !isRefusal(error)) answered(error);
-      else answered(null, /^role:.*$/m.exec(String(about))?.[0] ?? '');
+    return redis.call('info', 'replication', (error, reply) => {
+      if (error && !isRefusal(error)) callback(error);
+      else callback(null, /^role:.*$/m.exec(String(reply))?.[0] ?? '');
     });
   };
   if (typeof redis.info === 'function') redis.once('ready', () => wasCalled || onBypassed?.());

@@ -3,18 +3,18 @@ import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import type { Notices } from '../../../shared/warnings.js';
 import { stayAuthenticated } from './authenticate.js';
-import { knownNodes } from './cluster-nodes.js';
+import { parseStartupNodes } from './cluster-nodes.js';
 import { clusterTls } from './cluster-tls.js';
 import { hidePassword } from './hide-password.js';
 import { keepAlive } from './keep-alive.js';
 import type { Login } from './login.js';
-import { checkPrivateClusterMembers, checkPrivateMembers, warnOfIoredis } from './private-members.js';
-import { easeReadyCheck } from './ready-check.js';
-import { AttentiveSentinelConnector } from './sentinel-connector.js';
-import { completeSlots } from './slots-answer.js';
-import { unwrapped } from '../errors/script-errors.js';
-import { endIfUnanswered, TLS_MS } from '../errors/unanswered.js';
-import { isRedisUrl, optionsIn } from './redis-url.js';
+import { checkPrivateClusterMembers, checkPrivateMembers, warnOfChangedIoredis } from './private-members.js';
+import { relaxReadyCheck } from './ready-check.js';
+import { ManagedSentinelConnector } from './sentinel-connector.js';
+import { patchSlotsQuery } from './slots-answer.js';
+import { unwrapScriptError } from '../errors/script-errors.js';
+import { enforceFirstReplyTimeout, TLS_MS } from '../errors/unanswered.js';
+import { isRedisUrl, parseRedisUrl } from './redis-url.js';
 import { time } from '../../../shared/time.js';
 
 /**
@@ -54,7 +54,7 @@ export type RedisClusterSource = RedisClusterNodes | RedisClusterClientLike;
 export type RedisConnectionSource = RedisServerSource | RedisClusterSource;
 
 /** How many command timeouts a server has for its first answer. */
-const READY_AFTER = 2;
+const FIRST_REPLY_TIMEOUTS = 2;
 
 /** ioredis 6 would open with HELLO, which some proxies refuse in words that it doesn't know. Locks don't need RESP3. */
 const RESP2: object = { protocol: 2, replyMapping: 'legacy' };
@@ -79,7 +79,7 @@ export function openRedis(
   login?: Login,
   warnings = MUTE,
 ): Redis {
-  let left: unknown;
+  let droppedSocket: unknown;
   const ours: RedisOptions = {
     ...RESP2,
     lazyConnect: true,
@@ -102,21 +102,23 @@ export function openRedis(
     disconnectTimeout: 50,
     reconnectOnError: (error) => {
       // Once for each connection, however many commands it refuses: ioredis adds a listener every time.
-      if (!unwrapped(error.message).startsWith('READONLY') || left === redis.stream) return false;
-      left = redis.stream;
+      if (!unwrapScriptError(error.message).startsWith('READONLY') || droppedSocket === redis.stream) return false;
+      droppedSocket = redis.stream;
       return true;
     },
     retryStrategy: reconnects ? retryDelay : () => null,
     sentinelRetryStrategy: retryDelay,
-    sentinelCommandTimeout: Math.max(READY_AFTER * commandTimeoutMs, TLS_MS),
+    sentinelCommandTimeout: Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS),
     // Leaves a replaced master when the Sentinels say so, even if the master doesn't know it yet.
     failoverDetector: true,
   };
   const redis = connect(source, ours);
   checkPrivateMembers(redis, warnings);
-  easeReadyCheck(redis, () => warnOfIoredis(warnings, 'ready check', 'a server without INFO may be unreachable'));
-  endIfUnanswered(redis, READY_AFTER * commandTimeoutMs);
-  keepAlive(redis, Math.max(READY_AFTER * commandTimeoutMs, TLS_MS));
+  relaxReadyCheck(redis, () =>
+    warnOfChangedIoredis(warnings, 'ready check', 'a server without INFO may be unreachable'),
+  );
+  enforceFirstReplyTimeout(redis, FIRST_REPLY_TIMEOUTS * commandTimeoutMs);
+  keepAlive(redis, Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS));
   redis.on('error', hidePassword);
   if (login) stayAuthenticated(redis, login);
   if (redis.status === 'wait') redis.connect().catch(() => undefined);
@@ -139,7 +141,7 @@ export function openCluster(
   warnings = MUTE,
 ): Cluster {
   const options: ClusterOptions = source.options ?? {};
-  const { nodes, hosts, common } = knownNodes(nodesOf(source));
+  const { nodes, hosts, common } = parseStartupNodes(nodesOf(source));
   const redisOptions = { ...options.redisOptions, ...common };
   // TLS in the options says more than TLS in a URL.
   const tls = clusterTls(options.redisOptions?.tls || common.tls, hosts);
@@ -157,7 +159,7 @@ export function openCluster(
     // The refresh of ioredis goes on forever if the Cluster is closed during a request.
     slotsRefreshInterval: 0,
     clusterRetryStrategy: retryDelay,
-    dnsLookup: lookupBy(options.dnsLookup),
+    dnsLookup: createDnsLookup(options.dnsLookup),
     redisOptions: {
       ...redisOptions,
       ...RESP2,
@@ -168,13 +170,17 @@ export function openCluster(
       socketTimeout: undefined,
     },
   };
-  if (nodes.length === 0 && !isClusterClient(source)) throw refused(source);
+  if (nodes.length === 0 && !isClusterClient(source)) throw invalidSourceError(source);
   const cluster = isClusterClient(source)
     ? (source.duplicate(nodes as never[], ours) as Cluster)
     : new Cluster(nodes, { ...options, ...ours });
   checkPrivateClusterMembers(cluster, warnings);
-  completeSlots(cluster, login, () =>
-    warnOfIoredis(warnings, 'request for the slots', 'a changed password or a node without an address stops all locks'),
+  patchSlotsQuery(cluster, login, () =>
+    warnOfChangedIoredis(
+      warnings,
+      'request for the slots',
+      'a changed password or a node without an address stops all locks',
+    ),
   );
   return cluster;
 }
@@ -183,15 +189,15 @@ export function openCluster(
  * ioredis replaces the names of nodes with addresses before it connects. A certificate is for the name, so we keep it,
  * unless the user has a lookup. ioredis doesn't report a name that can't be resolved, but the connection to it does.
  */
-function lookupBy(theirs: ClusterOptions['dnsLookup']): ClusterOptions['dnsLookup'] {
-  return (name, found) => {
-    if (theirs) theirs(name, (error, address) => found(null, error ? name : address));
-    else found(null, name);
+function createDnsLookup(userLookup: ClusterOptions['dnsLookup']): ClusterOptions['dnsLookup'] {
+  return (name, callback) => {
+    if (userLookup) userLookup(name, (error, address) => callback(null, error ? name : address));
+    else callback(null, name);
   };
 }
 
 /** Closes a Cluster of ours, and waits until it has ended, for `boundMs` at most. */
-export async function closeCluster(cluster: Cluster, boundMs: number): Promise<void> {
+export async function closeCluster(cluster: Cluster, timeoutMs: number): Promise<void> {
   // A Cluster that has just read the slots forgets that it was told to disconnect, and connects again.
   cluster.options.clusterRetryStrategy = () => null;
   if (cluster.status === 'end') return;
@@ -200,33 +206,31 @@ export async function closeCluster(cluster: Cluster, boundMs: number): Promise<v
   const ended = new Promise<void>((resolve) => cluster.once('end', resolve));
   cluster.once('ready', () => cluster.disconnect());
   cluster.disconnect();
-  await withTimeout(ended, boundMs, () => new Error('the Cluster did not end')).catch(() => undefined);
+  await withTimeout(ended, timeoutMs, () => new Error('the Cluster did not end')).catch(() => undefined);
 }
 
 /** Closes a connection of ours, and waits until its socket has ended, for `boundMs` at most. */
-export async function closeRedis(redis: Redis, boundMs: number): Promise<void> {
+export async function closeRedis(redis: Redis, timeoutMs: number): Promise<void> {
   // Between two attempts to connect, there is no socket that could end.
   if (redis.status === 'end') return;
   if (redis.status === 'reconnecting') return redis.disconnect();
   const ended = new Promise<void>((resolve) => redis.once('end', resolve));
   redis.disconnect();
-  await withTimeout(ended, boundMs, () => new Error('the socket did not end')).catch(() => redis.disconnect());
+  await withTimeout(ended, timeoutMs, () => new Error('the socket did not end')).catch(() => redis.disconnect());
 }
 
 function connect(source: RedisServerSource, ours: RedisOptions): Redis {
-  if (typeof source === 'string' && isRedisUrl(source)) return new Redis({ ...optionsIn(source), ...ours });
-  if (typeof source !== 'object' || source === null) throw refused(source);
+  if (typeof source === 'string' && isRedisUrl(source)) return new Redis({ ...parseRedisUrl(source), ...ours });
+  if (typeof source !== 'object' || source === null) throw invalidSourceError(source);
   if (isClient(source)) return source.duplicate({ ...ours, ...connectorOf(source.options) }) as Redis;
-  if ('duplicate' in source || 'sendCommand' in source || 'isCluster' in source) throw refused(source);
+  if ('duplicate' in source || 'sendCommand' in source || 'isCluster' in source) throw invalidSourceError(source);
   checkOptions(source);
   return new Redis({ ...source, ...ours, ...connectorOf(source) });
 }
 
 /** Our own connector for Sentinels, unless the user has one. */
 function connectorOf({ sentinels, Connector }: RedisOptions): Pick<RedisOptions, 'Connector'> {
-  return sentinels && !Connector
-    ? { Connector: AttentiveSentinelConnector as unknown as RedisOptions['Connector'] }
-    : {};
+  return sentinels && !Connector ? { Connector: ManagedSentinelConnector as unknown as RedisOptions['Connector'] } : {};
 }
 
 /** Rejects a URL among the options: ioredis would connect to another server, usually this machine. */
@@ -267,7 +271,7 @@ export function nodesOf(source: RedisClusterSource): ClusterNode[] {
 }
 
 /** Describes what was given without showing it, because it may contain a password. */
-function refused(source: unknown): LockArgumentError {
+function invalidSourceError(source: unknown): LockArgumentError {
   const described =
     typeof source === 'object' && source !== null ? `a ${source.constructor?.name ?? 'bare object'}` : typeof source;
   const text = source === '' ? 'an empty string' : 'not a valid Redis URL';

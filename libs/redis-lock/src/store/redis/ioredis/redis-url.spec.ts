@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import type { RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
-import { knownNodes } from './cluster-nodes.js';
+import { parseStartupNodes } from './cluster-nodes.js';
 import { openCluster, openRedis, type RedisServerSource } from './redis-options.js';
-import { optionsIn } from './redis-url.js';
+import { parseRedisUrl } from './redis-url.js';
 
 function refusal(attempt: () => unknown): string {
   try {
@@ -22,7 +22,7 @@ describe('A URL of a server', () => {
     ['redis://locks:p%2Fw%23@a?family=6&db=2', { host: 'a', username: 'locks', password: 'p/w#', family: 6, db: 2 }],
     ['/run/redis.sock?db=2', { path: '/run/redis.sock', db: 2 }],
   ])('%s → all of it counts', (url, options) => {
-    expect(optionsIn(url)).toEqual(options);
+    expect(parseRedisUrl(url)).toEqual(options);
   });
 
   test.each([
@@ -45,7 +45,7 @@ describe('A URL of a server', () => {
 describe('Nodes of a Cluster', () => {
   test('what one URL says is true of all nodes', () => {
     const nodes = ['rediss://locks:secret@a:7000/0', 'rediss://b:7001', 'rediss://c?family=6'];
-    expect(knownNodes(nodes)).toEqual({
+    expect(parseStartupNodes(nodes)).toEqual({
       hosts: ['a', 'b', 'c'],
       nodes: [
         { host: 'a', port: 7000 },
@@ -57,7 +57,7 @@ describe('Nodes of a Cluster', () => {
   });
 
   test('addresses say where they are, and nothing else', () => {
-    expect(knownNodes([{ host: 'a', port: 7000 }, 'b:7001', 7002, 'redis://c'])).toEqual({
+    expect(parseStartupNodes([{ host: 'a', port: 7000 }, 'b:7001', 7002, 'redis://c'])).toEqual({
       hosts: ['a', 'b', 'localhost', 'c'],
       nodes: [
         { host: 'a', port: 7000 },

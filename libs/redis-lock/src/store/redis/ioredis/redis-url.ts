@@ -1,7 +1,7 @@
 import { Redis, type RedisOptions } from 'ioredis';
 import { flagFromText } from '../../../shared/from-text.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
-import { readValues, refusedValue, type Warn } from './option-values.js';
+import { parseOptionValues, invalidValueError, type Warn } from './option-values.js';
 
 /** `redis://…`, `rediss://…` or the path of a socket. */
 const URLS = /^(rediss?:\/\/|\/(?!\/))./;
@@ -26,13 +26,13 @@ function defaultOptions(): RedisOptions {
  * Returns what a URL says, and nothing else, as ioredis options.
  * @throws LockArgumentError if it says something that ioredis would ignore: locks would go elsewhere, or in plain text.
  */
-export function optionsIn(url: string, warn: Warn = () => undefined): RedisOptions {
+export function parseRedisUrl(url: string, warn: Warn = () => undefined): RedisOptions {
   if (!url.startsWith('/')) checkParts(url);
   const defaults = defaultOptions();
   const usable = withKnownQuery(url, warn);
-  const said = Object.entries(new Redis(usable, { lazyConnect: true }).options);
-  const own = said.filter(([name, value]) => value !== defaults[name as keyof RedisOptions]);
-  const options = readValues(Object.fromEntries(own), warn);
+  const parsed = Object.entries(new Redis(usable, { lazyConnect: true }).options);
+  const own = parsed.filter(([name, value]) => value !== defaults[name as keyof RedisOptions]);
+  const options = parseOptionValues(Object.fromEntries(own), warn);
   if (options.tls || !url.startsWith('rediss:')) return options;
   warn('the URL begins with rediss:// and also turns "tls" off. TLS stays on; to turn it off, write redis://.');
   return { ...options, tls: true as never };
@@ -45,8 +45,8 @@ function withKnownQuery(url: string, warn: Warn): string {
   const known = optionNames();
   const kept = new URLSearchParams();
   for (const [name, value] of new URLSearchParams(url.slice(start))) {
-    if (name.includes('@')) throw unread('has a "?" before its "@"');
-    if (name === 'sentinels') throw refusedValue(name, 'set in ioredis options, not in a URL');
+    if (name.includes('@')) throw malformedUrlError('has a "?" before its "@"');
+    if (name === 'sentinels') throw invalidValueError(name, 'set in ioredis options, not in a URL');
     const repeatsScheme = name === 'ssl' && flagFromText(value) === url.startsWith('rediss:');
     if (known.includes(name)) kept.append(name, value);
     else if (!repeatsScheme) {
@@ -60,14 +60,14 @@ function withKnownQuery(url: string, warn: Warn): string {
 
 function checkParts(url: string): void {
   const { pathname, hash, searchParams, protocol } = parse(url);
-  if (hash) throw unread('has a "#", so everything after it would be ignored');
-  if (!/^\/?\d*$/.test(pathname)) throw unread('has a path that is not a database number');
-  if (protocol === 'redis:' && [...searchParams].some(asksForSsl)) {
-    throw refusedUrl('enables TLS in its query string, which has no effect. Start it with rediss://.');
+  if (hash) throw malformedUrlError('has a "#", so everything after it would be ignored');
+  if (!/^\/?\d*$/.test(pathname)) throw malformedUrlError('has a path that is not a database number');
+  if (protocol === 'redis:' && [...searchParams].some(enablesSsl)) {
+    throw invalidUrlError('enables TLS in its query string, which has no effect. Start it with rediss://.');
   }
 }
 
-function asksForSsl([name, value]: [string, string]): boolean {
+function enablesSsl([name, value]: [string, string]): boolean {
   return name === 'ssl' ? flagFromText(value) !== false : /^ssl/i.test(name);
 }
 
@@ -78,14 +78,14 @@ function parse(url: string): URL {
     return parsed;
   } catch {
     // The original error contains the password.
-    throw unread('cannot be parsed');
+    throw malformedUrlError('cannot be parsed');
   }
 }
 
-function unread(what: string): LockArgumentError {
-  return refusedUrl(`${what}. In a user name or password, write / ? # @ % as %2F %3F %23 %40 %25.`);
+function malformedUrlError(what: string): LockArgumentError {
+  return invalidUrlError(`${what}. In a user name or password, write / ? # @ % as %2F %3F %23 %40 %25.`);
 }
 
-function refusedUrl(what: string): LockArgumentError {
+function invalidUrlError(what: string): LockArgumentError {
   return new LockArgumentError(`Option "connection" is a URL that ${what}`, 'connection');
 }

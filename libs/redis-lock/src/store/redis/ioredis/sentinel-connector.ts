@@ -1,13 +1,13 @@
 import { SentinelConnector, type AbstractConnector, type Redis, type SentinelAddress } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
 import { withTimeout } from '../../../shared/timeout.js';
-import { AskedSentinel, type SentinelError } from './asked-sentinel.js';
+import { SentinelQuery, type SentinelError } from './asked-sentinel.js';
 import { hidePassword } from './hide-password.js';
 import { keepAlive } from './keep-alive.js';
 import { RefusalProbe } from '../errors/refusal-probe.js';
 
 /** The event of a connection when one Sentinel doesn't serve although another one does. */
-export const SENTINEL_AWAY = 'sentinelAway';
+export const SENTINEL_DOWN = 'sentinelAway';
 
 type Emit = (event: string, error: Error) => void;
 
@@ -31,18 +31,18 @@ const Base = (SentinelConnector ?? Object) as unknown as new (options: object) =
  * the connection, whatever they are waiting for; they write nothing to the console; and a caller that gets no answer
  * learns why.
  */
-export class AttentiveSentinelConnector extends Base {
+export class ManagedSentinelConnector extends Base {
   private readonly clients = new Set<Redis>();
   /** The Sentinel that is being asked for the master. */
-  private asked: AskedSentinel | undefined;
+  private query: SentinelQuery | undefined;
   /** Why the Sentinels before it didn't name the master. */
   private failures: SentinelError[] = [];
   private probe: RefusalProbe | undefined;
   private emit: Emit = () => undefined;
 
   /** Why the Sentinel that is being asked hasn't answered yet, as far as can be told. */
-  get whyNotYet(): Error | undefined {
-    return this.asked?.whyNotYet;
+  get pendingReason(): Error | undefined {
+    return this.query?.pendingReason;
   }
 
   override async connect(emit: Emit): ReturnType<AbstractConnector['connect']> {
@@ -58,21 +58,21 @@ export class AttentiveSentinelConnector extends Base {
   }
 
   override async resolve(address: Address): Promise<unknown> {
-    const asking = super.resolve(address);
-    const { asked } = this;
-    if (!asked) return asking;
+    const resolving = super.resolve(address);
+    const { query } = this;
+    if (!query) return resolving;
     try {
       // ioredis would wait forever for a Sentinel that hangs, and never ask the next one.
-      const master = await withTimeout(asking, this.options.sentinelCommandTimeout, () => asked.giveUp());
-      if (master) for (const failure of this.failures.splice(0)) this.emit(SENTINEL_AWAY, failure);
+      const master = await withTimeout(resolving, this.options.sentinelCommandTimeout, () => query.giveUp());
+      if (master) for (const failure of this.failures.splice(0)) this.emit(SENTINEL_DOWN, failure);
       return master;
     } catch (error) {
       if (!this.connecting) throw error;
-      const reason = asked.reason(error as Error) ?? (await this.refusalOf(asked));
+      const reason = query.explainFailure(error as Error) ?? (await this.probeRefusal(query));
       this.failures.push(reason);
       throw reason;
     } finally {
-      this.asked = undefined;
+      this.query = undefined;
     }
   }
 
@@ -85,42 +85,42 @@ export class AttentiveSentinelConnector extends Base {
     if (options) keepAlive(client, this.options.sentinelCommandTimeout);
     this.clients.add(client);
     client.once('end', () => this.clients.delete(client));
-    const asked = new AskedSentinel(client);
-    if (!options) this.asked = asked;
-    else client.on('error', (error) => this.connecting && this.emit(SENTINEL_AWAY, asked.unreachable(error)));
+    const query = new SentinelQuery(client);
+    if (!options) this.query = query;
+    else client.on('error', (error) => this.connecting && this.emit(SENTINEL_DOWN, query.unreachableError(error)));
     // ioredis tries the next Sentinel, or listens for failovers, even if the connection was closed in the meantime.
     if (!this.connecting) client.disconnect();
     return client;
   }
 
   /** Finds out why a Sentinel closed the connection. */
-  private async refusalOf(asked: AskedSentinel): Promise<SentinelError> {
-    this.probe = new RefusalProbe(asked.client);
-    const heard = await this.probe.heard;
-    return heard ? asked.refuses(heard) : asked.closes();
+  private async probeRefusal(query: SentinelQuery): Promise<SentinelError> {
+    this.probe = new RefusalProbe(query.client);
+    const refusal = await this.probe.reason;
+    return refusal ? query.refusedError(refusal) : query.closedError();
   }
 }
 
-/** Warns of {@link SENTINEL_AWAY} once for each Sentinel, because ioredis tries them again and again. */
-export function onceEachSentinel(warnings: Notices): (away: SentinelError) => void {
-  const told = new Set<string>();
+/** Warns of {@link SENTINEL_DOWN} once for each Sentinel, because ioredis tries them again and again. */
+export function warnOncePerSentinel(warnings: Notices): (error: SentinelError) => void {
+  const reported = new Set<string>();
   return ({ at, message }) => {
-    if (told.has(at)) return;
-    told.add(at);
+    if (reported.has(at)) return;
+    reported.add(at);
     warnings.warn('SENTINEL_UNREACHABLE', `A Sentinel is not responding, so the others are used: ${message}`);
   };
 }
 
-/** Whether ioredis has the private members that a client's {@link AttentiveSentinelConnector}, if any, builds on. */
-export function fitsSentinelConnector(redis: Redis): boolean {
+/** Whether ioredis has the private members that a client's {@link ManagedSentinelConnector}, if any, builds on. */
+export function isSentinelConnectorCompatible(redis: Redis): boolean {
   const { connector } = redis as unknown as { connector: unknown };
-  if (!(connector instanceof AttentiveSentinelConnector)) return true;
+  if (!(connector instanceof ManagedSentinelConnector)) return true;
   const overridden = ['resolve', 'connectToSentinel'].every((name) => name in Base.prototype);
   return overridden && typeof connector.connecting === 'boolean' && typeof connector.options === 'object';
 }
 
-/** See {@link AttentiveSentinelConnector.whyNotYet}. */
-export function whyNoMasterYet(redis: Redis): Error | undefined {
+/** See {@link ManagedSentinelConnector.pendingReason}. */
+export function describePendingSentinel(redis: Redis): Error | undefined {
   const { connector } = redis as unknown as { connector: unknown };
-  return connector instanceof AttentiveSentinelConnector ? connector.whyNotYet : undefined;
+  return connector instanceof ManagedSentinelConnector ? connector.pendingReason : undefined;
 }

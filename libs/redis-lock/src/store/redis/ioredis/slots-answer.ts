@@ -7,7 +7,7 @@ import type { Login } from './login.js';
 /** A range of slots, and the nodes that have them. */
 type Range = [first: number, last: number, ...nodes: [host: string | null, ...more: unknown[]][]];
 
-type Answered = (error: Error | null, ranges?: Range[]) => void;
+type Callback = (error: Error | null, ranges?: Range[]) => void;
 
 /**
  * Fills in what ioredis misses when it asks a node for the slots:
@@ -17,7 +17,7 @@ type Answered = (error: Error | null, ranges?: Range[]) => void;
  * - The password may have changed.
  * @param onBypassed called if ioredis has read the slots in another way
  */
-export function completeSlots(cluster: Cluster, login?: Login, onBypassed?: () => void): void {
+export function patchSlotsQuery(cluster: Cluster, login?: Login, onBypassed?: () => void): void {
   let wasCalled = false;
   cluster.once('refresh', () => wasCalled || onBypassed?.());
   cluster.on('+node', (node: Redis) => {
@@ -25,30 +25,33 @@ export function completeSlots(cluster: Cluster, login?: Login, onBypassed?: () =
     const duplicate = node.duplicate.bind(node);
     // ioredis opens a separate connection for this request.
     node.duplicate = (override) => {
-      const asking = duplicate(override);
-      if (login) authenticate(asking, async () => login.recent());
-      let stranger: Error | undefined;
-      asking.on('error', (error) => {
+      const connection = duplicate(override);
+      if (login) authenticate(connection, async () => login.recent());
+      let protocolError: Error | undefined;
+      connection.on('error', (error) => {
         hidePassword(error);
-        if (error.name === 'ReplyError') login?.doubt();
-        if (explainProtocolError(error) !== error) stranger = error;
+        if (error.name === 'ReplyError') login?.invalidate();
+        if (explainProtocolError(error) !== error) protocolError = error;
       });
-      const ask = asking.cluster.bind(asking) as (subcommand: 'SLOTS', answered: Answered) => Promise<unknown>;
-      const askForSlots = (subcommand: 'SLOTS', answered: Answered): void => {
+      const original = connection.cluster.bind(connection) as (
+        subcommand: 'SLOTS',
+        callback: Callback,
+      ) => Promise<unknown>;
+      const querySlots = (subcommand: 'SLOTS', callback: Callback): void => {
         wasCalled = true;
-        const complete: Answered = (error, ranges) =>
-          answered(
-            error && (stranger ?? error),
+        const complete: Callback = (error, ranges) =>
+          callback(
+            error && (protocolError ?? error),
             ranges?.map((range) => withHosts(range, node.options.host)),
           );
-        ask(subcommand, complete).catch(() => undefined);
+        original(subcommand, complete).catch(() => undefined);
       };
-      asking.cluster = askForSlots as Redis['cluster'];
-      return asking;
+      connection.cluster = querySlots as Redis['cluster'];
+      return connection;
     };
   });
 }
 
-function withHosts([first, last, ...nodes]: Range, asked = 'localhost'): Range {
-  return [first, last, ...nodes.map(([host, ...more]): Range[2] => [host || asked, ...more])];
+function withHosts([first, last, ...nodes]: Range, queriedHost = 'localhost'): Range {
+  return [first, last, ...nodes.map(([host, ...more]): Range[2] => [host || queriedHost, ...more])];
 }

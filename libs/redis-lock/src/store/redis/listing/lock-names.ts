@@ -2,10 +2,10 @@ import type { ListCommand } from '../../lock-store.js';
 import type { RedisConnection } from '../connection/redis-connection.js';
 import { escape, keyOf, partOf, physicalKey } from '../physical-key.js';
 import { longestLiteralOf, matchesGlob } from '../../../shared/glob.js';
-import { fromPosition, toPosition, type Position } from './position.js';
+import { encodePosition, decodePosition, type ScanPosition } from './position.js';
 
 /** Locks that a server has, and where the list continues. */
-export interface NamedLocks {
+export interface ScanPage {
   /** The user's keys. */
   readonly keys: readonly string[];
   /** The name of the server that has them. */
@@ -18,7 +18,7 @@ export interface NamedLocks {
 type Part = Parameters<typeof partOf>[1];
 
 /** How many keys of Redis one SCAN looks at. That takes well under a millisecond. */
-const SCANNED = 500;
+const SCAN_COUNT = 500;
 
 const NO_SCAN = 'this user may not run SCAN, which is needed to list locks; grant it (see docs/deployment.md)';
 
@@ -28,26 +28,26 @@ const NO_SCAN = 'this user may not run SCAN, which is needed to list locks; gran
  * @param parts finds the keys that have one of these parts, instead of those that are locked.
  * @throws LockArgumentError for an invalid cursor. LockUnavailableError if SCAN isn't allowed, or fails.
  */
-export async function nextLocks(
+export async function scanLocks(
   servers: ReadonlyMap<string, RedisConnection>,
   prefix: string,
   { match = '*', limit, cursor }: ListCommand,
   parts: readonly Part[] = ['lock'],
-): Promise<NamedLocks> {
+): Promise<ScanPage> {
   const names = [...servers.keys()].sort();
-  const from = cursor === undefined ? startOf(names[0] ?? '') : toPosition(cursor);
+  const from = cursor === undefined ? startOf(names[0] ?? '') : decodePosition(cursor);
   const server = servers.get(from.server);
   const found =
     from.left.length > 0 || !server ? { ...from, scans: 0 } : await scan(server, prefix, match, limit, from, parts);
-  const rest: Position = { ...found, left: found.left.slice(limit) };
+  const rest: ScanPosition = { ...found, left: found.left.slice(limit) };
   const following = names.find((name) => name > from.server);
   const isDone = rest.left.length === 0 && (rest.scan === undefined || !server);
   const next = isDone ? following && startOf(following) : rest;
   const { scans } = found;
-  return { keys: found.left.slice(0, limit), server: from.server, cursor: next && fromPosition(next), scans };
+  return { keys: found.left.slice(0, limit), server: from.server, cursor: next && encodePosition(next), scans };
 }
 
-function startOf(server: string): Position {
+function startOf(server: string): ScanPosition {
   return { server, scan: '0', left: [] };
 }
 
@@ -57,12 +57,12 @@ async function scan(
   prefix: string,
   match: string,
   limit: number,
-  from: Position,
+  from: ScanPosition,
   parts: readonly Part[],
-): Promise<Position & Pick<NamedLocks, 'scans'>> {
-  const like = `${prefix}:{*${escapeGlob(escape(longestLiteralOf(match)))}*}${parts.includes('lock') ? '' : ':*'}`;
-  for (let [count, scans] = [SCANNED, 1]; ; scans++) {
-    const command = ['SCAN', from.scan ?? '0', 'MATCH', like, 'COUNT', String(count)] as const;
+): Promise<ScanPosition & Pick<ScanPage, 'scans'>> {
+  const pattern = `${prefix}:{*${escapeGlob(escape(longestLiteralOf(match)))}*}${parts.includes('lock') ? '' : ':*'}`;
+  for (let [count, scans] = [SCAN_COUNT, 1]; ; scans++) {
+    const command = ['SCAN', from.scan ?? '0', 'MATCH', pattern, 'COUNT', String(count)] as const;
     const [next, names] = (await server.call(match, command, NO_SCAN)) as [string, string[]];
     const keys = [...new Set(names)].flatMap((name) => {
       const key = keyOf(prefix, name.slice(0, name.lastIndexOf('}') + 1));

@@ -1,7 +1,7 @@
-import { cursorOf, readCursor } from '../../cursor.js';
+import { encodeCursor, decodeCursor } from '../../cursor.js';
 
 /** Where a list continues. */
-export interface Position {
+export interface ScanPosition {
   /** The name of the server that is read. */
   readonly server: string;
   /** The cursor of its next SCAN; undefined if it has been read to the end. */
@@ -11,13 +11,13 @@ export interface Position {
 }
 
 /** Returns the cursor for a position. */
-export function fromPosition({ server, scan = '', left }: Position): string {
-  return cursorOf([server, scan, ...left]);
+export function encodePosition({ server, scan = '', left }: ScanPosition): string {
+  return encodeCursor([server, scan, ...left]);
 }
 
-/** @throws LockArgumentError for a text that {@link fromPosition} didn't return. */
-export function toPosition(cursor: string): Position {
-  const [server = '', scan = '', ...left] = readCursor(
+/** @throws LockArgumentError for a text that {@link encodePosition} didn't return. */
+export function decodePosition(cursor: string): ScanPosition {
+  const [server = '', scan = '', ...left] = decodeCursor(
     cursor,
     ([, next]) => next !== undefined && /^\d{0,20}$/.test(next),
   );

@@ -1,18 +1,11 @@
 import type { AcquireReply } from '../../lock-store.js';
-import { REST_FIELD } from '../../layout.js';
+import { COOLDOWN_FIELD } from '../../layout.js';
 import { CLOCK } from './pieces/clock.js';
-import { ANSWER, GRANT } from './pieces/grants.js';
+import { HELD_REPLY, GRANT } from './pieces/grants.js';
 import { CURRENT, OWN } from './pieces/holds.js';
 import { FOREIGN } from './pieces/names.js';
 import { ENQUEUE, HAS_QUEUE } from './pieces/queue.js';
-import {
-  acquireReply,
-  heldReply,
-  type AcquiredAnswer,
-  type HeldAnswer,
-  type LateAnswer,
-  type LateReply,
-} from './replies.js';
+import { parseAcquire, parseHeld, type RawAcquired, type RawHeld, type RawLate, type LateReply } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
@@ -29,7 +22,7 @@ import { defineScript, lua } from './script.js';
  */
 export const acquireScript = defineScript<
   readonly [member: string, leaseMs: number, notAfterUs: number, arrival?: string, mark?: string],
-  string | AcquiredAnswer | HeldAnswer | LateAnswer,
+  string | RawAcquired | RawHeld | RawLate,
   AcquireReply | LateReply
 >(
   'acquire',
@@ -38,10 +31,10 @@ export const acquireScript = defineScript<
 if now > tonumber(ARGV[3]) then return {'late', text(now)} end
 local member, lease = ARGV[1], ARGV[2]
 if redis.call('EXISTS', KEYS[lock], KEYS[queue]) == 0 then return own(member, lease) end
-${CURRENT}${HAS_QUEUE}${ENQUEUE}${GRANT}${ANSWER}
+${CURRENT}${HAS_QUEUE}${ENQUEUE}${GRANT}${HELD_REPLY}
 local field, left, unconfirmed = current()
 local owner, ownToken = split(field)
-if field and (left < 0 or not (owner or field == '${REST_FIELD}')) then error('${FOREIGN} KEYS[lock]') end
+if field and (left < 0 or not (owner or field == '${COOLDOWN_FIELD}')) then error('${FOREIGN} KEYS[lock]') end
 if owner == member then return {'acquired', ownToken, left, unconfirmed and 1 or nil} end
 local place, rejoined
 hasQueue()
@@ -56,8 +49,8 @@ if not field then
 end
 return answer(member, place, rejoined, field, left)
 `,
-  (answer, [, leaseMs]) => {
-    if (typeof answer === 'string') return { status: 'acquired', token: Number(answer), remainingMs: leaseMs };
-    return answer[0] === 'held' ? heldReply(answer) : acquireReply(answer);
+  (reply, [, leaseMs]) => {
+    if (typeof reply === 'string') return { status: 'acquired', token: Number(reply), remainingMs: leaseMs };
+    return reply[0] === 'held' ? parseHeld(reply) : parseAcquire(reply);
   },
 );

@@ -2,21 +2,21 @@ import { DESCRIBED_WAITERS, type LockDescription } from '../../lock-store.js';
 import { LIMIT_FIELD, UNSEEN } from '../../layout.js';
 import { HOLDERS, IS_SHARED, SHARERS } from './pieces/descriptions.js';
 import { HAS_QUEUE } from './pieces/queue.js';
-import { describedHolder, describedWaiter, type HolderAnswer, type WaiterAnswer } from './replies.js';
+import { parseHolder, parseWaiter, type RawHolder, type RawWaiter } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /** What one server says about a lock. */
-export type NodeDescription = Omit<LockDescription, 'key'>;
+export type ServerDescription = Omit<LockDescription, 'key'>;
 
 const DESCRIBED_KEYS = ['lock', 'queue', 'members'] as const;
 
-type DescribeAnswer = [
-  holders: HolderAnswer[],
+type RawDescription = [
+  holders: RawHolder[],
   restMs: number,
   isHandedOff: 0 | 1,
   limit: string,
   queued: number,
-  ...waiters: WaiterAnswer[],
+  ...waiters: RawWaiter[],
 ];
 
 /**
@@ -25,7 +25,7 @@ type DescribeAnswer = [
  * Answer: the holders, how long the key rests, whether it was handed off, the permits that there are, or '', how many
  * members are queued, and the first of them with their arrival numbers and what they wait for
  */
-export const describeScript = defineScript<readonly [], DescribeAnswer, NodeDescription>(
+export const describeScript = defineScript<readonly [], RawDescription, ServerDescription>(
   'describe',
   DESCRIBED_KEYS,
   lua`${HAS_QUEUE}${IS_SHARED}${HOLDERS}${SHARERS}
@@ -42,7 +42,7 @@ for i = 1, #waiting, 2 do
 end
 return answer
 `,
-  read,
+  parseDescription,
 );
 
 /**
@@ -52,8 +52,8 @@ return answer
  */
 export const describeAllScript = defineScript<
   readonly [],
-  (DescribeAnswer | string)[],
-  (NodeDescription | undefined)[]
+  (RawDescription | string)[],
+  (ServerDescription | undefined)[]
 >(
   'describe-all',
   DESCRIBED_KEYS,
@@ -68,16 +68,23 @@ ${describeScript.lua}
 end
 return answers
 `,
-  (answers) => answers.map((answer) => (typeof answer === 'string' ? undefined : read(answer))),
+  (replies) => replies.map((reply) => (typeof reply === 'string' ? undefined : parseDescription(reply))),
 );
 
-function read([holders, restMs, isHandedOff, limit, queued, ...waiters]: DescribeAnswer): NodeDescription {
+function parseDescription([
+  holders,
+  restMs,
+  isHandedOff,
+  limit,
+  queued,
+  ...waiters
+]: RawDescription): ServerDescription {
   return {
-    holders: holders.map(describedHolder),
+    holders: holders.map(parseHolder),
     restMs: holders.length === 0 && restMs > 0 ? restMs : undefined,
     handedOff: isHandedOff === 1,
     limit: limit === '' ? undefined : Number(limit),
     queued,
-    waiters: waiters.map(describedWaiter),
+    waiters: waiters.map(parseWaiter),
   };
 }

@@ -3,7 +3,7 @@ import { GRANT } from './pieces/grants.js';
 import { LEAVE } from './pieces/holds.js';
 import { UNQUEUE } from './pieces/forcing.js';
 import { HAS_QUEUE } from './pieces/queue.js';
-import { forceReply, type ForceAnswer, type Taken } from './replies.js';
+import { parseForce, type RawForce, type ForceOutcome } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
@@ -14,7 +14,11 @@ import { defineScript, lua } from './script.js';
  * Answer: whether the key was closed by minHold or a hand-off, whether a waiting member was removed, '', then who has
  * lost the lock; or nothing for a lock with shares
  */
-export const forceScript = defineScript<readonly [member: string, by: string], ForceAnswer | null, Taken | undefined>(
+export const forceScript = defineScript<
+  readonly [member: string, by: string],
+  RawForce | null,
+  ForceOutcome | undefined
+>(
   'force',
   ['lock', 'queue', 'fence', 'members'],
   lua`${IS_SHARED}
@@ -39,5 +43,5 @@ end
 if isQueued and redis.call('EXISTS', KEYS[lock]) == 0 then grant() end
 return answer
 `,
-  (answer) => (answer ? forceReply(answer) : undefined),
+  (reply) => (reply ? parseForce(reply) : undefined),
 );

@@ -1,9 +1,9 @@
 import type { LockState } from '../../lock-store.js';
-import { BEFORE_PERMITS, HOLDS_FIELD, REST_FIELD, UNTIL_FIELD } from '../../layout.js';
+import { BEFORE_PERMITS, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../layout.js';
 import { CLOCK } from './pieces/clock.js';
 import { FOREIGN, SPLIT } from './pieces/names.js';
 import { SHARE_NAMES } from './pieces/shares.js';
-import { heldReply, type HeldAnswer } from './replies.js';
+import { parseHeld, type RawHeld } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
@@ -11,7 +11,7 @@ import { defineScript, lua } from './script.js';
  *
  * Answer: as acquire answers a member that isn't queued, or nothing if the lock is free
  */
-export const inspectScript = defineScript<readonly [], HeldAnswer | null, LockState>(
+export const inspectScript = defineScript<readonly [], RawHeld | null, LockState>(
   'inspect',
   ['lock', 'queue'],
   lua`${CLOCK}${SPLIT}${SHARE_NAMES}
@@ -34,12 +34,12 @@ for _, field in ipairs(fields) do
     isVoid = left <= 0
   elseif field ~= '${HOLDS_FIELD}' then
     held = field
-    if field ~= '${REST_FIELD}' and not split(field) then isForeign = true end
+    if field ~= '${COOLDOWN_FIELD}' and not split(field) then isForeign = true end
   end
 end
 if isForeign or (fields[1] and not held) then error('${FOREIGN} KEYS[lock]') end
 if not held or isVoid then return nil end
 return {'held', held, left, redis.call('ZCARD', KEYS[queue])}
 `,
-  (answer) => (answer ? heldReply(answer) : { status: 'free' }),
+  (reply) => (reply ? parseHeld(reply) : { status: 'free' }),
 );

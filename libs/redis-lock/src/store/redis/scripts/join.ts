@@ -1,8 +1,8 @@
 import type { RenewReply } from '../../lock-store.js';
-import { BEFORE_TOKEN, HANDED_OFF, HOLDS_FIELD, REST_FIELD, UNTIL_FIELD } from '../../layout.js';
+import { BEFORE_TOKEN, HANDED_OFF, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../layout.js';
 import { CLOCK } from './pieces/clock.js';
-import { LASTS } from './pieces/holds.js';
-import { renewReply } from './replies.js';
+import { SET_EXPIRY } from './pieces/holds.js';
+import { parseRenew } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
@@ -25,7 +25,7 @@ for _, field in ipairs(redis.call('HKEYS', KEYS[lock])) do
   if field == '${UNTIL_FIELD}' then
     if now >= value * 1000 then return -1 end
   elseif field ~= '${HOLDS_FIELD}' then
-    if field == '${REST_FIELD}' or string.match(field, '${BEFORE_TOKEN}(%d+)$') ~= ARGV[2] then return -1 end
+    if field == '${COOLDOWN_FIELD}' or string.match(field, '${BEFORE_TOKEN}(%d+)$') ~= ARGV[2] then return -1 end
     if value <= now / 1000 then
       redis.call('HDEL', KEYS[lock], field)
       isOver = true
@@ -49,7 +49,7 @@ redis.call('HSET', KEYS[lock], own, text(ends), '${HOLDS_FIELD}', count)
 redis.call('PEXPIRE', KEYS[lock], math.ceil(last - now / 1000))
 return math.ceil(ends - now / 1000)
 `,
-  renewReply,
+  parseRenew,
   { status: 'gone' },
 );
 
@@ -62,7 +62,7 @@ return math.ceil(ends - now / 1000)
 export const handOffScript = defineScript<readonly [member: string, token: string, keepMs: number], number, boolean>(
   'hand-off',
   ['lock'],
-  lua`${CLOCK}${LASTS}
+  lua`${CLOCK}${SET_EXPIRY}
 local own, handedOff = ARGV[1] .. '${BEFORE_TOKEN}' .. ARGV[2], '${HANDED_OFF}${BEFORE_TOKEN}' .. ARGV[2]
 local held, void, holds, before = unpack(redis.call('HMGET', KEYS[lock], own, '${UNTIL_FIELD}', '${HOLDS_FIELD}', handedOff))
 if before then return 1 end

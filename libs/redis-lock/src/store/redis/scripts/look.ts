@@ -1,15 +1,15 @@
-import { BEFORE_PERMITS, HOLDS_FIELD, REST_FIELD, UNTIL_FIELD } from '../../layout.js';
+import { BEFORE_PERMITS, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../layout.js';
 import { IS_TOKEN, SPLIT } from './pieces/names.js';
 import { defineScript, lua } from './script.js';
 
 /** What is stored under a key. `other` is a list, a set or a stream, and '' is nothing. */
-export type Kind = 'hash' | 'zset' | 'string' | 'other' | '';
+export type KeyType = 'hash' | 'zset' | 'string' | 'other' | '';
 
 /**
  * What is stored under one key: its kind; a field or member that it has, preferably one that no lock has; how long it
  * lasts, in ms, or -1 forever; and whether it is a lock with an expiry, or a fencing token.
  */
-export type Found = readonly [kind: Kind, field: string, lasts: number, isOurs: 0 | 1];
+export type KeyContents = readonly [kind: KeyType, field: string, lasts: number, isOurs: 0 | 1];
 
 /**
  * Returns what is stored under some keys, ours or not. It changes nothing, and uses only commands that the other
@@ -20,11 +20,11 @@ export type Found = readonly [kind: Kind, field: string, lasts: number, isOurs: 
  * Answer: for each key its kind (hash, zset, string, other, or '' if it doesn't exist), a field or member that it has,
  *         how long it lasts in ms or -1, and 1 if it's a lock or a token
  */
-export const lookScript = defineScript<readonly [], readonly Found[], readonly Found[]>(
+export const lookScript = defineScript<readonly [], readonly KeyContents[], readonly KeyContents[]>(
   'look',
   [],
   lua`${SPLIT}${IS_TOKEN}
-local function isHold(name) return name == '${REST_FIELD}' or split(string.match(name, '^(.-)%${BEFORE_PERMITS}%d+$') or name) end
+local function isHold(name) return name == '${COOLDOWN_FIELD}' or split(string.match(name, '^(.-)%${BEFORE_PERMITS}%d+$') or name) end
 local function isMark(key, field)
   return (field == '${UNTIL_FIELD}' or field == '${HOLDS_FIELD}') and tonumber(redis.call('HGET', key, field))
 end
@@ -56,5 +56,5 @@ for index, key in ipairs(KEYS) do
 end
 return found
 `,
-  (found) => found,
+  (contents) => contents,
 );

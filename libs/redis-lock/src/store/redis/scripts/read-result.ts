@@ -14,5 +14,5 @@ local answer = redis.call('GET', KEYS[answer])
 if answer and redis.call('PTTL', KEYS[answer]) == -1 then error('${FOREIGN} KEYS[answer]') end
 return answer
 `,
-  (answer) => answer ?? undefined,
+  (reply) => reply ?? undefined,
 );

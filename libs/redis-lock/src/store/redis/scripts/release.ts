@@ -1,18 +1,18 @@
 import type { ReleaseReply } from '../../lock-store.js';
-import { BEFORE_TOKEN, HOLDS_FIELD, REST_FIELD, UNSEEN, UNTIL_FIELD } from '../../layout.js';
+import { BEFORE_TOKEN, HOLDS_FIELD, COOLDOWN_FIELD, UNSEEN, UNTIL_FIELD } from '../../layout.js';
 import { CLOCK } from './pieces/clock.js';
-import { ANSWER, GRANT } from './pieces/grants.js';
+import { HELD_REPLY, GRANT } from './pieces/grants.js';
 import { CURRENT, LEAVE, OWN } from './pieces/holds.js';
 import { SPLIT } from './pieces/names.js';
 import { ENQUEUE, IS_QUEUE } from './pieces/queue.js';
-import { acquiredReply, heldReply, type AcquiredAnswer, type HeldAnswer } from './replies.js';
+import { parseAcquired, parseHeld, type RawAcquired, type RawHeld } from './replies.js';
 import { defineScript, lua } from './script.js';
 
-type ReleaseAnswer =
+type RawRelease =
   | 'released'
   | [status: ReleaseReply['status']]
-  | [status: ReleaseReply['status'], ...AcquiredAnswer]
-  | [status: ReleaseReply['status'], ...HeldAnswer];
+  | [status: ReleaseReply['status'], ...RawAcquired]
+  | [status: ReleaseReply['status'], ...RawHeld];
 
 /**
  * Ends a member's hold, or keeps the key closed until its minHold is over, and grants the lock to the next member. With
@@ -34,7 +34,7 @@ export const releaseScript = defineScript<
     minHoldMs: number,
     ...successor: [] | [successor: string, successorLeaseMs: number, arrival: string, mark: string],
   ],
-  ReleaseAnswer,
+  RawRelease,
   ReleaseReply
 >(
   'release',
@@ -65,7 +65,7 @@ if isOwn and not successor and not isQueued then
   redis.call('DEL', KEYS[lock])
   return {'released'}
 end
-${SPLIT}${OWN}${CURRENT}${LEAVE}${ENQUEUE}${GRANT}${ANSWER}
+${SPLIT}${OWN}${CURRENT}${LEAVE}${ENQUEUE}${GRANT}${HELD_REPLY}
 local function stayClosed(status)
   if not successor then return {status} end
   local place, rejoined = enqueue(successor, ARGV[7], ARGV[6])
@@ -96,7 +96,7 @@ else
   if left >= 0 then rest = math.min(rest, left) end
   redis.call('DEL', KEYS[lock])
   if rest > 0 then
-    redis.call('HSET', KEYS[lock], '${REST_FIELD}', field)
+    redis.call('HSET', KEYS[lock], '${COOLDOWN_FIELD}', field)
     lasts(rest)
     return stayClosed('kept')
   end
@@ -117,11 +117,11 @@ end
 if ownToken then return {'released', 'acquired', ownToken, lease} end
 return {'released', unpack(answer(successor, place, rejoined))}
 `,
-  (answer) => {
-    if (answer === 'released') return { status: answer };
-    const [status, ...successor] = answer;
+  (reply) => {
+    if (reply === 'released') return { status: reply };
+    const [status, ...successor] = reply;
     if (successor.length === 0) return { status };
-    return { status, successor: successor[0] === 'held' ? heldReply(successor) : acquiredReply(successor) };
+    return { status, successor: successor[0] === 'held' ? parseHeld(successor) : parseAcquired(successor) };
   },
   { status: 'lost' },
 );

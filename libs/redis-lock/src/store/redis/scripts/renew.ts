@@ -1,6 +1,6 @@
 import type { RenewReply } from '../../lock-store.js';
 import { RENEW } from './pieces/renewal.js';
-import { renewReply } from './replies.js';
+import { parseRenew } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
@@ -18,7 +18,7 @@ export const renewScript = defineScript<readonly [owner: string, leaseMs: number
   lua`${RENEW}
 return renew(KEYS[lock], ARGV[1], ARGV[2], ARGV[3])
 `,
-  renewReply,
+  parseRenew,
   { status: 'gone' },
 );
 
@@ -44,5 +44,5 @@ for i, lock in ipairs(KEYS) do
 end
 return answers
 `,
-  (answers) => answers.map((lease) => (lease === -2 ? undefined : renewReply(lease))),
+  (replies) => replies.map((lease) => (lease === -2 ? undefined : parseRenew(lease))),
 );

@@ -11,17 +11,17 @@ import {
   BEFORE_PERMITS,
   BEFORE_TOKEN,
   HANDED_OFF,
-  REST_FIELD,
+  COOLDOWN_FIELD,
   RESTING,
   UNSEEN,
-  WHOEVER_JOINS,
+  HANDED_OFF_HOLDER,
 } from '../../layout.js';
 
 /** The member owns the lock. */
-export type AcquiredAnswer = [status: 'acquired', token: string, remainingMs: number, granted?: 1];
+export type RawAcquired = [status: 'acquired', token: string, remainingMs: number, granted?: 1];
 
 /** The answer if another member owns the lock. The last three are for a queued member; `listeners` is -1 if unknown. */
-export type HeldAnswer = [
+export type RawHeld = [
   status: 'held',
   field: string,
   remainingMs: number,
@@ -32,7 +32,7 @@ export type HeldAnswer = [
 ];
 
 /** The same for a lock with shares: one of its holders, and the highest number given out. */
-export type SharedHeldAnswer = [
+export type RawSharedHeld = [
   status: 'held',
   name: string,
   remainingMs: number,
@@ -43,7 +43,7 @@ export type SharedHeldAnswer = [
   listeners?: number,
 ];
 
-export type LateAnswer = [status: 'late', serverTimeUs: string];
+export type RawLate = [status: 'late', serverTimeUs: string];
 
 /** The command arrived too late to run, and nothing was done. */
 export interface LateReply {
@@ -51,27 +51,27 @@ export interface LateReply {
   readonly serverTimeUs: number;
 }
 
-export function acquireReply(answer: AcquiredAnswer | LateAnswer): AcquiredReply | LateReply {
-  return answer[0] === 'late' ? { status: 'late', serverTimeUs: Number(answer[1]) } : acquiredReply(answer);
+export function parseAcquire(raw: RawAcquired | RawLate): AcquiredReply | LateReply {
+  return raw[0] === 'late' ? { status: 'late', serverTimeUs: Number(raw[1]) } : parseAcquired(raw);
 }
 
-export function acquiredReply([status, token, remainingMs, granted]: AcquiredAnswer): AcquiredReply {
+export function parseAcquired([status, token, remainingMs, granted]: RawAcquired): AcquiredReply {
   return { status, token: Number(token), remainingMs, ...(granted ? { granted: true } : {}) };
 }
 
 /** @param remainingMs what is left of the lease, or -1 if the member doesn't own the lock any more. */
-export function renewReply(remainingMs: number): RenewReply {
+export function parseRenew(remainingMs: number): RenewReply {
   return remainingMs < 0 ? { status: 'gone' } : { status: 'renewed', remainingMs };
 }
 
-export function sharedHeldReply([status, name, remainingMs, queued, highest, ...place]: SharedHeldAnswer): HeldReply {
+export function parseSharedHeld([status, name, remainingMs, queued, highest, ...place]: RawSharedHeld): HeldReply {
   const end = name.lastIndexOf(BEFORE_PERMITS);
   const field = end < 0 ? name : name.slice(0, end);
-  return { ...heldReply([status, field, remainingMs, queued, ...place]), token: Number(highest) };
+  return { ...parseHeld([status, field, remainingMs, queued, ...place]), token: Number(highest) };
 }
 
 /** Reads who has the lock, and the caller's place in the queue. */
-export function heldReply([, field, remainingMs, queued, arrival, rejoined, listeners = -1]: HeldAnswer): HeldReply {
+export function parseHeld([, field, remainingMs, queued, arrival, rejoined, listeners = -1]: RawHeld): HeldReply {
   const held = { status: 'held', remainingMs, queued } as const;
   const place: QueuePlace | undefined =
     arrival === undefined
@@ -81,33 +81,33 @@ export function heldReply([, field, remainingMs, queued, arrival, rejoined, list
           rejoined: rejoined === 1,
           listening: listeners < 0 ? undefined : listeners > 0,
         };
-  return { ...held, ...holderOf(field), ...(place ? { place } : {}) };
+  return { ...held, ...parseHolderField(field), ...(place ? { place } : {}) };
 }
 
 const HOLD = new RegExp(`^(.+)${BEFORE_TOKEN}(\\d{1,16})$`, 's');
 
-function holderOf(field: string): Pick<HeldReply, 'holder' | 'token' | 'lastToken' | 'heldSince'> {
+function parseHolderField(field: string): Pick<HeldReply, 'holder' | 'token' | 'lastToken' | 'heldSince'> {
   const [, member, digits] = HOLD.exec(field) ?? [];
-  if (field === REST_FIELD || field.startsWith(REST_FIELD + BEFORE_NUMBER))
+  if (field === COOLDOWN_FIELD || field.startsWith(COOLDOWN_FIELD + BEFORE_NUMBER))
     return { holder: RESTING, token: 0, heldSince: undefined, ...(digits && { lastToken: Number(digits) }) };
   // Nobody has a share of the lock now, and somebody else is first in the queue.
   if (!member) return { holder: field, token: 0, heldSince: undefined };
   const token = Number(digits);
-  return { holder: member === HANDED_OFF ? WHOEVER_JOINS : member, token, heldSince: Math.floor(token / 1000) };
+  return { holder: member === HANDED_OFF ? HANDED_OFF_HOLDER : member, token, heldSince: Math.floor(token / 1000) };
 }
 
 /** A holder, as the scripts describe it. The permits are missing for a plain lock. */
-export type HolderAnswer = [member: string, token: string, remainingMs: number, isConfirmed: 0 | 1, permits?: number];
+export type RawHolder = [member: string, token: string, remainingMs: number, isConfirmed: 0 | 1, permits?: number];
 
 /** A waiting member with its mark, its arrival number, and `<permits> <limit>` if it waits for a share. */
-export type WaiterAnswer = [member: string, arrival: string, wants: string];
+export type RawWaiter = [member: string, arrival: string, wants: string];
 
-export function describedHolder([member, token, remainingMs, isConfirmed, permits]: HolderAnswer): DescribedHolder {
+export function parseHolder([member, token, remainingMs, isConfirmed, permits]: RawHolder): DescribedHolder {
   return { member, token: Number(token), remainingMs, confirmed: isConfirmed === 1, permits };
 }
 
 /** Scripts can't tell who listens, because a node of a Cluster knows only its own subscribers. */
-export function describedWaiter([name, arrival, wants]: WaiterAnswer): DescribedWaiter {
+export function parseWaiter([name, arrival, wants]: RawWaiter): DescribedWaiter {
   const [, permits, limit] = /^(\d+) (\d+)$/.exec(wants) ?? [];
   return {
     member: name.endsWith(UNSEEN) ? name.slice(0, -UNSEEN.length) : name,
@@ -118,10 +118,10 @@ export function describedWaiter([name, arrival, wants]: WaiterAnswer): Described
 }
 
 /** What was taken away. The holders come last. */
-export type ForceAnswer = [hadNoHolder: 0 | 1, wasQueued: 0 | 1, limit: string, ...holders: HolderAnswer[]];
+export type RawForce = [hadNoHolder: 0 | 1, wasQueued: 0 | 1, limit: string, ...holders: RawHolder[]];
 
 /** What a script has taken away. */
-export interface Taken {
+export interface ForceOutcome {
   readonly released: readonly DescribedHolder[];
   /** Whether a waiting member was removed from the queue. */
   readonly wasQueued: boolean;
@@ -129,9 +129,9 @@ export interface Taken {
   readonly reopened: boolean;
 }
 
-export function forceReply([hadNoHolder, wasQueued, limit, ...holders]: ForceAnswer): Taken {
+export function parseForce([hadNoHolder, wasQueued, limit, ...holders]: RawForce): ForceOutcome {
   return {
-    released: holders.map(describedHolder),
+    released: holders.map(parseHolder),
     wasQueued: wasQueued === 1,
     limit: limit === '' ? undefined : Number(limit),
     reopened: hadNoHolder === 1,

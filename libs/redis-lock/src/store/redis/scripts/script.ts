@@ -13,7 +13,7 @@ export interface Script<Args extends readonly unknown[], Reply> {
   readonly source: Lua;
   readonly lua: string;
   readonly sha: string;
-  readonly read: (answer: unknown, args: Args) => Reply;
+  readonly read: (raw: unknown, args: Args) => Reply;
   /** The reply if something else is stored in place of the lock. If absent, that is an error. */
   readonly gone?: Reply;
   /** Carries the type; never set. */
@@ -70,28 +70,28 @@ export function compose(keys: readonly string[], script: Lua, outer?: Lua): stri
  * @param keys the names of its KEYS; see {@link compose}.
  * @param gone see {@link Script.gone}: for scripts about a lock that somebody holds.
  */
-export function defineScript<Args extends readonly unknown[], Answer, Reply>(
+export function defineScript<Args extends readonly unknown[], Raw, Reply>(
   name: string,
   keys: readonly string[],
   source: Lua,
-  read: (answer: Answer, args: Args) => Reply,
+  read: (raw: Raw, args: Args) => Reply,
   gone?: Reply,
 ): Script<Args, Reply> {
   const composed = compose(keys, source);
   const text = /\bunpack\(/.test(composed) ? UNPACK + composed : composed;
-  const sha = digestOf(text);
+  const sha = sha1(text);
   return {
     name,
     keys,
     source,
     lua: text,
     sha,
-    read: read as (answer: unknown, args: Args) => Reply,
+    read: read as (raw: unknown, args: Args) => Reply,
     ...(gone === undefined ? {} : { gone }),
   };
 }
 
 /** The name by which Redis knows a script. */
-export function digestOf(text: string): string {
+export function sha1(text: string): string {
   return createHash('sha1').update(text).digest('hex');
 }

@@ -17,6 +17,6 @@ if not held or (voidAt and now >= voidAt * 1000) then return 0 end
 redis.call('SET', KEYS[answer], ARGV[2], 'PX', ARGV[3])
 return 1
 `,
-  (kept) => kept === 1,
+  (isStored) => isStored === 1,
   false,
 );

@@ -1,12 +1,12 @@
 import type { Redis } from 'ioredis';
 import type { ReplicaDemand } from '../../lock-store.js';
-import { isHousekeeping, isRefusal } from '../errors/redis-errors.js';
+import { isDisconnectNoise, isRefusal } from '../errors/redis-errors.js';
 
 /** How many replicas must have a lock. */
 export type Ack = ReplicaDemand['ack'];
 
 /** What a server says about itself when we connect. */
-export interface Greeting {
+export interface Handshake {
   /** Its clock in µs. Undefined if it doesn't tell. */
   readonly timeUs: number | undefined;
   /** Its answer to INFO, or '' if it gives none. */
@@ -18,7 +18,7 @@ export interface Greeting {
   readonly isLoading: boolean;
 }
 
-export interface Questions {
+export interface HandshakeOptions {
   /** Loaded into the server. */
   readonly scripts: readonly { readonly lua: string }[];
   /** How many replicas locks will wait for, as far as is known. */
@@ -30,13 +30,13 @@ export interface Questions {
  * be forbidden, renamed or unknown.
  * @throws if the connection breaks, because that is no answer.
  */
-export async function greet(redis: Redis, { scripts, acks }: Questions): Promise<Greeting> {
-  const loads = scripts.map(async ({ lua }) => answerOf(redis.call('SCRIPT', 'LOAD', lua)));
+export async function sendHandshake(redis: Redis, { scripts, acks }: HandshakeOptions): Promise<Handshake> {
+  const loads = scripts.map(async ({ lua }) => replyOrError(redis.call('SCRIPT', 'LOAD', lua)));
   const [info, time, wait, ...loaded] = await Promise.all([
-    answerOf(redis.call('INFO')),
-    answerOf(redis.time()),
+    replyOrError(redis.call('INFO')),
+    replyOrError(redis.time()),
     // This waits for no replica, and returns at once.
-    acks.length > 0 ? answerOf(redis.wait(0, 0)) : undefined,
+    acks.length > 0 ? replyOrError(redis.wait(0, 0)) : undefined,
     ...loads,
   ]);
   return {
@@ -49,13 +49,13 @@ export async function greet(redis: Redis, { scripts, acks }: Questions): Promise
 }
 
 /** A refusal is an answer too. */
-async function answerOf(reply: Promise<unknown>): Promise<unknown> {
+async function replyOrError(reply: Promise<unknown>): Promise<unknown> {
   return reply.catch((error: unknown) => {
-    if (isHousekeeping(error)) throw error;
+    if (isDisconnectNoise(error)) throw error;
     return error;
   });
 }
 
-function isLoading(answer: unknown): boolean {
-  return answer instanceof Error && answer.message.startsWith('LOADING ');
+function isLoading(reply: unknown): boolean {
+  return reply instanceof Error && reply.message.startsWith('LOADING ');
 }

@@ -6,7 +6,7 @@ export class ObservedCommands {
   observer: CommandObserver | undefined;
 
   /** A command is being sent. Returns what hears its answer; undefined if nobody wants to know. */
-  sent(script: string): ((error?: unknown) => void) | undefined {
+  onSent(script: string): ((error?: unknown) => void) | undefined {
     const { observer } = this;
     if (!observer?.isWanted) return undefined;
     const at = time.now();

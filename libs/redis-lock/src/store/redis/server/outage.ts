@@ -8,8 +8,8 @@ import { explainProtocolError } from '../errors/protocol-errors.js';
 export interface OutageOptions {
   readonly warnings: Notices;
   /** What is out of reach, and what that means. The reason is appended. */
-  readonly begins: string;
-  readonly ends: string;
+  readonly startMessage: string;
+  readonly endMessage: string;
 }
 
 /** All that is certain of a server that has left a connection unanswered. */
@@ -19,27 +19,27 @@ const NO_RESPONSE = 'a connection got no response';
 export class Outage {
   /** The reason as far as is known. Undefined while the server can be reached. */
   reason: Error | undefined;
-  /** Resolves once {@link hear} has found out what it can. */
+  /** Resolves once {@link investigate} has found out what it can. */
   probed: Promise<void> | undefined;
-  private told = false;
+  private isLogged = false;
   private probe: RefusalProbe | undefined;
   private stopped = false;
 
   constructor(private readonly options: OutageOptions) {}
 
-  is(error: Error): void {
+  report(error: Error): void {
     const reason = explainProtocolError(error);
     this.reason = reason;
-    if (this.told || this.stopped) return;
-    this.told = true;
-    this.options.warnings.warn('REDIS_UNREACHABLE', `${this.options.begins}: ${withRemedy(reason)}`);
+    if (this.isLogged || this.stopped) return;
+    this.isLogged = true;
+    this.options.warnings.warn('REDIS_UNREACHABLE', `${this.options.startMessage}: ${withRemedy(reason)}`);
   }
 
-  over(): void {
+  end(): void {
     this.probe?.stop();
     this.probe = undefined;
-    if (this.told) this.options.warnings.warn('REDIS_RECOVERED', this.options.ends);
-    this.told = false;
+    if (this.isLogged) this.options.warnings.warn('REDIS_RECOVERED', this.options.endMessage);
+    this.isLogged = false;
     this.reason = undefined;
   }
 
@@ -47,16 +47,16 @@ export class Outage {
    * Probes the server; only then is the reason known.
    * @param guess the reason if the server says nothing to the probe either
    */
-  hear(client: Redis, guess: Error | undefined): void {
+  investigate(client: Redis, guess: Error | undefined): void {
     if (guess) this.reason ??= new Error(NO_RESPONSE);
     if (this.probe || this.stopped) return;
     const probe = runOutsideContext(() => new RefusalProbe(client));
     this.probe = probe;
-    this.probed = probe.heard.then((heard) => {
+    this.probed = probe.reason.then((probeReason) => {
       if (this.probe !== probe) return;
       this.probe = undefined;
-      const reason = heard ?? (guess && probe.hasReplied ? new Error(NO_RESPONSE) : guess);
-      if (reason) this.is(reason);
+      const reason = probeReason ?? (guess && probe.hasReplied ? new Error(NO_RESPONSE) : guess);
+      if (reason) this.report(reason);
     });
   }
 

@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis';
-import { isAboutDatabase, isHousekeeping } from '../errors/redis-errors.js';
+import { isSelectError, isDisconnectNoise } from '../errors/redis-errors.js';
 import type { Outage } from './outage.js';
-import { whyNoMasterYet } from '../ioredis/sentinel-connector.js';
-import { closesUnanswered, isClosed, whyNotYet } from '../errors/unanswered.js';
+import { describePendingSentinel } from '../ioredis/sentinel-connector.js';
+import { closedWithoutReplyError, isClosedByPeer, describePendingConnect } from '../errors/unanswered.js';
 
 /** Finds out why a connection fails or breaks. What the server said counts more than what the socket reported. */
 export class Reachability {
@@ -15,36 +15,36 @@ export class Reachability {
   ) {
     redis.on('connecting', () => (this.attempt = 'runs'));
     redis.on('ready', () => (this.attempt = 'succeeded'));
-    redis.on('error', (error) => this.failed(error));
-    redis.on('close', () => this.closed());
+    redis.on('error', (error) => this.onError(error));
+    redis.on('close', () => this.onClose());
   }
 
   /** Why the server is out of reach, as far as can be told now. */
   get reason(): Error | undefined {
-    return this.outage.reason ?? whyNoMasterYet(this.redis) ?? whyNotYet(this.redis);
+    return this.outage.reason ?? describePendingSentinel(this.redis) ?? describePendingConnect(this.redis);
   }
 
-  private failed(error: Error): void {
-    if (isAboutDatabase(error)) return;
-    if (error.message.startsWith('All sentinels are unreachable')) return this.noMaster(error);
-    if (this.attempt === 'explained' || isHousekeeping(error)) return;
+  private onError(error: Error): void {
+    if (isSelectError(error)) return;
+    if (error.message.startsWith('All sentinels are unreachable')) return this.onNoMaster(error);
+    if (this.attempt === 'explained' || isDisconnectNoise(error)) return;
     // A 'close' event follows.
-    if (this.attempt === 'runs' && isClosed(error)) return;
+    if (this.attempt === 'runs' && isClosedByPeer(error)) return;
     this.attempt = 'explained';
-    this.outage.is(error);
+    this.outage.report(error);
   }
 
-  private closed(): void {
+  private onClose(): void {
     if (this.attempt !== 'runs') return;
     this.attempt = 'explained';
     // A server that answered didn't refuse us: ioredis itself may have left a master that the Sentinels have replaced.
-    const guess = this.redis.stream.bytesRead === 0 ? closesUnanswered(this.redis) : undefined;
-    this.outage.hear(this.redis, guess);
+    const guess = this.redis.stream.bytesRead === 0 ? closedWithoutReplyError(this.redis) : undefined;
+    this.outage.investigate(this.redis, guess);
   }
 
-  private noMaster({ message }: Error): void {
+  private onNoMaster({ message }: Error): void {
     const [, reason = `no Sentinel knows a master "${this.redis.options.name}"`] =
       /Last error: (.*)/s.exec(message) ?? [];
-    this.outage.is(new Error(reason));
+    this.outage.report(new Error(reason));
   }
 }

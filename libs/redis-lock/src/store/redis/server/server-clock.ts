@@ -8,12 +8,12 @@ export class ServerClock {
   private offsetUs: number | undefined;
 
   /** The server answered `serverTimeUs` to a command that was sent at `sent` (ms of the monotonic clock). */
-  learn(serverTimeUs: number, sent: number): void {
-    this.offsetUs = serverTimeUs - sent * 1000;
+  sync(serverTimeUs: number, sentAt: number): void {
+    this.offsetUs = serverTimeUs - sentAt * 1000;
   }
 
   /** The server's time `ms` after a moment. Until the server has answered, this machine's wall clock has to do. */
-  in(ms: number, at = now()): number {
+  timeAfter(ms: number, at = now()): number {
     const base = this.offsetUs === undefined ? at.wall * 1000 : at.monotonic * 1000 + this.offsetUs;
     return Math.round(base + ms * 1000);
   }

@@ -1,11 +1,11 @@
 /** The oldest version in which the scripts' `SET … GET` works. */
-const NEEDED = { major: 6, minor: 2 };
+const MIN_VERSION = { major: 6, minor: 2 };
 
 /** The Redis version in INFO, if it's older than the scripts need. */
-export function olderVersionIn(info: string): string | undefined {
+export function findOutdatedVersion(info: string): string | undefined {
   const [, version, major, minor] = /^redis_version:((\d+)\.(\d+)\S*)/m.exec(info) ?? [];
   if (version === undefined) return undefined;
-  if (Number(major) > NEEDED.major || (Number(major) === NEEDED.major && Number(minor) >= NEEDED.minor))
+  if (Number(major) > MIN_VERSION.major || (Number(major) === MIN_VERSION.major && Number(minor) >= MIN_VERSION.minor))
     return undefined;
   return version;
 }
@@ -16,7 +16,7 @@ export function ignoresMinReplicas(info: string): boolean {
 }
 
 /** How a server evicts keys, including locks, when its memory is full, according to INFO. Undefined if it doesn't. */
-export function evictionPolicyOf(info: string): string | undefined {
+export function parseEvictionPolicy(info: string): string | undefined {
   const policy = /maxmemory_policy:(\S+)/.exec(info)?.[1];
   return policy === 'noeviction' || /maxmemory:0\b/.test(info) ? undefined : policy;
 }
@@ -32,7 +32,7 @@ export interface ReplicaCount {
 }
 
 /** Counts the replicas, according to INFO. Undefined if it doesn't say. */
-export function replicasIn(info: string): ReplicaCount | undefined {
+export function parseReplicas(info: string): ReplicaCount | undefined {
   const connected = Number(/connected_slaves:(\d+)/.exec(info)?.[1]);
   if (Number.isNaN(connected)) return undefined;
   const idle = [...info.matchAll(/^slave\d+:.*state=(\w+).*lag=(\d+)/gm)].filter(

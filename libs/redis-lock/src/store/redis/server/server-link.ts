@@ -3,29 +3,29 @@ import type { Notices } from '../../../shared/warnings.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { ScriptAdapter, type ScriptAdapterOptions } from '../capabilities/script-adapter.js';
-import type { Probed } from '../capabilities/capabilities.js';
-import { greet, type Ack, type Greeting } from './greeting.js';
+import type { ProbeTarget } from '../capabilities/capabilities.js';
+import { sendHandshake, type Ack, type Handshake } from './greeting.js';
 import type { ObservedCommands } from './observed-commands.js';
-import { onceEach } from './once-each.js';
+import { dedupeWarnings } from './once-each.js';
 import { Outage } from './outage.js';
 import { Reachability } from './reachability.js';
-import { isAboutDatabase, notConnected, stillConnecting, wrongDatabase } from '../errors/redis-errors.js';
+import { isSelectError, notConnectedError, stillConnectingError, describeSelectError } from '../errors/redis-errors.js';
 import type { Login } from '../ioredis/login.js';
 import { closeRedis, openRedis, type RedisServerSource } from '../ioredis/redis-options.js';
 import { ServerClock } from './server-clock.js';
-import { whyTooOld } from './too-old.js';
-import { onceEachSentinel, SENTINEL_AWAY } from '../ioredis/sentinel-connector.js';
-import { warnOf } from './server-warnings.js';
+import { checkServerVersion } from './too-old.js';
+import { warnOncePerSentinel, SENTINEL_DOWN } from '../ioredis/sentinel-connector.js';
+import { warnAboutServer } from './server-warnings.js';
 import { time } from '../../../shared/time.js';
 
 /** How long after ioredis has given up we connect again, in ms. */
-const CONNECTS_AGAIN_MS = 50;
+const RECONNECT_MS = 50;
 
 /** How often to ask a server whether it has loaded its data, in ms. */
-const LOADING_MS = 100;
+const LOADING_POLL_MS = 100;
 
 /** Stop waiting for the connection a little early, so that a caller with the same time limit still hears the reason. */
-export const PATIENCE = 0.98;
+export const TIMEOUT_FRACTION = 0.98;
 
 /** Whether a slow connection counts as a fault. A healthy server needs a moment too, and so do credentials. */
 export function isOverdue(waitedMs: number, commandTimeoutMs: number): boolean {
@@ -61,8 +61,8 @@ export class ServerLink {
   /** How often the connection has broken. */
   generation = 0;
   /** Why this server must not keep locks although it answers. */
-  unfit: string | undefined;
-  private readonly own: Notices;
+  unusableReason: string | undefined;
+  private readonly ownWarnings: Notices;
   private readonly outage: Outage;
   private readonly reachability: Reachability;
   /** Resolves to true when the connection is ready, or to false if it is closed before. */
@@ -76,15 +76,15 @@ export class ServerLink {
   constructor(private readonly options: ServerLinkOptions) {
     const { source, commandTimeoutMs, warnings, isOneOfMany } = options;
     this.ready = this.whenPrepared();
-    this.own = onceEach(warnings);
+    this.ownWarnings = dedupeWarnings(warnings);
     const until = isOneOfMany ? '' : ', so locks cannot be acquired until it is back';
-    this.outage = new Outage({ warnings, begins: `Redis is unreachable${until}`, ends: 'Redis is back.' });
-    this.redis = openRedis(source, commandTimeoutMs, true, options.login, options.common ?? this.own);
+    this.outage = new Outage({ warnings, startMessage: `Redis is unreachable${until}`, endMessage: 'Redis is back.' });
+    this.redis = openRedis(source, commandTimeoutMs, true, options.login, options.common ?? this.ownWarnings);
     this.reachability = new Reachability(this.redis, this.outage);
-    this.adapter = new ScriptAdapter({ ...options, warnings: options.common ?? this.own, call: this.call });
-    this.redis.on('connecting', () => (this.unfit = undefined));
-    this.redis.on('error', (error) => isAboutDatabase(error) && (this.unfit = wrongDatabase(error)));
-    this.redis.on(SENTINEL_AWAY, onceEachSentinel(warnings));
+    this.adapter = new ScriptAdapter({ ...options, warnings: options.common ?? this.ownWarnings, call: this.call });
+    this.redis.on('connecting', () => (this.unusableReason = undefined));
+    this.redis.on('error', (error) => isSelectError(error) && (this.unusableReason = describeSelectError(error)));
+    this.redis.on(SENTINEL_DOWN, warnOncePerSentinel(warnings));
     this.redis.on('ready', () => void this.prepare());
     this.redis.on('close', () => this.onClose());
     this.redis.on('end', () => this.onEnd());
@@ -95,15 +95,15 @@ export class ServerLink {
   }
 
   /** Why the server is out of reach, as far as can be told now. */
-  get brokeBecause(): Error | undefined {
+  get disconnectCause(): Error | undefined {
     return this.reachability.reason;
   }
 
   /** Why the server can't keep locks now. Undefined if it can, or if nothing has failed yet. */
-  get trouble(): LockUnavailableError | undefined {
-    const { unfit, prepared, outage } = this;
-    if (unfit !== undefined) return new LockUnavailableError('ping', unfit, { retryable: false });
-    return prepared || !outage.reason ? undefined : notConnected('ping', outage.reason);
+  get failure(): LockUnavailableError | undefined {
+    const { unusableReason, prepared, outage } = this;
+    if (unusableReason !== undefined) return new LockUnavailableError('ping', unusableReason, { retryable: false });
+    return prepared || !outage.reason ? undefined : notConnectedError('ping', outage.reason);
   }
 
   /**
@@ -112,16 +112,18 @@ export class ServerLink {
    */
   async untilReady(name: string, withinMs: number): Promise<void> {
     if (this.prepared) return;
-    const isReady = await withTimeout(this.ready, PATIENCE * withinMs, () => this.notReady(name, withinMs));
+    const isReady = await withTimeout(this.ready, TIMEOUT_FRACTION * withinMs, () =>
+      this.notReadyError(name, withinMs),
+    );
     if (isReady) return;
     const what = this.retired ? 'the node has left the Cluster' : 'the client was closed';
     throw new LockUnavailableError(name, what, { mayHaveRun: false, retryable: this.retired });
   }
 
   /** Ends the connection if an answer doesn't arrive in time. */
-  async inTime<T>(answer: Promise<T>, withinMs: number): Promise<T> {
+  async disconnectOnTimeout<T>(reply: Promise<T>, withinMs: number): Promise<T> {
     const { stream } = this.redis;
-    return withTimeout(answer, withinMs, () => {
+    return withTimeout(reply, withinMs, () => {
       const error = new Error(`No response for ${withinMs} ms`);
       stream.destroy(error);
       return error;
@@ -137,15 +139,15 @@ export class ServerLink {
     await closeRedis(this.redis, this.options.commandTimeoutMs);
   }
 
-  private readonly call: Probed['call'] = (command, ...args) =>
-    this.inTime(this.redis.call(command, ...args), 2 * this.options.commandTimeoutMs);
+  private readonly call: ProbeTarget['call'] = (command, ...args) =>
+    this.disconnectOnTimeout(this.redis.call(command, ...args), 2 * this.options.commandTimeoutMs);
 
-  private notReady(name: string, waitedMs: number): LockUnavailableError {
+  private notReadyError(name: string, waitedMs: number): LockUnavailableError {
     const { login, commandTimeoutMs } = this.options;
     const reason = isOverdue(waitedMs, commandTimeoutMs)
-      ? (login?.whyNotYet ?? this.reachability.reason)
+      ? (login?.pendingReason ?? this.reachability.reason)
       : this.outage.reason;
-    return reason || this.generation > 0 ? notConnected(name, reason) : stillConnecting(name);
+    return reason || this.generation > 0 ? notConnectedError(name, reason) : stillConnectingError(name);
   }
 
   private whenPrepared(): Promise<boolean> {
@@ -155,41 +157,49 @@ export class ServerLink {
   /** Learns the server's clock and loads the scripts, then lets the callers through. */
   private async prepare(): Promise<void> {
     const { stream } = this.redis;
-    const isOver = (): boolean => this.redis.status !== 'ready' || this.redis.stream !== stream;
-    const greeting = await this.greeted(isOver).catch((error: Error) => void stream.destroy(error));
-    if (!greeting || isOver()) return;
-    this.unfit ??= greeting.tooOld;
-    this.outage.over();
+    const isStale = (): boolean => this.redis.status !== 'ready' || this.redis.stream !== stream;
+    const handshake = await this.handshakeWhenLoaded(isStale).catch((error: Error) => void stream.destroy(error));
+    if (!handshake || isStale()) return;
+    this.unusableReason ??= handshake.tooOld;
+    this.outage.end();
     this.prepared = true;
     this.becomeReady(true);
     this.options.onReady?.();
-    const { acks = [], common = this.own } = this.options;
-    if (this.unfit)
-      this.own.warn('SERVER_UNUSABLE', `${this.unfit}. This server cannot grant locks until that is fixed.`);
-    warnOf(greeting, acks, this.own, common);
+    const { acks = [], common = this.ownWarnings } = this.options;
+    if (this.unusableReason)
+      this.ownWarnings.warn(
+        'SERVER_UNUSABLE',
+        `${this.unusableReason}. This server cannot grant locks until that is fixed.`,
+      );
+    warnAboutServer(handshake, acks, this.ownWarnings, common);
   }
 
   /** What the server says once it has loaded its data. Until then, we ask with one script. */
-  private async greeted(isOver: () => boolean): Promise<(Greeting & { tooOld: string | undefined }) | undefined> {
+  private async handshakeWhenLoaded(
+    isStale: () => boolean,
+  ): Promise<(Handshake & { tooOld: string | undefined }) | undefined> {
     const { scripts, prefix = 'lock', ownSlot } = this.options;
-    let greeting = await this.greet(scripts);
-    while (greeting.isLoading) {
-      this.outage.is(new Error('LOADING Redis is loading the dataset in memory'));
-      await time.pause(LOADING_MS, undefined, { ref: false });
-      if (isOver()) return undefined;
-      greeting = await this.greet(scripts.slice(0, 1));
-      if (!greeting.isLoading) greeting = await this.greet(scripts);
+    let handshake = await this.runHandshake(scripts);
+    while (handshake.isLoading) {
+      this.outage.report(new Error('LOADING Redis is loading the dataset in memory'));
+      await time.pause(LOADING_POLL_MS, undefined, { ref: false });
+      if (isStale()) return undefined;
+      handshake = await this.runHandshake(scripts.slice(0, 1));
+      if (!handshake.isLoading) handshake = await this.runHandshake(scripts);
     }
-    return { ...greeting, tooOld: await whyTooOld(greeting.info, { prefix, slot: ownSlot?.(), call: this.call }) };
+    return {
+      ...handshake,
+      tooOld: await checkServerVersion(handshake.info, { prefix, slot: ownSlot?.(), call: this.call }),
+    };
   }
 
-  private async greet(scripts: ServerLinkOptions['scripts']): Promise<Greeting> {
+  private async runHandshake(scripts: ServerLinkOptions['scripts']): Promise<Handshake> {
     const { commandTimeoutMs, acks = [] } = this.options;
-    const sent = time.now();
-    const greeted = this.inTime(greet(this.redis, { scripts, acks }), 2 * commandTimeoutMs);
-    const [greeting] = await Promise.all([greeted, this.adapter.probe()]);
-    if (greeting.timeUs !== undefined) this.clock.learn(greeting.timeUs, sent);
-    return greeting;
+    const sentAt = time.now();
+    const reply = this.disconnectOnTimeout(sendHandshake(this.redis, { scripts, acks }), 2 * commandTimeoutMs);
+    const [handshake] = await Promise.all([reply, this.adapter.probe()]);
+    if (handshake.timeUs !== undefined) this.clock.sync(handshake.timeUs, sentAt);
+    return handshake;
   }
 
   private onClose(): void {
@@ -206,6 +216,6 @@ export class ServerLink {
    */
   private onEnd(): void {
     const connect = (): unknown => this.closed || this.redis.connect().catch(() => undefined);
-    if (!this.closed) time.setTimeout(connect, CONNECTS_AGAIN_MS);
+    if (!this.closed) time.setTimeout(connect, RECONNECT_MS);
   }
 }

@@ -1,6 +1,6 @@
 import type { Notices } from '../../../shared/warnings.js';
-import type { Ack, Greeting } from './greeting.js';
-import { evictionPolicyOf, ignoresMinReplicas } from './server-info.js';
+import type { Ack, Handshake } from './greeting.js';
+import { parseEvictionPolicy, ignoresMinReplicas } from './server-info.js';
 
 /** The error of a lock with `replicas` if a command that it needs is unavailable. */
 export const NO_WAIT = 'this Redis has no WAIT, which "replicas" needs; grant it to this user, or remove "replicas"';
@@ -13,8 +13,13 @@ export const NO_INFO =
  * @param own logs what is set at this server
  * @param common logs what is true of the whole service
  */
-export function warnOf({ info, noInfo, noWait }: Greeting, acks: readonly Ack[], own: Notices, common: Notices): void {
-  const policy = evictionPolicyOf(info);
+export function warnAboutServer(
+  { info, noInfo, noWait }: Handshake,
+  acks: readonly Ack[],
+  own: Notices,
+  common: Notices,
+): void {
+  const policy = parseEvictionPolicy(info);
   if (policy) {
     own.warn(
       'EVICTION_ENABLED',

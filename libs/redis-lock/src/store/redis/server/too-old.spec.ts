@@ -1,8 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { whyTooOld } from './too-old.js';
+import { checkServerVersion } from './too-old.js';
 
 const trialFailsWith = async (error: Error): Promise<string | undefined> =>
-  whyTooOld('redis_version:4.0.0', { prefix: 'lock', slot: undefined, call: async () => Promise.reject(error) });
+  checkServerVersion('redis_version:4.0.0', {
+    prefix: 'lock',
+    slot: undefined,
+    call: async () => Promise.reject(error),
+  });
 
 test('a server that refuses the trial is as old as it says', async () => {
   const refusal = Object.assign(new Error('ERR unknown command'), { name: 'ReplyError' });

@@ -1,7 +1,7 @@
-import type { Probed } from '../capabilities/capabilities.js';
+import type { ProbeTarget } from '../capabilities/capabilities.js';
 import { tagOf } from '../connection/slots.js';
 import { scratchKey } from '../physical-key.js';
-import { olderVersionIn } from './server-info.js';
+import { findOutdatedVersion } from './server-info.js';
 
 /** The newest thing that the scripts need. It writes nothing, and returns its error or ''. */
 const TRIAL = `
@@ -14,8 +14,11 @@ return type(reply) == 'table' and reply.err or ''
  * Kvrocks, for one, calls itself Redis 4.0.0 and runs them all.
  * @throws the error that prevented a reply, such as a timeout, which says nothing about the server's age
  */
-export async function whyTooOld(info: string, { prefix, slot, call }: Probed): Promise<string | undefined> {
-  const version = olderVersionIn(info);
+export async function checkServerVersion(
+  info: string,
+  { prefix, slot, call }: ProbeTarget,
+): Promise<string | undefined> {
+  const version = findOutdatedVersion(info);
   if (version === undefined) return undefined;
   const error = await call('eval', TRIAL, 1, scratchKey(prefix, tagOf(slot ?? 0))).catch((failure: Error) => {
     if (failure.name !== 'ReplyError') throw failure;

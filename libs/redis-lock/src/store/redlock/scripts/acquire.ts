@@ -1,21 +1,21 @@
 import { RESERVED_TOKENS, type HeldReply } from '../../lock-store.js';
 import { BEFORE_TOKEN, NOT_ACCEPTED } from '../../layout.js';
 import { CLOCK } from '../../redis/scripts/pieces/clock.js';
-import { LASTS } from '../../redis/scripts/pieces/holds.js';
+import { SET_EXPIRY } from '../../redis/scripts/pieces/holds.js';
 import { FOREIGN, SPLIT } from '../../redis/scripts/pieces/names.js';
 import { HAS_QUEUE, QUEUE_MS } from '../../redis/scripts/pieces/queue.js';
 import { HIGHEST_TOKEN } from '../../redis/scripts/pieces/tokens.js';
-import { heldReply } from '../../redis/scripts/replies.js';
+import { parseHeld } from '../../redis/scripts/replies.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 import { HOLDER } from './holder.js';
 
-type AcquireAnswer =
+type RawAcquire =
   | number
   | [status: 'own', token: string, fence: string, agreed: 0 | 1]
   | [status: 'held', field: string, remainingMs: number, queued: number]
   | [status: 'late', serverTimeUs: string];
 
-export type NodeAnswer =
+export type ServerReply =
   /** The member now owns the lock here, under its proposal. `fence` is the highest number that the node knew before. */
   | { readonly status: 'granted'; readonly fence: number }
   /**
@@ -39,12 +39,12 @@ export type NodeAnswer =
  */
 export const acquireScript = defineScript<
   readonly [member: string, token: string, leaseMs: string, notAfterUs: number, waits?: string],
-  AcquireAnswer,
-  NodeAnswer
+  RawAcquire,
+  ServerReply
 >(
   'acquire',
   ['lock', 'queue', 'fence'],
-  lua`${CLOCK}${LASTS}
+  lua`${CLOCK}${SET_EXPIRY}
 if now > tonumber(ARGV[4]) then return {'late', text(now)} end
 local field = redis.call('HKEYS', KEYS[lock])[1]
 if not field then
@@ -80,10 +80,10 @@ if ARGV[5] then
 end
 return held(field, owner, left)
 `,
-  (answer) => {
-    if (typeof answer === 'number') return { status: 'granted', fence: answer };
-    if (answer[0] === 'held') return heldReply(answer);
-    if (answer[0] === 'late') return { status: 'late', serverTimeUs: Number(answer[1]) };
-    return { status: 'own', token: Number(answer[1]), fence: Number(answer[2]), agreed: answer[3] === 1 };
+  (reply) => {
+    if (typeof reply === 'number') return { status: 'granted', fence: reply };
+    if (reply[0] === 'held') return parseHeld(reply);
+    if (reply[0] === 'late') return { status: 'late', serverTimeUs: Number(reply[1]) };
+    return { status: 'own', token: Number(reply[1]), fence: Number(reply[2]), agreed: reply[3] === 1 };
   },
 );

@@ -1,6 +1,6 @@
 import { defineBatch } from '../../redis/scripts/define-batch.js';
 import { CLOCK } from '../../redis/scripts/pieces/clock.js';
-import { LASTS } from '../../redis/scripts/pieces/holds.js';
+import { SET_EXPIRY } from '../../redis/scripts/pieces/holds.js';
 import { IS_QUEUE } from '../../redis/scripts/pieces/queue.js';
 import { lua } from '../../redis/scripts/script.js';
 import { acquireScript } from './acquire.js';
@@ -15,4 +15,7 @@ import { renewScript } from './renew.js';
  *       calls, the number of arguments of one call, the arguments from the second on, and each call's first argument
  * Answer: for each call what its script answers, or 'error' and the message
  */
-export const batchScript = defineBatch([acquireScript, releaseScript, renewScript], lua`${CLOCK}${LASTS}${IS_QUEUE}`);
+export const batchScript = defineBatch(
+  [acquireScript, releaseScript, renewScript],
+  lua`${CLOCK}${SET_EXPIRY}${IS_QUEUE}`,
+);

@@ -1,6 +1,6 @@
 import { HOLDERS } from '../../redis/scripts/pieces/descriptions.js';
 import { HAS_QUEUE } from '../../redis/scripts/pieces/queue.js';
-import { forceReply, type ForceAnswer, type Taken } from '../../redis/scripts/replies.js';
+import { parseForce, type RawForce, type ForceOutcome } from '../../redis/scripts/replies.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 import { WAKE_NEXT } from './release.js';
 
@@ -11,7 +11,7 @@ import { WAKE_NEXT } from './release.js';
  * ARGV  1 member, or '' for any holder and for a key that rests
  * Answer: as the script for a single Redis
  */
-export const forceScript = defineScript<readonly [member: string], ForceAnswer, Taken>(
+export const forceScript = defineScript<readonly [member: string], RawForce, ForceOutcome>(
   'force',
   ['lock', 'queue'],
   lua`${HAS_QUEUE}${HOLDERS}${WAKE_NEXT}
@@ -35,5 +35,5 @@ end
 if isQueued then wakeNext() end
 return answer
 `,
-  forceReply,
+  parseForce,
 );

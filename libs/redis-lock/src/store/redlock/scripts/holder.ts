@@ -1,4 +1,4 @@
-import { REST_FIELD } from '../../layout.js';
+import { COOLDOWN_FIELD } from '../../layout.js';
 import { FOREIGN } from '../../redis/scripts/pieces/names.js';
 import { lua } from '../../redis/scripts/script.js';
 
@@ -11,7 +11,7 @@ import { lua } from '../../redis/scripts/script.js';
 export const HOLDER = lua`
 local function lasts(field, owner)
   local left = redis.call('PTTL', KEYS[lock])
-  if left < 0 or not (owner or field == '${REST_FIELD}') then error('${FOREIGN} KEYS[lock]') end
+  if left < 0 or not (owner or field == '${COOLDOWN_FIELD}') then error('${FOREIGN} KEYS[lock]') end
   return left
 end
 local function held(field, owner, left)

@@ -1,5 +1,5 @@
 import type { LockState } from '../../lock-store.js';
-import { heldReply, type HeldAnswer } from '../../redis/scripts/replies.js';
+import { parseHeld, type RawHeld } from '../../redis/scripts/replies.js';
 import { SPLIT } from '../../redis/scripts/pieces/names.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 import { HOLDER } from './holder.js';
@@ -9,7 +9,7 @@ import { HOLDER } from './holder.js';
  *
  * Answer: as acquire answers a member that doesn't wait, or nothing if the lock is free
  */
-export const inspectScript = defineScript<readonly [], HeldAnswer | null, LockState>(
+export const inspectScript = defineScript<readonly [], RawHeld | null, LockState>(
   'inspect',
   ['lock', 'queue'],
   lua`${SPLIT}${HOLDER}
@@ -18,5 +18,5 @@ if not field then return nil end
 local owner = split(field)
 return held(field, owner, lasts(field, owner))
 `,
-  (answer) => (answer ? heldReply(answer) : { status: 'free' }),
+  (reply) => (reply ? parseHeld(reply) : { status: 'free' }),
 );

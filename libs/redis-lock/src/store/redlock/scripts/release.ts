@@ -1,7 +1,7 @@
 import type { ReleaseReply } from '../../lock-store.js';
-import { BEFORE_TOKEN, REST_FIELD } from '../../layout.js';
+import { BEFORE_TOKEN, COOLDOWN_FIELD } from '../../layout.js';
 import { CLOCK } from '../../redis/scripts/pieces/clock.js';
-import { LASTS } from '../../redis/scripts/pieces/holds.js';
+import { SET_EXPIRY } from '../../redis/scripts/pieces/holds.js';
 import { CLIENT_OF, SPLIT } from '../../redis/scripts/pieces/names.js';
 import { IS_QUEUE } from '../../redis/scripts/pieces/queue.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
@@ -60,7 +60,7 @@ local function answer(status)
   return status
 end
 if status then return answer(status) end
-${CLOCK}${SPLIT}${LASTS}
+${CLOCK}${SPLIT}${SET_EXPIRY}
 local field = redis.call('HKEYS', KEYS[lock])[1]
 local owner, token = split(field or '')
 if owner ~= member or (ARGV[2] ~= '' and ARGV[2] ~= token) then return answer(0) end
@@ -69,7 +69,7 @@ local rest = math.min(minHold, math.ceil(tonumber(token) / 1000 + minHold - now 
 if left >= 0 then rest = math.min(rest, left) end
 redis.call('DEL', KEYS[lock])
 if rest <= 0 then return answer(1) end
-redis.call('HSET', KEYS[lock], '${REST_FIELD}', field)
+redis.call('HSET', KEYS[lock], '${COOLDOWN_FIELD}', field)
 lasts(rest)
 return answer(2)
 `,

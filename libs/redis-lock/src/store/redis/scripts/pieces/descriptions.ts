@@ -1,4 +1,4 @@
-import { BEFORE_NUMBER, HANDED_OFF, HOLDS_FIELD, REST_FIELD, UNCONFIRMED, UNTIL_FIELD } from '../../../layout.js';
+import { BEFORE_NUMBER, HANDED_OFF, HOLDS_FIELD, COOLDOWN_FIELD, UNCONFIRMED, UNTIL_FIELD } from '../../../layout.js';
 import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 import { FOREIGN, SPLIT } from './names.js';
@@ -38,7 +38,7 @@ local function holders()
       elseif left > 0 then
         found[#found + 1] = {member, token, left, voidAt and 0 or 1}
       end
-    elseif field == '${REST_FIELD}' then
+    elseif field == '${COOLDOWN_FIELD}' then
       rest = lasts
     elseif field ~= '${UNTIL_FIELD}' and field ~= '${HOLDS_FIELD}' then
       isForeign = true
@@ -59,7 +59,7 @@ local function sharers()
   for i = 1, #names, 2 do
     local member, token = ownerOf(names[i])
     local left = math.ceil(names[i + 1] - now / 1000)
-    if left > 0 and string.find(member, '${REST_FIELD}${BEFORE_NUMBER}', 1, true) == 1 then
+    if left > 0 and string.find(member, '${COOLDOWN_FIELD}${BEFORE_NUMBER}', 1, true) == 1 then
       rest = math.max(rest, left)
     elseif left > 0 then
       local isConfirmed = string.find(names[i + 1], '${UNCONFIRMED}', 1, true) and 0 or 1

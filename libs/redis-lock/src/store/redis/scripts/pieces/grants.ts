@@ -1,5 +1,5 @@
 import { GRANT_CONFIRM_MS, GRANT_LEASE_MS } from '../../../lock-store.js';
-import { BEFORE_NUMBER, REST_FIELD, UNSEEN, UNTIL_FIELD } from '../../../layout.js';
+import { BEFORE_NUMBER, COOLDOWN_FIELD, UNSEEN, UNTIL_FIELD } from '../../../layout.js';
 import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 import { CURRENT, OWN } from './holds.js';
@@ -53,10 +53,10 @@ end
  * who does, and for how long; if they are missing, they are looked up. For a key that rests, it also says who had it: a
  * member that was granted the lock before that, and hears of it only now, must know that this is over.
  */
-export const ANSWER = lua`${CURRENT}${LISTENERS}
+export const HELD_REPLY = lua`${CURRENT}${LISTENERS}
 local function answer(member, place, rejoined, field, left)
   if not field then field, left = current() end
-  if field == '${REST_FIELD}' then field = '${REST_FIELD}${BEFORE_NUMBER}' .. redis.call('HGET', KEYS[lock], field) end
+  if field == '${COOLDOWN_FIELD}' then field = '${COOLDOWN_FIELD}${BEFORE_NUMBER}' .. redis.call('HGET', KEYS[lock], field) end
   local queued = redis.call('ZCARD', KEYS[queue])
   if not place then return {'held', field, left, queued} end
   return {'held', field, left, queued, place, rejoined, listeners(inboxOf(member))}

@@ -1,5 +1,5 @@
 import { RESERVED_TOKENS } from '../../../lock-store.js';
-import { BEFORE_TOKEN, HOLDS_FIELD, REST_FIELD, UNTIL_FIELD } from '../../../layout.js';
+import { BEFORE_TOKEN, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../../layout.js';
 import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 import { FOREIGN, SPLIT } from './names.js';
@@ -10,7 +10,7 @@ import { COUNT } from './tokens.js';
  * `lasts(ms)`: sets the end of the lock that was just written. If that fails, because it's no whole number, nothing is
  * locked: a lock without an end would stay closed forever.
  */
-export const LASTS = lua`
+export const SET_EXPIRY = lua`
 local function lasts(ms)
   local set = redis.pcall('PEXPIRE', KEYS[lock], ms)
   if type(set) ~= 'table' then return end
@@ -23,7 +23,7 @@ end
  * `own(member, lease, ...)`: makes a member the owner, with more fields in the hash if any, and returns its fencing
  * token. It also reserves the numbers that the client may need for hand-overs.
  */
-export const OWN = lua`${CLOCK}${COUNT}${LASTS}
+export const OWN = lua`${CLOCK}${COUNT}${SET_EXPIRY}
 local function own(member, lease, ...)
   local token = count(${RESERVED_TOKENS}, member)
   redis.call('HSET', KEYS[lock], member .. '${BEFORE_TOKEN}' .. token, text(math.floor(now / 1000) + lease), ...)
@@ -46,7 +46,7 @@ local function current()
       voidAt = tonumber(redis.call('HGET', KEYS[lock], field))
       if not voidAt then return field, -1 end
     elseif field ~= '${HOLDS_FIELD}' then
-      if not split(field) and field ~= '${REST_FIELD}' then return field, redis.call('PTTL', KEYS[lock]), false end
+      if not split(field) and field ~= '${COOLDOWN_FIELD}' then return field, redis.call('PTTL', KEYS[lock]), false end
       held = field
     end
   end

@@ -4,12 +4,12 @@ import { CLOCK } from '../pieces/clock.js';
 import { HAS_QUEUE } from '../pieces/queue.js';
 import { SHARES } from '../pieces/shares.js';
 import {
-  acquireReply,
-  sharedHeldReply,
-  type AcquiredAnswer,
-  type LateAnswer,
+  parseAcquire,
+  parseSharedHeld,
+  type RawAcquired,
+  type RawLate,
   type LateReply,
-  type SharedHeldAnswer,
+  type RawSharedHeld,
 } from '../replies.js';
 import { defineScript, lua } from '../script.js';
 
@@ -33,7 +33,7 @@ export const shareAcquireScript = defineScript<
     arrival?: string,
     mark?: string,
   ],
-  AcquiredAnswer | SharedHeldAnswer | LateAnswer,
+  RawAcquired | RawSharedHeld | RawLate,
   AcquireReply | LateReply
 >(
   'share-acquire',
@@ -63,5 +63,5 @@ store('${LIMIT_FIELD}', ARGV[5])
 if token then return {'acquired', token, lease} end
 return answer(member, place, rejoined)
 `,
-  (answer) => (answer[0] === 'held' ? sharedHeldReply(answer) : acquireReply(answer)),
+  (reply) => (reply[0] === 'held' ? parseSharedHeld(reply) : parseAcquire(reply)),
 );

@@ -3,7 +3,7 @@ import { SHARERS } from '../pieces/descriptions.js';
 import { UNQUEUE } from '../pieces/forcing.js';
 import { HAS_QUEUE } from '../pieces/queue.js';
 import { SHARES } from '../pieces/shares.js';
-import { forceReply, type ForceAnswer, type Taken } from '../replies.js';
+import { parseForce, type RawForce, type ForceOutcome } from '../replies.js';
 import { defineScript, lua } from '../script.js';
 
 /**
@@ -13,7 +13,7 @@ import { defineScript, lua } from '../script.js';
  * ARGV  1 member, or '' for all holders and the permits that rest, 2 who does it, without white space
  * Answer: as the script for plain locks, with the permits that there are
  */
-export const shareForceScript = defineScript<readonly [member: string, by: string], ForceAnswer, Taken>(
+export const shareForceScript = defineScript<readonly [member: string, by: string], RawForce, ForceOutcome>(
   'share-force',
   ['lock', 'queue', 'fence', 'members'],
   lua`${HAS_QUEUE}${SHARES}${SHARERS}${UNQUEUE}
@@ -40,5 +40,5 @@ serve()
 store()
 return answer
 `,
-  forceReply,
+  parseForce,
 );

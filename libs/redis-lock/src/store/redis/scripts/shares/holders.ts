@@ -1,20 +1,17 @@
 import type { Holders } from '../../../lock-store.js';
-import { REST_FIELD } from '../../../layout.js';
+import { COOLDOWN_FIELD } from '../../../layout.js';
 import { CLOCK } from '../pieces/clock.js';
 import { SHARE_NAMES } from '../pieces/shares.js';
 import { defineScript, lua } from '../script.js';
 
-type HoldersAnswer = [
-  queued: number,
-  ...holders: [member: string, token: string, permits: number, remainingMs: number][],
-];
+type RawHolders = [queued: number, ...holders: [member: string, token: string, permits: number, remainingMs: number][]];
 
 /**
  * Returns who holds a lock with shares, without changing anything.
  *
  * Answer: how many members wait, then the holders
  */
-export const shareHoldersScript = defineScript<readonly [], HoldersAnswer, Holders>(
+export const shareHoldersScript = defineScript<readonly [], RawHolders, Holders>(
   'share-holders',
   ['lock', 'queue'],
   lua`${CLOCK}${SHARE_NAMES}
@@ -31,7 +28,7 @@ return answer
     queued,
     permits: holders.reduce((sum, [, , permits]) => sum + permits, 0),
     holders: holders
-      .filter(([member]) => !member.startsWith(REST_FIELD))
+      .filter(([member]) => !member.startsWith(COOLDOWN_FIELD))
       .map(([holder, token, permits, remainingMs]) => ({
         holder,
         token: Number(token),

@@ -1,5 +1,5 @@
 import type { ReleaseReply } from '../../../lock-store.js';
-import { BEFORE_NUMBER, BEFORE_TOKEN, REST_FIELD, UNSEEN } from '../../../layout.js';
+import { BEFORE_NUMBER, BEFORE_TOKEN, COOLDOWN_FIELD, UNSEEN } from '../../../layout.js';
 import { CLOCK } from '../pieces/clock.js';
 import { SHARES } from '../pieces/shares.js';
 import { COUNT } from '../pieces/tokens.js';
@@ -41,7 +41,7 @@ if expiry then
   remove(name)
   if rest > 0 then
     status = 'kept'
-    local resting = string.gsub(name, '^.*${BEFORE_TOKEN}', '${REST_FIELD}${BEFORE_NUMBER}' .. count(0, member) .. '${BEFORE_TOKEN}')
+    local resting = string.gsub(name, '^.*${BEFORE_TOKEN}', '${COOLDOWN_FIELD}${BEFORE_NUMBER}' .. count(0, member) .. '${BEFORE_TOKEN}')
     add(resting, rest)
   end
 elseif token == '' then

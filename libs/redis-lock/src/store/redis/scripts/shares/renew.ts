@@ -2,7 +2,7 @@ import type { RenewReply } from '../../../lock-store.js';
 import { UNCONFIRMED } from '../../../layout.js';
 import { CLOCK } from '../pieces/clock.js';
 import { SHARE_NAMES } from '../pieces/shares.js';
-import { renewReply } from '../replies.js';
+import { parseRenew } from '../replies.js';
 import { defineScript, lua } from '../script.js';
 
 /**
@@ -34,6 +34,6 @@ redis.call('PEXPIRE', KEYS[lock], math.max(lease, redis.call('PTTL', KEYS[lock])
 redis.call('ZADD', KEYS[lock], text(math.floor(now / 1000) + lease), name)
 return lease
 `,
-  renewReply,
+  parseRenew,
   { status: 'gone' },
 );
