@@ -1,7 +1,7 @@
 import { LockKey } from './key/lock-key.js';
 import type { LockHandle } from '../engine/model/lock-handle.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
-import { findScope } from '../engine/holding/scope.js';
+import { findScope } from '../engine/holding/scope-context.js';
 
 /**
  * Returns the lock that the calling code runs under. Without a key, that's the innermost lock, with all the keys that

@@ -21,7 +21,7 @@ import type { PauseTaskOptions, ResumeTaskOptions, RunTaskOptions } from './task
 import { TaskControl } from './tasks/task-control.js';
 import type { StartedTask } from './tasks/task-peers.js';
 import type { TaskStatus } from './tasks/task-status.js';
-import { warnIfMeantAsSeconds } from '../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../shared/duration-unit-warning.js';
 
 /**
  * Acquires locks, renews their leases and releases them. Create one with `createLockClient`; in Nest, inject

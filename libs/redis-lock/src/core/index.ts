@@ -75,7 +75,7 @@ export {
   type LockLossReason,
 } from '../shared/lock.errors.js';
 export { LockAnswerNotKeptError, type AnswerNotKeptReason } from '../shared/answer-not-kept.error.js';
-export type { LockHolder } from '../shared/holder-text.js';
+export type { LockHolder } from '../shared/holder-messages.js';
 export { ReadWriteLock, type ReadWriteState } from '../client/permits/read-write-lock.js';
 export { Semaphore, type PermitOptions, type SemaphoreState } from '../client/permits/semaphore.js';
 export type { TaskOptions } from '../client/tasks/task-options.js';

@@ -1,7 +1,7 @@
 import { statusOf, type LockHealth, type LockProblem } from '../shared/health.js';
 import type { LockStore, PingReply } from '../store/lock-store.js';
 import type { WithCommandTimeout } from './commands/command-timeout.js';
-import type { RenewalLag } from './holding/lateness.js';
+import type { RenewalLag } from './holding/renewal-lag.js';
 import { time } from '../shared/time.js';
 
 /** Free, as long as nobody has a lock of this name. It doesn't matter if somebody does. */

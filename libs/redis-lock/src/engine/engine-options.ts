@@ -2,7 +2,7 @@ import type { Warnings } from '../shared/warnings.js';
 import type { LockStore } from '../store/lock-store.js';
 import type { ClientSettings } from './model/settings.js';
 import type { Standby } from './holding/standby.js';
-import type { Observers } from './observing/observe.js';
+import type { Observers } from './observing/create-monitor.js';
 
 /** What a {@link LockEngine} is made with. */
 export interface EngineOptions {

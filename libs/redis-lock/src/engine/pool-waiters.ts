@@ -1,4 +1,4 @@
-import type { TimeoutCause } from '../shared/holder-text.js';
+import type { TimeoutCause } from '../shared/holder-messages.js';
 import type { Warnings } from '../shared/warnings.js';
 import { MultiMap } from '../shared/multi-map.js';
 import { labelOf, type KeyName } from './model/key-name.js';

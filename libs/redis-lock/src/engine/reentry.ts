@@ -2,10 +2,15 @@ import { LockArgumentError, LockBusyError, type LockError } from '../shared/lock
 import type { Hold } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { Mutex } from './holding/mutex.js';
-import { findScopeToEnter } from './holding/scope.js';
+import { findScopeToEnter } from './holding/scope-context.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import type { KeyName } from './model/key-name.js';
-import { explainKeptByTransaction, lockTimeoutError, tooManyWaitersError, noReplyError } from './refusals.js';
+import {
+  explainKeptByTransaction,
+  lockTimeoutError,
+  tooManyWaitersError,
+  noReplyError,
+} from './busy-and-timeout-errors.js';
 import type { LockSettings } from './model/settings.js';
 import { covers, deadlockReason } from './model/shares.js';
 import type { LockRequest } from './waiting/request.js';

@@ -5,7 +5,7 @@ import type { ClientSettings } from './model/settings.js';
 import type { BackgroundReleases } from './holding/background-releases.js';
 import { Hold } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
-import type { PendingRequests } from './requests.js';
+import type { PendingRequests } from './pending-requests.js';
 import type { LockRequest } from './waiting/request.js';
 
 interface Deps {

@@ -1,5 +1,5 @@
 import type { Attributes, BatchObservableResult } from '@opentelemetry/api';
-import { LOSS_MESSAGES } from '../shared/loss.js';
+import { LOSS_MESSAGES } from '../shared/loss-reasons.js';
 import type { Acquired, HoldEnd, LockMode, Refused } from '../shared/telemetry.js';
 import { errorType } from './error-type.js';
 import type { Instruments } from './instruments.js';

@@ -1,7 +1,7 @@
 import type { MeterProvider, TracerProvider } from '@opentelemetry/api';
 import { inspect } from 'node:util';
 import { LockArgumentError } from '../shared/lock.errors.js';
-import { assertKnownOptions } from '../shared/refuse.js';
+import { assertKnownOptions } from '../shared/invalid-option.js';
 
 /** Options of `openTelemetry`. */
 export interface OpenTelemetryOptions {

@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import { warnOfChangedDependency } from './changed-dependency.js';
 import type { Notices } from './warnings.js';
 
-/** The locks that the running code is inside of, as frames; see `engine/holding/scope.ts`. */
+/** The locks that the running code is inside of, as frames; see `engine/holding/scope-context.ts`. */
 export const asyncContext = new AsyncLocalStorage<object>();
 
 /**

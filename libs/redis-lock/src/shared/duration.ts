@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import ms from 'ms';
-import { numberFromText } from './from-text.js';
+import { numberFromText } from './env-values.js';
 import { LockArgumentError } from './lock.errors.js';
-import { subjectOf, unsetHint } from './refuse.js';
+import { subjectOf, unsetHint } from './invalid-option.js';
 
 type Unit = 'ms' | 's' | 'm' | 'h' | 'd';
 

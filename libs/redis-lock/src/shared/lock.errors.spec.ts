@@ -8,7 +8,7 @@ import {
   LockUnavailableError,
   type LockLossReason,
 } from './lock.errors.js';
-import type { LockHolder } from './holder-text.js';
+import type { LockHolder } from './holder-messages.js';
 
 const holder: LockHolder = { holder: 'web1-214-c7dd#1', heldSince: Date.UTC(2026, 11, 9, 3), remainingMs: 28_993.4 };
 

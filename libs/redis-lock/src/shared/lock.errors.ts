@@ -1,6 +1,6 @@
 import type { ErrorStatus } from './error-status.js';
-import { LOSS_MESSAGES, type LockLossReason } from './loss.js';
-import { describeHolder, timeoutRemedy, type LockHolder, type TimeoutCause } from './holder-text.js';
+import { LOSS_MESSAGES, type LockLossReason } from './loss-reasons.js';
+import { describeHolder, timeoutRemedy, type LockHolder, type TimeoutCause } from './holder-messages.js';
 import { printable } from './printable.js';
 
 export type { LockLossReason };

@@ -7,7 +7,7 @@ import { formatForRoot, getLockServiceToken } from '../nest/service/lock-service
 import type { LockService } from '../nest/service/lock.service.js';
 import type { LockHealth, LockProblem } from '../shared/health.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
-import { assertKnownOptions } from '../shared/refuse.js';
+import { assertKnownOptions } from '../shared/invalid-option.js';
 import { SharedAnswers } from './shared-answers.js';
 import { sessionOfTerminus10 } from './terminus-10.js';
 

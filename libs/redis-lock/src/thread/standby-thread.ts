@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { time } from '../shared/time.js';
 import type { Login } from '../store/redis/ioredis/login.js';
-import { moduleUrl } from './here.js';
+import { moduleUrl } from './module-url.js';
 import { PULSE, type ClientNode, type ClientSource, type Pulse, type ThreadMessage } from './messages.js';
 import { newPage, slotsIn, type Slot } from './slots.js';
 

@@ -2,7 +2,7 @@ import { Election, type ElectionOptions, type ElectionDeps } from './election.js
 import { resolveLockSettings } from '../options/lock-settings.js';
 import { type LockSettings } from '../../engine/model/settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { assertOptionsObject } from '../../shared/refuse.js';
+import { assertOptionsObject } from '../../shared/invalid-option.js';
 
 /** Used instead of `Infinity`, which logs a warning after a minute. A leader is meant to keep its lock. */
 const NO_LIMIT_MS = Number.MAX_SAFE_INTEGER;

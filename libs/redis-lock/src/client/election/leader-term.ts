@@ -2,7 +2,7 @@ import { Leadership } from './leadership.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 import type { Notices } from '../../shared/warnings.js';
 import type { LockLossReason, LockLostError } from '../../shared/lock.errors.js';
-import { findScope } from '../../engine/holding/scope.js';
+import { findScope } from '../../engine/holding/scope-context.js';
 import { runOutsideContext } from '../../shared/async-context.js';
 import { time } from '../../shared/time.js';
 

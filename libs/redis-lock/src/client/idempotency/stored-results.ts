@@ -11,7 +11,7 @@ import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { isRolledBack, recordAfterCommit, onWorkReturned } from '../../engine/holding/after-commit.js';
 import type { Hold } from '../../engine/holding/hold.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
-import { findScope, findScopeToEnter } from '../../engine/holding/scope.js';
+import { findScope, findScopeToEnter } from '../../engine/holding/scope-context.js';
 import type { LockEngine } from '../../engine/lock-engine.js';
 import { TOO_LARGE } from '../../shared/bounded-json.js';
 import { time } from '../../shared/time.js';

@@ -13,7 +13,7 @@ import { reportForced, type ForcedRelease } from './forced-release.js';
 import { detailsOf, type LockDetails } from './lock-details.js';
 import { listLocks, type LockPage } from './lock-page.js';
 import { statsOf, type LockStats } from './lock-stats.js';
-import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 
 const SHUTDOWN: LockProblem = {
   reason: 'shutdown',

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { processName } from '../../shared/process-name.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { throwInvalidOption, assertKnownOptions } from '../../shared/refuse.js';
+import { throwInvalidOption, assertKnownOptions } from '../../shared/invalid-option.js';
 
 /** Options for listing locks. */
 export interface ListOptions {

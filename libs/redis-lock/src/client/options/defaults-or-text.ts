@@ -1,4 +1,4 @@
-import type { OrText, WithText } from '../../shared/from-text.js';
+import type { OrText, WithText } from '../../shared/env-values.js';
 import type { LockClientDefaults } from './lock-options.js';
 
 /** Lets the options inside a value be strings, such as `drain` in `shutdown: { drain }`. */

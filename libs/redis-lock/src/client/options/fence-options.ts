@@ -1,5 +1,5 @@
 import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
-import { assertKnownOptions } from '../../shared/refuse.js';
+import { assertKnownOptions } from '../../shared/invalid-option.js';
 
 /** Options for remembering fencing tokens. */
 export interface FenceOptions {

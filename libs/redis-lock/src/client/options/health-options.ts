@@ -1,5 +1,5 @@
 import { parseDuration, type Duration } from '../../shared/duration.js';
-import { assertKnownOptions } from '../../shared/refuse.js';
+import { assertKnownOptions } from '../../shared/invalid-option.js';
 
 /** Options of a health check. */
 export interface HealthOptions {

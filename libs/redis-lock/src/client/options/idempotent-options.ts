@@ -3,7 +3,7 @@ import type { AccessOptions, LockOptions } from './lock-options.js';
 import type { LockKey } from '../key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { refuseMisplaced } from './option-table.js';
-import { throwInvalidOption, assertOptionsObject } from '../../shared/refuse.js';
+import { throwInvalidOption, assertOptionsObject } from '../../shared/invalid-option.js';
 
 /** Options of an idempotent call: those of its lock, and how its result is stored. */
 export interface IdempotentOptions extends AccessOptions {

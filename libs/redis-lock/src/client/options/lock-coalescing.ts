@@ -1,5 +1,5 @@
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { throwInvalidOption, subjectOf } from '../../shared/refuse.js';
+import { throwInvalidOption, subjectOf } from '../../shared/invalid-option.js';
 import type { RunOptions } from './lock-options.js';
 
 /** Which run a call shares; see {@link RunOptions.coalesce}. */

@@ -1,5 +1,5 @@
 import type { ClientSettings, LockSettings } from '../../engine/model/settings.js';
-import { throwInvalidOption, assertOptionsObject, assertKnownOptions } from '../../shared/refuse.js';
+import { throwInvalidOption, assertOptionsObject, assertKnownOptions } from '../../shared/invalid-option.js';
 import type { LockStore } from '../../store/lock-store.js';
 import { refuseCoalesce } from './lock-coalescing.js';
 import type { LockClientDefaults, LockOptions } from './lock-options.js';

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { parseDuration, type DurationRule } from '../../shared/duration.js';
-import { flagFromText, numberFromText } from '../../shared/from-text.js';
+import { flagFromText, numberFromText } from '../../shared/env-values.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { throwInvalidOption, assertKnownOptions, subjectOf, unsetHint } from '../../shared/refuse.js';
+import { throwInvalidOption, assertKnownOptions, subjectOf, unsetHint } from '../../shared/invalid-option.js';
 import type { BackoffRange } from '../../shared/backoff.js';
 import type { ReplicaDemand } from '../../store/lock-store.js';
 

@@ -1,8 +1,8 @@
 import type { LockStore, Share } from '../../store/lock-store.js';
 import type { LockOptions } from './lock-options.js';
-import { numberFromText } from '../../shared/from-text.js';
+import { numberFromText } from '../../shared/env-values.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { throwInvalidOption } from '../../shared/refuse.js';
+import { throwInvalidOption } from '../../shared/invalid-option.js';
 import { MAX_PERMITS, READER, WRITER } from '../../engine/model/shares.js';
 
 /** @throws LockArgumentError if the store doesn't support semaphores and read/write locks. */

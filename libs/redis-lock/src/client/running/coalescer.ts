@@ -1,5 +1,5 @@
 import { isQueuing, type LockSettings } from '../../engine/model/settings.js';
-import { presumedTransactions, runningScopes } from '../../engine/holding/scope.js';
+import { presumedTransactions, runningScopes } from '../../engine/holding/scope-context.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockEngine } from '../../engine/lock-engine.js';
 import { elapsedSince, now } from '../../shared/clock.js';

@@ -3,7 +3,7 @@ import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { AccessOptions, LockOptions } from '../options/lock-options.js';
 import { refuseMisplaced } from '../options/option-table.js';
-import { assertOptionsObject } from '../../shared/refuse.js';
+import { assertOptionsObject } from '../../shared/invalid-option.js';
 import type { TryRunResult } from './try-run.js';
 
 /**

@@ -16,7 +16,7 @@ import { refuseUnsupported, resolveLockSettings, type Given } from '../options/l
 import { refusePermits } from '../options/permit-options.js';
 import { TaskNames } from './task-names.js';
 import { orNotObtained, type TryRunResult } from './try-run.js';
-import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 
 /** Work that runs under a lock. */
 export type LockedWork<T> = (lock: LockHandle) => T | PromiseLike<T>;

@@ -1,10 +1,10 @@
 import type { LockEngine } from '../../engine/lock-engine.js';
-import { lockTimeoutError } from '../../engine/refusals.js';
+import { lockTimeoutError } from '../../engine/busy-and-timeout-errors.js';
 import { elapsedSince, now } from '../../shared/clock.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockSettings } from '../../engine/model/settings.js';
 import { isLockError, LockBusyError, LockTimeoutError, type LockError } from '../../shared/lock.errors.js';
-import type { LockHolder, TimeoutCause } from '../../shared/holder-text.js';
+import type { LockHolder, TimeoutCause } from '../../shared/holder-messages.js';
 import { MultiLockHandle } from './multi-lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { isRetryable } from '../../engine/commands/retries.js';

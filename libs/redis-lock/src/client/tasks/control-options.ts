@@ -3,7 +3,7 @@ import { isDate } from 'node:util/types';
 import { processName } from '../../shared/process-name.js';
 import { parseDuration, RETENTION } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { assertKnownOptions } from '../../shared/refuse.js';
+import { assertKnownOptions } from '../../shared/invalid-option.js';
 import { time } from '../../shared/time.js';
 import { isTime } from './task-record.js';
 

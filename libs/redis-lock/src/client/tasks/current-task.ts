@@ -1,5 +1,5 @@
 import type { LockHandle } from '../../engine/model/lock-handle.js';
-import { findScope } from '../../engine/holding/scope.js';
+import { findScope } from '../../engine/holding/scope-context.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 
 /** The run of a scheduled task that the calling code is part of. */

@@ -1,9 +1,9 @@
-import { findScope } from '../../engine/holding/scope.js';
+import { findScope } from '../../engine/holding/scope-context.js';
 import { runOutsideContext } from '../../shared/async-context.js';
 import { parseDuration, type Duration } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
-import { assertOptionsObject } from '../../shared/refuse.js';
+import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
+import { assertOptionsObject } from '../../shared/invalid-option.js';
 import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { isCronTime, Schedule } from './schedule.js';

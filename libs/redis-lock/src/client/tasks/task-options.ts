@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
-import { numberFromText } from '../../shared/from-text.js';
+import { numberFromText } from '../../shared/env-values.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { AccessOptions } from '../options/lock-options.js';
 

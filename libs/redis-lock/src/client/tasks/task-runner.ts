@@ -4,7 +4,7 @@ import { recordAfterCommit, onWorkReturned } from '../../engine/holding/after-co
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
-import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { findTask, runsByLock } from './current-task.js';
 import { TICK_WINDOW_MS } from './schedule.js';

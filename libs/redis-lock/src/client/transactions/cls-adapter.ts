@@ -1,6 +1,6 @@
 import { Enlistment } from '../../engine/holding/enlistment.js';
-import { openTransactions, runningScopes } from '../../engine/holding/scope.js';
-import { nextStep } from '../../engine/holding/steps.js';
+import { openTransactions, runningScopes } from '../../engine/holding/scope-context.js';
+import { nextStep } from '../../engine/holding/logical-clock.js';
 import { Transaction } from '../../engine/holding/transaction.js';
 import { runTransaction } from './hold-locks.js';
 

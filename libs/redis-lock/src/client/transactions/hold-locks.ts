@@ -1,4 +1,4 @@
-import { runInTransaction } from '../../engine/holding/scope.js';
+import { runInTransaction } from '../../engine/holding/scope-context.js';
 import { Transaction } from '../../engine/holding/transaction.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 

@@ -1,4 +1,4 @@
-import type { Mark } from '../../engine/holding/marks.js';
+import type { Mark } from '../../engine/holding/transaction-marks.js';
 import type { Transaction } from '../../engine/holding/transaction.js';
 import type { QueryRunnerLike } from './typeorm-shapes.js';
 import type { WatchedTransaction } from './watched-transaction.js';

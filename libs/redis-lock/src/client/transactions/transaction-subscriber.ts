@@ -1,4 +1,4 @@
-import { addMark, openTransactions } from '../../engine/holding/scope.js';
+import { addMark, openTransactions } from '../../engine/holding/scope-context.js';
 import { Transaction } from '../../engine/holding/transaction.js';
 import type { SqlDatabase } from './database.js';
 import { enlistStatement } from './guards.js';

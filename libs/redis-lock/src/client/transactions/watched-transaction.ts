@@ -1,5 +1,5 @@
 import type { Enlistment } from '../../engine/holding/enlistment.js';
-import { nextStep } from '../../engine/holding/steps.js';
+import { nextStep } from '../../engine/holding/logical-clock.js';
 import type { Transaction } from '../../engine/holding/transaction.js';
 import { warnOfEarlyRelease, warnOfStaleSnapshot } from '../../engine/holding/transaction-warnings.js';
 import type { SqlDatabase } from './database.js';

@@ -1,6 +1,6 @@
 import type { CanActivate, ModuleMetadata, Type } from '@nestjs/common';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { throwInvalidOption, assertKnownOptions } from '../../shared/refuse.js';
+import { throwInvalidOption, assertKnownOptions } from '../../shared/invalid-option.js';
 
 /** Options of `LockDashboardModule.forRoot`. */
 export interface LockDashboardOptions {

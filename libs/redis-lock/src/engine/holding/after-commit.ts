@@ -1,7 +1,7 @@
 import { runOutsideContext } from '../../shared/async-context.js';
 import { Enlistment } from './enlistment.js';
 import type { LockScope } from './lock-scope.js';
-import { nextStep } from './steps.js';
+import { nextStep } from './logical-clock.js';
 import type { Transaction } from './transaction.js';
 import { warnOfEarlyRecord, warnOfMissingRecord } from './transaction-warnings.js';
 

@@ -1,9 +1,9 @@
 import type { LockSettings } from '../model/settings.js';
 import { modeOf } from '../model/shares.js';
-import { Footprint, type Effect } from './footprint.js';
+import { Footprint, type Effect } from './statement-footprint.js';
 import type { LockScope } from './lock-scope.js';
-import { openMarks, openTransactions, presumedTransactions } from './scope.js';
-import { nextStep } from './steps.js';
+import { openMarks, openTransactions, presumedTransactions } from './scope-context.js';
+import { nextStep } from './logical-clock.js';
 import type { Database, Transaction } from './transaction.js';
 import { warnOfEarlyRelease } from './transaction-warnings.js';
 

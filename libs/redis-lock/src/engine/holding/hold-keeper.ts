@@ -11,7 +11,7 @@ import type { ObservedRequest, Monitor } from '../observing/monitor.js';
 import type { ForcedNotice } from '../../store/lock-store.js';
 import { Enlistment } from './enlistment.js';
 import { Hold, type HoldOwner, type Lease, type Successors } from './hold.js';
-import type { RenewalLag } from './lateness.js';
+import type { RenewalLag } from './renewal-lag.js';
 import { LeaseCommands } from './lease-commands.js';
 import { LockScope } from './lock-scope.js';
 import { OverlapWarnings } from './overlap-warnings.js';

@@ -1,5 +1,5 @@
 import { beginOf, driftOf, elapsedSince, elapsedUntil, laterBy, now, type Moment } from '../../shared/clock.js';
-import type { LockHolder } from '../../shared/holder-text.js';
+import type { LockHolder } from '../../shared/holder-messages.js';
 import type { Link } from '../../shared/linked-list.js';
 import { LockLostError, type LockLossReason } from '../../shared/lock.errors.js';
 import type { Warnings } from '../../shared/warnings.js';

@@ -1,7 +1,7 @@
 import { now } from '../../shared/clock.js';
 import { parseDuration } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { assertKnownOptions } from '../../shared/refuse.js';
+import { assertKnownOptions } from '../../shared/invalid-option.js';
 import { toHandOffText } from './joining.js';
 import type { SerializeOptions } from '../model/lock-handle.js';
 import type { EngineDeps } from '../commands/engine-deps.js';
@@ -9,7 +9,7 @@ import { withRetries } from '../commands/retries.js';
 import { isWriter, READER, WRITER } from '../model/shares.js';
 import type { Hold } from './hold.js';
 import type { Watchdog } from './watchdog.js';
-import { warnIfMeantAsSeconds } from '../../shared/meant-seconds.js';
+import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 import type { Warnings } from '../../shared/warnings.js';
 
 /** The commands to the store about locks that are held. */

@@ -2,7 +2,7 @@ import type { Caller } from '../model/caller.js';
 import type { LockHandle } from '../model/lock-handle.js';
 import type { Hold } from './hold.js';
 import { Mutex } from './mutex.js';
-import { nextStep } from './steps.js';
+import { nextStep } from './logical-clock.js';
 
 /**
  * One entry into a hold. Scopes nest like the calls: a call inside a running scope enters the same hold, and parallel

@@ -3,7 +3,7 @@ import { LockHandle, type ReleaseOutcome, type SerializeOptions } from '../model
 import { Enlistment } from './enlistment.js';
 import type { Hold } from './hold.js';
 import type { LeaseCommands } from './lease-commands.js';
-import { runInScope } from './scope.js';
+import { runInScope } from './scope-context.js';
 import type { LockScope } from './lock-scope.js';
 import type { Caller } from '../model/caller.js';
 

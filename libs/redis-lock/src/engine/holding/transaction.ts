@@ -1,7 +1,7 @@
 import { MultiMap } from '../../shared/multi-map.js';
 import type { Hold } from './hold.js';
 import type { LockScope } from './lock-scope.js';
-import { nextStep } from './steps.js';
+import { nextStep } from './logical-clock.js';
 
 /** A caller that waits for a lock inside a transaction. */
 interface Waiter {

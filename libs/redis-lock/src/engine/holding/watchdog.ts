@@ -4,7 +4,7 @@ import { now, type Moment } from '../../shared/clock.js';
 import { LINGER_MS } from '../../shared/deadlines.js';
 import type { Hold, Lease, Watch } from './hold.js';
 import type { Standby } from './standby.js';
-import { measureRenewalLag, type RenewalLag } from './lateness.js';
+import { measureRenewalLag, type RenewalLag } from './renewal-lag.js';
 import { MinHeap } from '../../shared/min-heap.js';
 import { LONG_HOLD_MS, leaseOf, type LockSettings } from '../model/settings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';

@@ -1,6 +1,6 @@
 import type { Warnings } from '../../shared/warnings.js';
 import { labelOf, type KeyName } from '../model/key-name.js';
-import { ThrottledLog } from './few-lines.js';
+import { ThrottledLog } from './throttled-log.js';
 
 /** Logs locks that are held for long without a limit. */
 export class LongHolds {

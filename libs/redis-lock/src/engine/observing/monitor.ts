@@ -12,8 +12,8 @@ import type {
 import { labelOf, type KeyName } from '../model/key-name.js';
 import type { LockSettings } from '../model/settings.js';
 import { modeOf } from '../model/shares.js';
-import type { TelemetryListeners } from './audience.js';
-import { hasCommandSubscribers, hasLockSubscribers } from './channels.js';
+import type { TelemetryListeners } from './telemetry-listeners.js';
+import { hasCommandSubscribers, hasLockSubscribers } from './diagnostics-channels.js';
 import type { TracedLease } from './holder-trace.js';
 import { LockCounts, type Counts } from './lock-counts.js';
 import type { LongHolds } from './long-holds.js';

@@ -1,5 +1,5 @@
 import type { Warnings } from '../../shared/warnings.js';
-import { ThrottledLog } from './few-lines.js';
+import { ThrottledLog } from './throttled-log.js';
 
 /** A caller that has waited for a lock. */
 export interface SlowWait {

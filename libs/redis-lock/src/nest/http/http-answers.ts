@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { flagFromText } from '../../shared/from-text.js';
+import { flagFromText } from '../../shared/env-values.js';
 import { LOCK_ERROR_CODES, LockArgumentError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
 
 /** The HTTP response to a lock error. */

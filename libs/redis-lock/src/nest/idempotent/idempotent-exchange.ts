@@ -20,7 +20,7 @@ import { checkHeldBack, type HttpResponse } from './response-writes.js';
 import { ownHeaders } from './stored-headers.js';
 import { snapshotOf, toStoredResponse, type Outcome, type StoredResponse } from './stored-response.js';
 import { isRolledBack, onWorkReturned } from '../../engine/holding/after-commit.js';
-import { findScope, runningScopes } from '../../engine/holding/scope.js';
+import { findScope, runningScopes } from '../../engine/holding/scope-context.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 
 /** What one request to an idempotent handler needs. */

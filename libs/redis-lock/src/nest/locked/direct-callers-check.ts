@@ -2,7 +2,7 @@ import Module from 'node:module';
 import type { ModulesContainer } from '@nestjs/core';
 import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import type { Notices } from '../../shared/warnings.js';
-import { moduleUrl } from '../../thread/here.js';
+import { moduleUrl } from '../../thread/module-url.js';
 import { DIRECT_CALLERS, isCalledBy, type DirectCaller } from './direct-callers.js';
 
 /** The module that shows that an application uses a package. */

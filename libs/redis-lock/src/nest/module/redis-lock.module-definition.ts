@@ -1,5 +1,5 @@
 import { ConfigurableModuleBuilder } from '@nestjs/common';
-import { throwInvalidOption } from '../../shared/refuse.js';
+import { throwInvalidOption } from '../../shared/invalid-option.js';
 import type { RedisLockModuleConfig, RedisLockModuleExtras } from '../service/module-options.js';
 import { withLockProviders } from './lock-providers.js';
 

@@ -2,7 +2,7 @@ import { Module, type DynamicModule } from '@nestjs/common';
 import { APP_INTERCEPTOR } from '@nestjs/core';
 import { installStatusCode } from '../../compat/status-code.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { assertOptionsObject } from '../../shared/refuse.js';
+import { assertOptionsObject } from '../../shared/invalid-option.js';
 import { ConfigurableModuleClass } from './redis-lock.module-definition.js';
 
 // Here rather than in index.ts, which bundlers skip.

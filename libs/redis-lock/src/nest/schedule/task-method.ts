@@ -3,7 +3,7 @@ import type { TaskDefinition } from '../../client/tasks/task-definition.js';
 import type { CronJobLike } from '../../client/tasks/task-job.js';
 import { TaskRunner } from '../../client/tasks/task-runner.js';
 import { markWorkReturned } from '../../engine/holding/after-commit.js';
-import { findScope } from '../../engine/holding/scope.js';
+import { findScope } from '../../engine/holding/scope-context.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import { methodName } from '../locked/decorated-method.js';

@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls';
 import type { ClusterOptions, RedisOptions } from 'ioredis';
-import type { OrText, WithText } from '../../../shared/from-text.js';
+import type { OrText, WithText } from '../../../shared/env-values.js';
 
 /** The ioredis options that are converted from strings. */
 type Converted =

@@ -1,6 +1,6 @@
 import type { RedisOptions } from 'ioredis';
 import { MAX_DURATION_MS } from '../../../shared/duration.js';
-import { flagFromText, numberFromText } from '../../../shared/from-text.js';
+import { flagFromText, numberFromText } from '../../../shared/env-values.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 
 /** Receives what looks like a mistake in a connection that may work anyway. */

@@ -2,7 +2,7 @@ import type { ClusterNode, ClusterOptions, RedisOptions } from 'ioredis';
 import { parseOptionValues, invalidValueError, type Warn } from './option-values.js';
 import { isClient, isCluster, type RedisClusterNodes, type RedisConnectionSource } from './redis-options.js';
 import { isRedisUrl, optionNames, parseRedisUrl } from './redis-url.js';
-import { flagFromText } from '../../../shared/from-text.js';
+import { flagFromText } from '../../../shared/env-values.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 
 /** The options that say where the locks are, and how they get there. */

@@ -1,5 +1,5 @@
 import { Redis, type RedisOptions } from 'ioredis';
-import { flagFromText } from '../../../shared/from-text.js';
+import { flagFromText } from '../../../shared/env-values.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { parseOptionValues, invalidValueError, type Warn } from './option-values.js';
 

@@ -1,7 +1,7 @@
 import { asyncContext, enterContext } from '../../shared/async-context.js';
 import type { Hold, HoldOwner } from './hold.js';
 import type { LockScope } from './lock-scope.js';
-import { currentMarks, withMark, type Mark } from './marks.js';
+import { currentMarks, withMark, type Mark } from './transaction-marks.js';
 import type { Transaction } from './transaction.js';
 
 /** A scope around the running code, and what was around that when the scope was entered. */

@@ -6,7 +6,7 @@ import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import type { ObservedRequest, Monitor } from './observing/monitor.js';
 import type { PoolWaiters } from './pool-waiters.js';
-import { queueTimeoutError, toRefusalError, errorIfCannotQueue } from './refusals.js';
+import { queueTimeoutError, toRefusalError, errorIfCannotQueue } from './busy-and-timeout-errors.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { KeyQueues } from './waiting/key-queues.js';
 import type { LockRequest } from './waiting/request.js';

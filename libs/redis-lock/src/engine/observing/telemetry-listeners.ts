@@ -1,6 +1,6 @@
 import type { ClientTelemetry } from '../../shared/telemetry.js';
-import { createChannelTelemetry } from './channels.js';
-import { combineTelemetry } from './together.js';
+import { createChannelTelemetry } from './diagnostics-channels.js';
+import { combineTelemetry } from './combine-telemetry.js';
 
 /** Everybody who hears about the locks of a client. */
 export class TelemetryListeners {

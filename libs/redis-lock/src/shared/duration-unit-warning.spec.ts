@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { CLIENT_OPTIONS, DEFAULTS, LOCK_OPTIONS } from '../client/options/option-table.js';
-import { warnIfMeantAsSeconds } from './meant-seconds.js';
+import { warnIfMeantAsSeconds } from './duration-unit-warning.js';
 import { Warnings } from './warnings.js';
 
 function logged(...calls: object[]): string[] {

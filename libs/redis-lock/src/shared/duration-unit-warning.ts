@@ -1,4 +1,4 @@
-import { subjectOf } from './refuse.js';
+import { subjectOf } from './invalid-option.js';
 import type { Warnings } from './warnings.js';
 
 /** For each duration option, the smallest number that is plausible in ms. */

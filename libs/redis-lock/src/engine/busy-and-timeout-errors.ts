@@ -1,5 +1,5 @@
 import { LockBusyError, LockTimeoutError, LockUnavailableError, type LockError } from '../shared/lock.errors.js';
-import { ALREADY_HELD_REMEDY, type LockHolder, type TimeoutCause } from '../shared/holder-text.js';
+import { ALREADY_HELD_REMEDY, type LockHolder, type TimeoutCause } from '../shared/holder-messages.js';
 import type { HeldReply } from '../store/lock-store.js';
 import type { Hold } from './holding/hold.js';
 import { labelOf, type KeyName } from './model/key-name.js';
