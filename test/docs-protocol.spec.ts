@@ -11,9 +11,9 @@ import {
   RESERVED_SHARE_TOKENS,
   RESERVED_TOKENS,
 } from '../libs/redis-lock/src/store/lock-store.js';
-import { slotOf, tagOf } from '../libs/redis-lock/src/store/redis/connection/slots.js';
+import { slotOf, tagOf } from '../libs/redis-lock/src/store/redis/connection/hash-slots.js';
 import { partOf, physicalKey } from '../libs/redis-lock/src/store/redis/physical-key.js';
-import { QUEUE_MS } from '../libs/redis-lock/src/store/redis/scripts/pieces/queue.js';
+import { QUEUE_MS } from '../libs/redis-lock/src/store/redis/scripts/fragments/queue.js';
 import { codeBlocks, sections, tableRows } from './docs/markdown.js';
 import { readPage } from './docs/pages.js';
 import { LockFixture } from './support/lock-fixture.js';

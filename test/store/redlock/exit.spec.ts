@@ -10,7 +10,7 @@ describeWithRedisServer('A process that has used Redlock', () => {
     const last = servers.servers[2];
     if (how === 'is dead') await last?.kill();
     if (how === 'hangs') last?.pause();
-    const process = ChildProcess.start(new URL('./node-user.mjs', import.meta.url), {
+    const process = ChildProcess.start(new URL('./exiting-process.mjs', import.meta.url), {
       nodes: servers.urls,
       prefix: servers.prefix,
     });

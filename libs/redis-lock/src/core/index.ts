@@ -145,4 +145,4 @@ export type {
   RedisClusterSource,
   RedisConnectionSource,
   RedisServerSource,
-} from '../store/redis/ioredis/redis-options.js';
+} from '../store/redis/ioredis/open-connection.js';

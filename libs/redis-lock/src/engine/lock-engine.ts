@@ -2,7 +2,7 @@ import { elapsedSince, now } from '../shared/clock.js';
 import { Deadlines } from '../shared/deadlines.js';
 import { isLockError, LockShutdownError, type LockError } from '../shared/lock.errors.js';
 import { GRANT_LEASE_MS, type LockStore } from '../store/lock-store.js';
-import { memberSeparator } from '../store/token-ranges.js';
+import { memberSeparator } from '../store/token-rationing.js';
 import { createCommandTimeout } from './commands/command-timeout.js';
 import { processName } from '../shared/process-name.js';
 import { EngineHealth } from './engine-health.js';

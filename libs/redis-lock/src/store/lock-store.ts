@@ -7,7 +7,7 @@ import type { CoreStore } from './port/locks.js';
 import type { PeerStore } from './port/peers.js';
 import type { ShareStore } from './port/shares.js';
 import type { TraceStore } from './port/traces.js';
-import type { ObservableStore } from './port/commands.js';
+import type { ObservableStore } from './port/command-observer.js';
 
 export * from './port/admin.js';
 export * from './port/results.js';
@@ -19,7 +19,7 @@ export * from './port/locks.js';
 export * from './port/peers.js';
 export * from './port/shares.js';
 export * from './port/traces.js';
-export * from './port/commands.js';
+export * from './port/command-observer.js';
 
 /**
  * Where locks live. A store knows keys, members, tokens, leases and queues, but no callers, timers or async contexts of

@@ -1,5 +1,5 @@
 import type { Secret } from '../store/redis/ioredis/login.js';
-import type { RedisConnectionSource } from '../store/redis/ioredis/redis-options.js';
+import type { RedisConnectionSource } from '../store/redis/ioredis/open-connection.js';
 import type { Page } from './slots.js';
 
 /** What the standby thread needs to renew the leases of a client. It must be possible to clone it. */

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Cluster, Redis, SentinelConnector } from 'ioredis';
 import { Cluster as Cluster6, Redis as Redis6 } from 'ioredis6';
-import { openCluster, openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/redis-options.js';
+import { openCluster, openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
 import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';

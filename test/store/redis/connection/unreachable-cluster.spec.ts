@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { Cluster } from 'ioredis';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/connection/cluster-connection.js';
-import { closeCluster, openCluster } from '../../../../libs/redis-lock/src/store/redis/ioredis/redis-options.js';
+import { closeCluster, openCluster } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
 import type { RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection, timed } from '../../../support/outcomes.js';

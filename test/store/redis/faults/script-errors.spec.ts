@@ -1,6 +1,6 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { Redis } from 'ioredis';
-import { lookScript } from '../../../../libs/redis-lock/src/store/redis/scripts/look.js';
+import { lookScript } from '../../../../libs/redis-lock/src/store/redis/scripts/key-contents.js';
 import { examine } from '../../../cli/support/cli.js';
 import { connected } from '../../../support/connected.js';
 import { LockFixture } from '../../../support/lock-fixture.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { slotOf, tagOf } from '../../../../libs/redis-lock/src/store/redis/connection/slots.js';
+import { slotOf, tagOf } from '../../../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { ClusterFixture } from '../../../support/cluster-fixture.js';

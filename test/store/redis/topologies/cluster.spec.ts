@@ -6,7 +6,7 @@ import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/c
 import { physicalKey } from '../../../../libs/redis-lock/src/store/redis/physical-key.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { renewScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';
-import { tagOf } from '../../../../libs/redis-lock/src/store/redis/connection/slots.js';
+import { tagOf } from '../../../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
 import { rejection } from '../../../support/outcomes.js';
 import { deferred, waitFor } from '../../../support/wait-for.js';
 import { ClusterFixture } from '../../../support/cluster-fixture.js';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { adaptScript } from '../../store/redis/capabilities/adapt-script.js';
-import { slotOf, tagOf } from '../../store/redis/connection/slots.js';
+import { slotOf, tagOf } from '../../store/redis/connection/hash-slots.js';
 import { sha1 } from '../../store/redis/scripts/script.js';
 import type { Server } from '../doctor/server.js';
 import type { Protocol } from './published-scripts.js';

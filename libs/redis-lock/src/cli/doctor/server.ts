@@ -5,8 +5,8 @@ import {
   type Capabilities,
 } from '../../store/redis/capabilities/capabilities.js';
 import { isSelectError, isDisconnectNoise, describeSelectError } from '../../store/redis/errors/redis-errors.js';
-import { TLS_MS } from '../../store/redis/errors/unanswered.js';
-import { closeRedis, openRedis } from '../../store/redis/ioredis/redis-options.js';
+import { TLS_MS } from '../../store/redis/errors/first-reply-timeout.js';
+import { closeRedis, openRedis } from '../../store/redis/ioredis/open-connection.js';
 import { Outage } from '../../store/redis/server/outage.js';
 import { Reachability } from '../../store/redis/server/reachability.js';
 import type { Script } from '../../store/redis/scripts/script.js';

@@ -1,5 +1,5 @@
 import { GRANT_CONFIRM_MS, RESERVED_SHARE_TOKENS, type ReplicaDemand, type Share } from '../../store/lock-store.js';
-import { reservedAfter } from '../../store/token-ranges.js';
+import { reservedAfter } from '../../store/token-rationing.js';
 import type { Hold, Lease } from './hold.js';
 import { leaseOf, type LockSettings } from '../model/settings.js';
 import { time } from '../../shared/time.js';

@@ -11,7 +11,7 @@ import type { LockSettings } from '../model/settings.js';
 import type { HeapEntry } from '../../shared/min-heap.js';
 import type { StandbyLease } from './standby.js';
 import { GRANT_CONFIRM_MS, type AcquiredReply, type ReplicaDemand, type Share } from '../../store/lock-store.js';
-import { reservedAfter } from '../../store/token-ranges.js';
+import { reservedAfter } from '../../store/token-rationing.js';
 
 // This file is longer than the others: a hold and its lease know each other.
 

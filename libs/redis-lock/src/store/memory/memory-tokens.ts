@@ -1,5 +1,5 @@
 import { time } from '../../shared/time.js';
-import { acceptsRationing } from '../token-ranges.js';
+import { acceptsRationing } from '../token-rationing.js';
 
 /** While the counter is further ahead of the clock than this, in µs, reserved numbers are rationed. A restart takes longer. */
 const RATIONING_LEAD_US = 100_000;

@@ -28,7 +28,7 @@ import {
   type RenewReply,
 } from '../lock-store.js';
 import { RESTING, HANDED_OFF_HOLDER } from '../layout.js';
-import { ExpiringValues } from './kept-values.js';
+import { ExpiringValues } from './expiring-values.js';
 import { endOf, MemoryHolds, ownersOf, withOwners, type StoredHold } from './memory-holds.js';
 import { MemoryAdmin } from './memory-admin.js';
 import { MemoryInboxes } from './memory-inboxes.js';

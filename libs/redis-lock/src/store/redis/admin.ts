@@ -1,9 +1,9 @@
 import type { LockAdmin, ForceCommand, ForceReply, ListCommand, ListReply, LockDescription } from '../lock-store.js';
-import { isForeignDataError } from './connection/foreign-keys.js';
+import { isForeignDataError } from './errors/foreign-data.js';
 import type { LockServer } from './connection/redis-connection.js';
 import type { Servers } from './connection/servers.js';
-import { scanLocks, type ScanPage } from './listing/lock-names.js';
-import { resendForcedNotice, withListeners, type Inboxes } from './notices.js';
+import { scanLocks, type ScanPage } from './listing/scan-locks.js';
+import { resendForcedNotice, withListeners, type Inboxes } from './admin-inboxes.js';
 import { toScriptKeys, physicalKey } from './physical-key.js';
 import { describeAllScript, describeScript, type ServerDescription } from './scripts/describe.js';
 import { forceScript } from './scripts/force.js';

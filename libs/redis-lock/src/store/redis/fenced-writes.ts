@@ -1,7 +1,7 @@
 import calculateSlot from 'cluster-key-slot';
 import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
 import { FencedError, LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
-import { IS_TOKEN } from './scripts/pieces/names.js';
+import { IS_TOKEN } from './scripts/fragments/names.js';
 import { defineScript, lua } from './scripts/script.js';
 import { tokenOf, type Fence } from '../../shared/fence.js';
 

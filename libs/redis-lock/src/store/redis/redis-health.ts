@@ -8,7 +8,7 @@ import type { LockServer, RedisConnection } from './connection/redis-connection.
 import type { Servers } from './connection/servers.js';
 import { POLLING, toProblem, toProblems, type ServerFailures } from './errors/health-problems.js';
 import { tokenCounterKey } from './physical-key.js';
-import type { Ack } from './server/greeting.js';
+import type { Ack } from './server/handshake.js';
 import { TIMEOUT_FRACTION } from './server/server-link.js';
 
 const UNKNOWN = new LockUnavailableError('ping', 'no server is known');

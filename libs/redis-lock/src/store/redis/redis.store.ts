@@ -24,20 +24,20 @@ import type {
   TraceCommand,
 } from '../lock-store.js';
 import { formatHold } from '../layout.js';
-import type { RationingStore } from '../token-ranges.js';
+import type { RationingStore } from '../token-rationing.js';
 import { ADMIN_SCRIPTS, RedisAdmin } from './admin.js';
 import { toArrivalArg, toUnseenArg, tooLateError } from './acquire-arguments.js';
 import { ClusterConnection } from './connection/cluster-connection.js';
 import { RedisGrantInbox } from './grant-inbox.js';
 import { RedisPeers } from './peers.js';
-import type { Ack } from './server/greeting.js';
+import type { Ack } from './server/handshake.js';
 import { ObservedCommands } from './server/observed-commands.js';
-import { dedupeWarnings } from './server/once-each.js';
+import { dedupeWarnings } from './server/dedupe-warnings.js';
 import { toScriptKeys, physicalKey, tokenCounterKey } from './physical-key.js';
 import { RedisConnection } from './connection/redis-connection.js';
 import { RedisHealth } from './redis-health.js';
 import type { Login } from './ioredis/login.js';
-import { isCluster, type RedisConnectionSource } from './ioredis/redis-options.js';
+import { isCluster, type RedisConnectionSource } from './ioredis/open-connection.js';
 import { acquireScript } from './scripts/acquire.js';
 import { fenceScript } from './scripts/fence.js';
 import { ReplicatedRenewals } from './replicated-renewals.js';

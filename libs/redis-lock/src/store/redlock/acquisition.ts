@@ -5,13 +5,13 @@ import { formatHold } from '../layout.js';
 import type { AcquireCommand, AcquireReply, HeldReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { mergeHeldReplies, repliesForTopHolder } from './majority-holder.js';
-import { ServerCount } from './node-count.js';
+import { ServerCount } from './server-count.js';
 import { Vote } from './vote.js';
 import { acquireScript, type ServerReply } from './scripts/acquire.js';
 import { undoScript } from './scripts/undo.js';
 import type { RedlockDeps } from './redlock-deps.js';
 import type { Cancellation } from './cancellations.js';
-import { TokenWriteBack } from './token-writing.js';
+import { TokenWriteBack } from './token-write-back.js';
 import { time } from '../../shared/time.js';
 
 /**

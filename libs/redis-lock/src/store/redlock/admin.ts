@@ -1,15 +1,15 @@
 import { encodeCursor, decodeCursor } from '../cursor.js';
 import type { LockAdmin, ForceCommand, ForceReply, ListCommand, ListReply, LockDescription } from '../lock-store.js';
 import { toBatches, isLocked, toDescribeAllKeys } from '../redis/admin.js';
-import { isForeignDataError } from '../redis/connection/foreign-keys.js';
+import { isForeignDataError } from '../redis/errors/foreign-data.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
-import { scanLocks } from '../redis/listing/lock-names.js';
-import { resendForcedNotice, withListeners, type Inboxes } from '../redis/notices.js';
+import { scanLocks } from '../redis/listing/scan-locks.js';
+import { resendForcedNotice, withListeners, type Inboxes } from '../redis/admin-inboxes.js';
 import { partOf, physicalKey } from '../redis/physical-key.js';
 import { describeAllScript, describeScript, type ServerDescription } from '../redis/scripts/describe.js';
 import { mergeDescriptions, mergeHolders, Survey } from './description.js';
-import { ForceRelease } from './forcing.js';
-import type { ServerGroup } from './nodes.js';
+import { ForceRelease } from './force-release.js';
+import type { ServerGroup } from './server-group.js';
 import { forceScript } from './scripts/force.js';
 
 export const ADMIN_SCRIPTS = [describeScript, describeAllScript, forceScript];

@@ -1,6 +1,6 @@
-import type { ServerGroup } from './nodes.js';
+import type { ServerGroup } from './server-group.js';
 import type { Cancellations } from './cancellations.js';
-import type { TokenProposer } from './tokens.js';
+import type { TokenProposer } from './token-proposer.js';
 
 /** What the votes of a store share. */
 export interface RedlockDeps {

@@ -3,7 +3,7 @@ import type { HealthStore, PingReply } from '../lock-store.js';
 import { ping, slowestRoundTrip } from '../redis/connection/ping.js';
 import { POLLING, toProblems, type ServerFailures } from '../redis/errors/health-problems.js';
 import { scratchKey, tokenCounterKey } from '../redis/physical-key.js';
-import type { ServerGroup } from './nodes.js';
+import type { ServerGroup } from './server-group.js';
 import type { WakeInbox } from './wake-inbox.js';
 
 /** Knows what is wrong with the nodes of Redlock. */

@@ -24,12 +24,12 @@ import type {
 import { tokenCounterKey, partOf, physicalKey } from '../redis/physical-key.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
-import { isCluster, type RedisConnectionSource, type RedisServerSource } from '../redis/ioredis/redis-options.js';
+import { isCluster, type RedisConnectionSource, type RedisServerSource } from '../redis/ioredis/open-connection.js';
 import { ADMIN_SCRIPTS, RedlockAdmin } from './admin.js';
 import { Acquisition } from './acquisition.js';
 import { Release } from './release.js';
 import { Inspection } from './inspection.js';
-import { ServerGroup } from './nodes.js';
+import { ServerGroup } from './server-group.js';
 import { RedlockHealth } from './redlock-health.js';
 import type { RedlockDeps } from './redlock-deps.js';
 import { Renewal } from './renewal.js';
@@ -45,7 +45,7 @@ import { renewScript } from './scripts/renew.js';
 import { tokenScript } from './scripts/token.js';
 import { undoScript } from './scripts/undo.js';
 import { Cancellations } from './cancellations.js';
-import { TokenProposer } from './tokens.js';
+import { TokenProposer } from './token-proposer.js';
 import { WakeInbox } from './wake-inbox.js';
 import { time } from '../../shared/time.js';
 

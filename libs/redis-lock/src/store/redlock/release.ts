@@ -2,7 +2,7 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ReleaseCommand, ReleaseReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { ReleaseCall } from './missed-releases.js';
-import type { ServerGroup } from './nodes.js';
+import type { ServerGroup } from './server-group.js';
 import { Vote } from './vote.js';
 import { releaseScript } from './scripts/release.js';
 

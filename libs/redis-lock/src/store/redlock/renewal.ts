@@ -2,7 +2,7 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { formatHold } from '../layout.js';
 import type { RenewCommand, RenewReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
-import { ServerCount } from './node-count.js';
+import { ServerCount } from './server-count.js';
 import { Vote } from './vote.js';
 import type { RedlockDeps } from './redlock-deps.js';
 import { acquireScript } from './scripts/acquire.js';

@@ -2,7 +2,7 @@ import type { Deadline } from '../../shared/deadlines.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Script } from '../redis/scripts/script.js';
-import type { ServerGroup } from './nodes.js';
+import type { ServerGroup } from './server-group.js';
 
 /**
  * Asks all nodes at once. The vote is decided as soon as the answers suffice, or when the nodes' time is over. Later

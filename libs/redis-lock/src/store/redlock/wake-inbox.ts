@@ -1,8 +1,8 @@
 import { runOutsideContext } from '../../shared/async-context.js';
 import type { Grant, GrantInbox, GrantListener } from '../lock-store.js';
 import { RedisGrantInbox, type RedisGrantInboxOptions } from '../redis/grant-inbox.js';
-import { dedupeWarnings } from '../redis/server/once-each.js';
-import type { ServerGroup } from './nodes.js';
+import { dedupeWarnings } from '../redis/server/dedupe-warnings.js';
+import type { ServerGroup } from './server-group.js';
 import { time } from '../../shared/time.js';
 
 /** How long to wait for the other nodes after the first one reports that a lock is free, in ms. */

@@ -1,5 +1,5 @@
 import { parseEvictionPolicy } from '../../../store/redis/server/server-info.js';
-import { checkServerVersion } from '../../../store/redis/server/too-old.js';
+import { checkServerVersion } from '../../../store/redis/server/version-check.js';
 import { durationText } from '../../output/duration-text.js';
 import { DEFAULTS } from '../../../client/options/option-table.js';
 import { fail, pass, skip, warn, type Check } from '../check.js';

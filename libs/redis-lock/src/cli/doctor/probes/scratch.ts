@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { adaptKeys } from '../../../store/redis/capabilities/adapt-script.js';
-import { tagOf } from '../../../store/redis/connection/slots.js';
+import { tagOf } from '../../../store/redis/connection/hash-slots.js';
 import { toScriptKeys, physicalKey, tokenCounterKey } from '../../../store/redis/physical-key.js';
 import type { Server } from '../server.js';
 

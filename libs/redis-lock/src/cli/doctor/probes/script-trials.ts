@@ -5,7 +5,7 @@ import { fenceScript } from '../../../store/redis/scripts/fence.js';
 import { forceScript } from '../../../store/redis/scripts/force.js';
 import { inspectScript } from '../../../store/redis/scripts/inspect.js';
 import { handOffScript, joinScript } from '../../../store/redis/scripts/join.js';
-import { lookScript } from '../../../store/redis/scripts/look.js';
+import { lookScript } from '../../../store/redis/scripts/key-contents.js';
 import { pingScript } from '../../../store/redis/scripts/ping.js';
 import { readResultScript } from '../../../store/redis/scripts/read-result.js';
 import { releaseScript } from '../../../store/redis/scripts/release.js';

@@ -1,6 +1,6 @@
 import { HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../../store/layout.js';
-import { lookScript, type KeyContents, type KeyType } from '../../../store/redis/scripts/look.js';
-import { HOLD_PATTERN } from '../../../store/redis/scripts/pieces/names.js';
+import { lookScript, type KeyContents, type KeyType } from '../../../store/redis/scripts/key-contents.js';
+import { HOLD_PATTERN } from '../../../store/redis/scripts/fragments/names.js';
 import type { Server } from '../server.js';
 
 /** What is stored under the prefix of the locks. */

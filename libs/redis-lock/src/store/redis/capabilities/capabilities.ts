@@ -1,9 +1,9 @@
 import { time } from '../../../shared/time.js';
 import { parseRedirection } from '../connection/redirection.js';
-import { tagOf } from '../connection/slots.js';
+import { tagOf } from '../connection/hash-slots.js';
 import { isCrossSlot, isRefusal } from '../errors/redis-errors.js';
 import { inboxPrefix, scratchKey, tokenCounterKey } from '../physical-key.js';
-import { HIGHEST_TOKEN } from '../scripts/pieces/tokens.js';
+import { HIGHEST_TOKEN } from '../scripts/fragments/tokens.js';
 
 /** How a server differs from a single Redis in what it lets scripts do. */
 export interface Capabilities {

@@ -4,7 +4,7 @@ import { describe, expect, jest, test } from '@jest/globals';
 import type { Cluster, Redis } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
 import { SlotTable } from './slot-table.js';
-import { createSocketGetter } from './socket-of.js';
+import { createSocketGetter } from './redis-socket.js';
 
 const warningAbout = (member: string): unknown[] => ['DEPENDENCY_CHANGED', expect.stringContaining(member)];
 

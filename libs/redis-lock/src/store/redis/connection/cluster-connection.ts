@@ -4,16 +4,16 @@ import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { Outage } from '../server/outage.js';
 import { isOverdue, TIMEOUT_FRACTION, type ServerLinkOptions } from '../server/server-link.js';
-import { closedWithoutReplyError, silentServerError } from '../errors/unanswered.js';
+import { closedWithoutReplyError, silentServerError } from '../errors/first-reply-timeout.js';
 import { scratchKey } from '../physical-key.js';
 import { parseRedirection, type Redirection } from './redirection.js';
 import { RedisConnection, type LockServer } from './redis-connection.js';
 import { isDisconnectNoise, noClusterNodeError } from '../errors/redis-errors.js';
-import { closeCluster, openCluster, openRedis, type RedisClusterSource } from '../ioredis/redis-options.js';
+import { closeCluster, openCluster, openRedis, type RedisClusterSource } from '../ioredis/open-connection.js';
 import type { Script } from '../scripts/script.js';
 import type { Servers } from './servers.js';
 import { SlotTable } from './slot-table.js';
-import { oneSlotPerMaster, slotOf, tagOf } from './slots.js';
+import { oneSlotPerMaster, slotOf, tagOf } from './hash-slots.js';
 import { time } from '../../../shared/time.js';
 
 /** The error of ioredis when no node returns the slots, with the error of the last node. */

@@ -1,7 +1,7 @@
 import type { LockProblem } from '../../../shared/health.js';
 import type { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { toSentence, withoutReply } from '../errors/health-problems.js';
-import type { Ack } from '../server/greeting.js';
+import type { Ack } from '../server/handshake.js';
 import type { RedisConnection } from './redis-connection.js';
 import { quorumSize } from './replica-pool.js';
 

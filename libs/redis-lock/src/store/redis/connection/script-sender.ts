@@ -9,7 +9,7 @@ import type { BatchScript } from '../scripts/define-batch.js';
 import type { Script } from '../scripts/script.js';
 import type { ServerLink } from '../server/server-link.js';
 import { SilenceWatch } from './silence-watch.js';
-import { createSocketGetter, type RedisSocket } from './socket-of.js';
+import { createSocketGetter, type RedisSocket } from './redis-socket.js';
 import { WriteBatch } from './socket-cork.js';
 
 /** The most calls in one batch. Redis serves nobody else while it runs, and this process can fill the next meanwhile. */

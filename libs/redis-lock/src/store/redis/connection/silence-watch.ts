@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { setTimeoutAfterIo } from '../../../shared/timeout.js';
 import { time } from '../../../shared/time.js';
-import type { RedisSocket } from './socket-of.js';
+import type { RedisSocket } from './redis-socket.js';
 
 /**
  * Ends a connection that owes us answers but stays silent for too long: the other end is gone, and nobody told us. Data

@@ -1,4 +1,4 @@
-import type { RedisSocket } from './socket-of.js';
+import type { RedisSocket } from './redis-socket.js';
 
 /** How many commands of one turn of the event loop are sent together. */
 const TOGETHER = 16;

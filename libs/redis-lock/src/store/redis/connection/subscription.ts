@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { isRefusal } from '../errors/redis-errors.js';
-import { closeRedis } from '../ioredis/redis-options.js';
+import { closeRedis } from '../ioredis/open-connection.js';
 import type { Servers } from './servers.js';
 import { time } from '../../../shared/time.js';
 

@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { time } from '../../../shared/time.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { CLOSES_ON_INFO, isDisconnectNoise } from './redis-errors.js';
-import { isClosedByPeer, isAwaitingFirstReply, silentServerError } from './unanswered.js';
+import { isClosedByPeer, isAwaitingFirstReply, silentServerError } from './first-reply-timeout.js';
 
 /** How long the probe lasts at most, in ms. */
 const PROBE_MS = 1_000;

@@ -2,7 +2,7 @@ import { types } from 'node:util';
 import type { ClusterOptions, RedisOptions } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
 import { Login, type Secret } from './login.js';
-import { isClient, isCluster, type RedisConnectionSource } from './redis-options.js';
+import { isClient, isCluster, type RedisConnectionSource } from './open-connection.js';
 
 /** What the option `credentials` returns. */
 export interface RedisCredentials {

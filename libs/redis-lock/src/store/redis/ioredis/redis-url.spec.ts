@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { parseStartupNodes } from './cluster-nodes.js';
-import { openCluster, openRedis, type RedisServerSource } from './redis-options.js';
+import { openCluster, openRedis, type RedisServerSource } from './open-connection.js';
 import { parseRedisUrl } from './redis-url.js';
 
 function refusal(attempt: () => unknown): string {

@@ -1,7 +1,7 @@
 import { SentinelConnector, type AbstractConnector, type Redis, type SentinelAddress } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
 import { withTimeout } from '../../../shared/timeout.js';
-import { SentinelQuery, type SentinelError } from './asked-sentinel.js';
+import { SentinelQuery, type SentinelError } from './sentinel-query.js';
 import { hidePassword } from './hide-password.js';
 import { keepAlive } from './keep-alive.js';
 import { RefusalProbe } from '../errors/refusal-probe.js';

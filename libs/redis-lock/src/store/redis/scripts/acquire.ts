@@ -1,10 +1,10 @@
 import type { AcquireReply } from '../../lock-store.js';
 import { COOLDOWN_FIELD } from '../../layout.js';
-import { CLOCK } from './pieces/clock.js';
-import { HELD_REPLY, GRANT } from './pieces/grants.js';
-import { CURRENT, OWN } from './pieces/holds.js';
-import { FOREIGN } from './pieces/names.js';
-import { ENQUEUE, HAS_QUEUE } from './pieces/queue.js';
+import { CLOCK } from './fragments/clock.js';
+import { HELD_REPLY, GRANT } from './fragments/grants.js';
+import { CURRENT, OWN } from './fragments/holds.js';
+import { FOREIGN } from './fragments/names.js';
+import { ENQUEUE, HAS_QUEUE } from './fragments/queue.js';
 import { parseAcquire, parseHeld, type RawAcquired, type RawHeld, type RawLate, type LateReply } from './replies.js';
 import { defineScript, lua } from './script.js';
 

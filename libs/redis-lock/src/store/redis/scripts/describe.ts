@@ -1,7 +1,7 @@
 import { DESCRIBED_WAITERS, type LockDescription } from '../../lock-store.js';
 import { LIMIT_FIELD, UNSEEN } from '../../layout.js';
-import { HOLDERS, IS_SHARED, SHARERS } from './pieces/descriptions.js';
-import { HAS_QUEUE } from './pieces/queue.js';
+import { HOLDERS, IS_SHARED, SHARERS } from './fragments/descriptions.js';
+import { HAS_QUEUE } from './fragments/queue.js';
 import { parseHolder, parseWaiter, type RawHolder, type RawWaiter } from './replies.js';
 import { defineScript, lua } from './script.js';
 

@@ -1,4 +1,4 @@
-import { FOREIGN, IS_TOKEN } from './pieces/names.js';
+import { FOREIGN, IS_TOKEN } from './fragments/names.js';
 import { defineScript, lua } from './script.js';
 
 /**

@@ -1,8 +1,8 @@
-import { HOLDERS, IS_SHARED } from './pieces/descriptions.js';
-import { GRANT } from './pieces/grants.js';
-import { LEAVE } from './pieces/holds.js';
-import { UNQUEUE } from './pieces/forcing.js';
-import { HAS_QUEUE } from './pieces/queue.js';
+import { HOLDERS, IS_SHARED } from './fragments/descriptions.js';
+import { GRANT } from './fragments/grants.js';
+import { LEAVE } from './fragments/holds.js';
+import { UNQUEUE } from './fragments/force-release.js';
+import { HAS_QUEUE } from './fragments/queue.js';
 import { parseForce, type RawForce, type ForceOutcome } from './replies.js';
 import { defineScript, lua } from './script.js';
 

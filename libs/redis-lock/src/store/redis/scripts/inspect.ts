@@ -1,8 +1,8 @@
 import type { LockState } from '../../lock-store.js';
 import { BEFORE_PERMITS, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../layout.js';
-import { CLOCK } from './pieces/clock.js';
-import { FOREIGN, SPLIT } from './pieces/names.js';
-import { SHARE_NAMES } from './pieces/shares.js';
+import { CLOCK } from './fragments/clock.js';
+import { FOREIGN, SPLIT } from './fragments/names.js';
+import { SHARE_NAMES } from './fragments/shares.js';
 import { parseHeld, type RawHeld } from './replies.js';
 import { defineScript, lua } from './script.js';
 

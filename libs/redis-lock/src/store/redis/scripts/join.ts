@@ -1,7 +1,7 @@
 import type { RenewReply } from '../../lock-store.js';
 import { BEFORE_TOKEN, HANDED_OFF, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../layout.js';
-import { CLOCK } from './pieces/clock.js';
-import { SET_EXPIRY } from './pieces/holds.js';
+import { CLOCK } from './fragments/clock.js';
+import { SET_EXPIRY } from './fragments/holds.js';
 import { parseRenew } from './replies.js';
 import { defineScript, lua } from './script.js';
 

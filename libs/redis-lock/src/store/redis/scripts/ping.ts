@@ -1,6 +1,6 @@
-import { CLOCK } from './pieces/clock.js';
-import { FOREIGN } from './pieces/names.js';
-import { HIGHEST_TOKEN } from './pieces/tokens.js';
+import { CLOCK } from './fragments/clock.js';
+import { FOREIGN } from './fragments/names.js';
+import { HIGHEST_TOKEN } from './fragments/tokens.js';
 import { defineScript, lua } from './script.js';
 
 /**

@@ -1,4 +1,4 @@
-import { FOREIGN } from './pieces/names.js';
+import { FOREIGN } from './fragments/names.js';
 import { defineScript, lua } from './script.js';
 
 /**

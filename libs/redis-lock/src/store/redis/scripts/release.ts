@@ -1,10 +1,10 @@
 import type { ReleaseReply } from '../../lock-store.js';
 import { BEFORE_TOKEN, HOLDS_FIELD, COOLDOWN_FIELD, UNSEEN, UNTIL_FIELD } from '../../layout.js';
-import { CLOCK } from './pieces/clock.js';
-import { HELD_REPLY, GRANT } from './pieces/grants.js';
-import { CURRENT, LEAVE, OWN } from './pieces/holds.js';
-import { SPLIT } from './pieces/names.js';
-import { ENQUEUE, IS_QUEUE } from './pieces/queue.js';
+import { CLOCK } from './fragments/clock.js';
+import { HELD_REPLY, GRANT } from './fragments/grants.js';
+import { CURRENT, LEAVE, OWN } from './fragments/holds.js';
+import { SPLIT } from './fragments/names.js';
+import { ENQUEUE, IS_QUEUE } from './fragments/queue.js';
 import { parseAcquired, parseHeld, type RawAcquired, type RawHeld } from './replies.js';
 import { defineScript, lua } from './script.js';
 

@@ -1,5 +1,5 @@
 import type { RenewReply } from '../../lock-store.js';
-import { RENEW } from './pieces/renewal.js';
+import { RENEW } from './fragments/renewal.js';
 import { parseRenew } from './replies.js';
 import { defineScript, lua } from './script.js';
 

@@ -1,5 +1,5 @@
 import { UNTIL_FIELD } from '../../layout.js';
-import { CLOCK } from './pieces/clock.js';
+import { CLOCK } from './fragments/clock.js';
 import { defineScript, lua } from './script.js';
 
 /**

@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { isSelectError, isDisconnectNoise } from '../errors/redis-errors.js';
 import type { Outage } from './outage.js';
 import { describePendingSentinel } from '../ioredis/sentinel-connector.js';
-import { closedWithoutReplyError, isClosedByPeer, describePendingConnect } from '../errors/unanswered.js';
+import { closedWithoutReplyError, isClosedByPeer, describePendingConnect } from '../errors/first-reply-timeout.js';
 
 /** Finds out why a connection fails or breaks. What the server said counts more than what the socket reported. */
 export class Reachability {

@@ -1,5 +1,5 @@
 import type { Notices } from '../../../shared/warnings.js';
-import type { Ack, Handshake } from './greeting.js';
+import type { Ack, Handshake } from './handshake.js';
 import { parseEvictionPolicy, ignoresMinReplicas } from './server-info.js';
 
 /** The error of a lock with `replicas` if a command that it needs is unavailable. */

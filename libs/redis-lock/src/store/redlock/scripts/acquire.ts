@@ -1,10 +1,10 @@
 import { RESERVED_TOKENS, type HeldReply } from '../../lock-store.js';
 import { BEFORE_TOKEN, NOT_ACCEPTED } from '../../layout.js';
-import { CLOCK } from '../../redis/scripts/pieces/clock.js';
-import { SET_EXPIRY } from '../../redis/scripts/pieces/holds.js';
-import { FOREIGN, SPLIT } from '../../redis/scripts/pieces/names.js';
-import { HAS_QUEUE, QUEUE_MS } from '../../redis/scripts/pieces/queue.js';
-import { HIGHEST_TOKEN } from '../../redis/scripts/pieces/tokens.js';
+import { CLOCK } from '../../redis/scripts/fragments/clock.js';
+import { SET_EXPIRY } from '../../redis/scripts/fragments/holds.js';
+import { FOREIGN, SPLIT } from '../../redis/scripts/fragments/names.js';
+import { HAS_QUEUE, QUEUE_MS } from '../../redis/scripts/fragments/queue.js';
+import { HIGHEST_TOKEN } from '../../redis/scripts/fragments/tokens.js';
 import { parseHeld } from '../../redis/scripts/replies.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 import { HOLDER } from './holder.js';

@@ -1,7 +1,7 @@
 import { defineBatch } from '../../redis/scripts/define-batch.js';
-import { CLOCK } from '../../redis/scripts/pieces/clock.js';
-import { SET_EXPIRY } from '../../redis/scripts/pieces/holds.js';
-import { IS_QUEUE } from '../../redis/scripts/pieces/queue.js';
+import { CLOCK } from '../../redis/scripts/fragments/clock.js';
+import { SET_EXPIRY } from '../../redis/scripts/fragments/holds.js';
+import { IS_QUEUE } from '../../redis/scripts/fragments/queue.js';
 import { lua } from '../../redis/scripts/script.js';
 import { acquireScript } from './acquire.js';
 import { releaseScript } from './release.js';

@@ -1,5 +1,5 @@
-import { HOLDERS } from '../../redis/scripts/pieces/descriptions.js';
-import { HAS_QUEUE } from '../../redis/scripts/pieces/queue.js';
+import { HOLDERS } from '../../redis/scripts/fragments/descriptions.js';
+import { HAS_QUEUE } from '../../redis/scripts/fragments/queue.js';
 import { parseForce, type RawForce, type ForceOutcome } from '../../redis/scripts/replies.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 import { WAKE_NEXT } from './release.js';

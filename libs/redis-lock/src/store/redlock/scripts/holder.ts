@@ -1,5 +1,5 @@
 import { COOLDOWN_FIELD } from '../../layout.js';
-import { FOREIGN } from '../../redis/scripts/pieces/names.js';
+import { FOREIGN } from '../../redis/scripts/fragments/names.js';
 import { lua } from '../../redis/scripts/script.js';
 
 /**

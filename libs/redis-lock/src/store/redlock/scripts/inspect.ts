@@ -1,6 +1,6 @@
 import type { LockState } from '../../lock-store.js';
 import { parseHeld, type RawHeld } from '../../redis/scripts/replies.js';
-import { SPLIT } from '../../redis/scripts/pieces/names.js';
+import { SPLIT } from '../../redis/scripts/fragments/names.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 import { HOLDER } from './holder.js';
 

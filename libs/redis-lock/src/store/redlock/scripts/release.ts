@@ -1,9 +1,9 @@
 import type { ReleaseReply } from '../../lock-store.js';
 import { BEFORE_TOKEN, COOLDOWN_FIELD } from '../../layout.js';
-import { CLOCK } from '../../redis/scripts/pieces/clock.js';
-import { SET_EXPIRY } from '../../redis/scripts/pieces/holds.js';
-import { CLIENT_OF, SPLIT } from '../../redis/scripts/pieces/names.js';
-import { IS_QUEUE } from '../../redis/scripts/pieces/queue.js';
+import { CLOCK } from '../../redis/scripts/fragments/clock.js';
+import { SET_EXPIRY } from '../../redis/scripts/fragments/holds.js';
+import { CLIENT_OF, SPLIT } from '../../redis/scripts/fragments/names.js';
+import { IS_QUEUE } from '../../redis/scripts/fragments/queue.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 
 const STATUS = ['lost', 'released', 'kept'] as const;

@@ -1,4 +1,4 @@
-import { CLOCK } from '../../redis/scripts/pieces/clock.js';
+import { CLOCK } from '../../redis/scripts/fragments/clock.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 
 /**

@@ -1,6 +1,6 @@
 import { RESERVED_TOKENS } from '../../lock-store.js';
 import { BEFORE_TOKEN, NOT_ACCEPTED } from '../../layout.js';
-import { FOREIGN, SPLIT } from '../../redis/scripts/pieces/names.js';
+import { FOREIGN, SPLIT } from '../../redis/scripts/fragments/names.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 
 /**

@@ -1,8 +1,8 @@
 import type { AcquireReply } from '../../../lock-store.js';
 import { LIMIT_FIELD, UNCONFIRMED } from '../../../layout.js';
-import { CLOCK } from '../pieces/clock.js';
-import { HAS_QUEUE } from '../pieces/queue.js';
-import { SHARES } from '../pieces/shares.js';
+import { CLOCK } from '../fragments/clock.js';
+import { HAS_QUEUE } from '../fragments/queue.js';
+import { SHARES } from '../fragments/shares.js';
 import {
   parseAcquire,
   parseSharedHeld,

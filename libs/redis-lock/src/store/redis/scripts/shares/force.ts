@@ -1,8 +1,8 @@
 import { LIMIT_FIELD } from '../../../layout.js';
-import { SHARERS } from '../pieces/descriptions.js';
-import { UNQUEUE } from '../pieces/forcing.js';
-import { HAS_QUEUE } from '../pieces/queue.js';
-import { SHARES } from '../pieces/shares.js';
+import { SHARERS } from '../fragments/descriptions.js';
+import { UNQUEUE } from '../fragments/force-release.js';
+import { HAS_QUEUE } from '../fragments/queue.js';
+import { SHARES } from '../fragments/shares.js';
 import { parseForce, type RawForce, type ForceOutcome } from '../replies.js';
 import { defineScript, lua } from '../script.js';
 

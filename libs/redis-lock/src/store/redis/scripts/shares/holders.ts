@@ -1,7 +1,7 @@
 import type { Holders } from '../../../lock-store.js';
 import { COOLDOWN_FIELD } from '../../../layout.js';
-import { CLOCK } from '../pieces/clock.js';
-import { SHARE_NAMES } from '../pieces/shares.js';
+import { CLOCK } from '../fragments/clock.js';
+import { SHARE_NAMES } from '../fragments/shares.js';
 import { defineScript, lua } from '../script.js';
 
 type RawHolders = [queued: number, ...holders: [member: string, token: string, permits: number, remainingMs: number][]];

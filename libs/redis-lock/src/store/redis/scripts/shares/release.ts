@@ -1,8 +1,8 @@
 import type { ReleaseReply } from '../../../lock-store.js';
 import { BEFORE_NUMBER, BEFORE_TOKEN, COOLDOWN_FIELD, UNSEEN } from '../../../layout.js';
-import { CLOCK } from '../pieces/clock.js';
-import { SHARES } from '../pieces/shares.js';
-import { COUNT } from '../pieces/tokens.js';
+import { CLOCK } from '../fragments/clock.js';
+import { SHARES } from '../fragments/shares.js';
+import { COUNT } from '../fragments/tokens.js';
 import { defineScript, lua } from '../script.js';
 
 /**

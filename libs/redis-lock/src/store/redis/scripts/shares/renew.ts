@@ -1,7 +1,7 @@
 import type { RenewReply } from '../../../lock-store.js';
 import { UNCONFIRMED } from '../../../layout.js';
-import { CLOCK } from '../pieces/clock.js';
-import { SHARE_NAMES } from '../pieces/shares.js';
+import { CLOCK } from '../fragments/clock.js';
+import { SHARE_NAMES } from '../fragments/shares.js';
 import { parseRenew } from '../replies.js';
 import { defineScript, lua } from '../script.js';
 

@@ -1,5 +1,5 @@
 import { BEFORE_PERMITS, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../layout.js';
-import { IS_TOKEN, SPLIT } from './pieces/names.js';
+import { IS_TOKEN, SPLIT } from './fragments/names.js';
 import { defineScript, lua } from './script.js';
 
 /** What is stored under a key. `other` is a list, a set or a stream, and '' is nothing. */

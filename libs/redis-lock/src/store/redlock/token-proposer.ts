@@ -1,5 +1,5 @@
 import { RESERVED_TOKENS } from '../lock-store.js';
-import type { ServerGroup } from './nodes.js';
+import type { ServerGroup } from './server-group.js';
 
 /**
  * Proposes fencing tokens.

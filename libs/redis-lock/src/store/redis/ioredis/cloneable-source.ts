@@ -1,6 +1,6 @@
 import { lookup, resolveSrv } from 'node:dns';
 import type { ClusterOptions, RedisOptions } from 'ioredis';
-import { isClient, isCluster, nodesOf, type RedisConnectionSource } from './redis-options.js';
+import { isClient, isCluster, nodesOf, type RedisConnectionSource } from './open-connection.js';
 
 /** Functions among ioredis options that we replace anyway. */
 const REPLACED = [

@@ -2,7 +2,7 @@ import type { ListCommand } from '../../lock-store.js';
 import type { RedisConnection } from '../connection/redis-connection.js';
 import { escape, keyOf, partOf, physicalKey } from '../physical-key.js';
 import { longestLiteralOf, matchesGlob } from '../../../shared/glob.js';
-import { encodePosition, decodePosition, type ScanPosition } from './position.js';
+import { encodePosition, decodePosition, type ScanPosition } from './scan-position.js';
 
 /** Locks that a server has, and where the list continues. */
 export interface ScanPage {

@@ -1,6 +1,6 @@
 import type { ClusterNode, ClusterOptions, RedisOptions } from 'ioredis';
 import { parseOptionValues, invalidValueError, type Warn } from './option-values.js';
-import { isClient, isCluster, type RedisClusterNodes, type RedisConnectionSource } from './redis-options.js';
+import { isClient, isCluster, type RedisClusterNodes, type RedisConnectionSource } from './open-connection.js';
 import { isRedisUrl, optionNames, parseRedisUrl } from './redis-url.js';
 import { flagFromText } from '../../../shared/env-values.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import { isDisconnectNoise } from '../errors/redis-errors.js';
-import { isClosedByPeer, isAwaitingFirstReply } from '../errors/unanswered.js';
+import { isClosedByPeer, isAwaitingFirstReply } from '../errors/first-reply-timeout.js';
 
 /** Why a Sentinel doesn't name the master. */
 export class SentinelError extends Error {

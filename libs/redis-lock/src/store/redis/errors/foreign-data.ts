@@ -1,9 +1,9 @@
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 import { otherKindError, foreignDataError } from '../../store-errors.js';
-import { toUnavailable } from '../errors/redis-errors.js';
+import { toUnavailable } from './redis-errors.js';
 import type { Script } from '../scripts/script.js';
-import type { KeyContents, KeyType } from '../scripts/look.js';
-import { FOREIGN } from '../scripts/pieces/names.js';
+import type { KeyContents, KeyType } from '../scripts/key-contents.js';
+import { FOREIGN } from '../scripts/fragments/names.js';
 
 const WRONG_TYPE = /\bWRONGTYPE /;
 

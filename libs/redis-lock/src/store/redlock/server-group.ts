@@ -3,10 +3,10 @@ import type { Notices } from '../../shared/warnings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ScriptText } from '../redis/capabilities/adapt-script.js';
 import type { ObservedCommands } from '../redis/server/observed-commands.js';
-import { dedupeWarnings } from '../redis/server/once-each.js';
+import { dedupeWarnings } from '../redis/server/dedupe-warnings.js';
 import { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
-import type { RedisServerSource } from '../redis/ioredis/redis-options.js';
+import type { RedisServerSource } from '../redis/ioredis/open-connection.js';
 import type { Batching } from '../redis/connection/script-sender.js';
 import { MissedReleases } from './missed-releases.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
-import { parseConnection } from './read-connection.js';
+import { parseConnection } from './parse-connection.js';
 import { parseRedisUrl } from './redis-url.js';
 
 function read(source: unknown): { options: unknown; warnings: string[] } {

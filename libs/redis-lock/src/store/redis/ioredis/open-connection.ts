@@ -11,9 +11,9 @@ import type { Login } from './login.js';
 import { checkPrivateClusterMembers, checkPrivateMembers, warnOfChangedIoredis } from './private-members.js';
 import { relaxReadyCheck } from './ready-check.js';
 import { ManagedSentinelConnector } from './sentinel-connector.js';
-import { patchSlotsQuery } from './slots-answer.js';
+import { patchSlotsQuery } from './cluster-slots-query.js';
 import { unwrapScriptError } from '../errors/script-errors.js';
-import { enforceFirstReplyTimeout, TLS_MS } from '../errors/unanswered.js';
+import { enforceFirstReplyTimeout, TLS_MS } from '../errors/first-reply-timeout.js';
 import { isRedisUrl, parseRedisUrl } from './redis-url.js';
 import { time } from '../../../shared/time.js';
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { ExpiringValues } from './kept-values.js';
+import { ExpiringValues } from './expiring-values.js';
 
 const DAY = 86_400_000;
 

@@ -2,8 +2,8 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { AcquireCommand } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { Vote } from './vote.js';
-import { ServerCount } from './node-count.js';
-import type { ServerGroup } from './nodes.js';
+import { ServerCount } from './server-count.js';
+import type { ServerGroup } from './server-group.js';
 import { tokenScript } from './scripts/token.js';
 
 /** The nodes on which a token was written, and how long the member has the lock on a majority. */

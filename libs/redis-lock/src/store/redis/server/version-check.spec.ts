@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { checkServerVersion } from './too-old.js';
+import { checkServerVersion } from './version-check.js';
 
 const trialFailsWith = async (error: Error): Promise<string | undefined> =>
   checkServerVersion('redis_version:4.0.0', {
