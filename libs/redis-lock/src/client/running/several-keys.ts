@@ -72,7 +72,7 @@ export class SeveralKeys {
     const retryMs = waitMs ? 0 : undefined;
     const once = {
       ...this.settings,
-      firstAsked: this.started,
+      firstRequestedAt: this.started,
       waitMs: waitMs && Math.max(1, this.remainingMs),
       maxWaiters: 0,
       retryMs,

@@ -179,7 +179,7 @@ export class Enlistment {
     this.scope.passTo(scope);
     const { footprint, enclosing, around, hasWarned } = this;
     const lastNestedCall = footprint.hasStatements ? this : this.lastNestedCall;
-    Object.assign(Enlistment.of(scope), { footprint, enclosing, around, hasWarned, lastTurn: lastNestedCall });
+    Object.assign(Enlistment.of(scope), { footprint, enclosing, around, hasWarned, lastNestedCall: lastNestedCall });
     return scope;
   }
 }
