@@ -17,7 +17,7 @@ export interface HttpAnswer {
 export type HttpAnswers = Partial<Record<LockErrorCode, HttpAnswer>>;
 
 /** The token of the responses. The instance without a name provides them to all others. */
-export const HTTP_ANSWERS = Symbol('RedisLockModule: http');
+export const HTTP_RESPONSES = Symbol('RedisLockModule: http');
 
 const MESSAGES: Record<number | string, string> = {
   LOCK_FENCED: 'Superseded by a newer request',
@@ -36,36 +36,36 @@ export function resolveHttp(given: unknown = true): HttpAnswers | false {
   const owner = 'RedisLockModule';
   if (typeof http === 'boolean') return http && {};
   if (typeof http !== 'object' || http === null) {
-    throw refusal(owner, 'http', http, 'true, false or an object that maps error codes to responses');
+    throw invalidOption(owner, 'http', http, 'true, false or an object that maps error codes to responses');
   }
-  for (const [code, answer] of Object.entries(http) as [string, unknown][]) {
+  for (const [code, response] of Object.entries(http) as [string, unknown][]) {
     if (!(LOCK_ERROR_CODES as readonly string[]).includes(code)) {
-      throw refusal(owner, 'http', code, `one of ${LOCK_ERROR_CODES.join(', ')}`);
+      throw invalidOption(owner, 'http', code, `one of ${LOCK_ERROR_CODES.join(', ')}`);
     }
-    if (typeof answer !== 'object' || answer === null)
-      throw refusal(owner, `http.${code}`, answer, '{ status, message }');
-    const { status, message, ...others } = answer as Record<string, unknown>;
-    for (const name of Object.keys(others)) throw refusal(owner, `http.${code}`, name, 'status or message');
+    if (typeof response !== 'object' || response === null)
+      throw invalidOption(owner, `http.${code}`, response, '{ status, message }');
+    const { status, message, ...others } = response as Record<string, unknown>;
+    for (const name of Object.keys(others)) throw invalidOption(owner, `http.${code}`, name, 'status or message');
     const isStatus = Number.isInteger(status) && (status as number) >= 400 && (status as number) <= 599;
     if (status !== undefined && !isStatus)
-      throw refusal(owner, `http.${code}.status`, status, 'a number from 400 to 599');
+      throw invalidOption(owner, `http.${code}.status`, status, 'a number from 400 to 599');
     if (message !== undefined && typeof message !== 'string') {
-      throw refusal(owner, `http.${code}.message`, message, 'a string');
+      throw invalidOption(owner, `http.${code}.message`, message, 'a string');
     }
   }
   return http;
 }
 
 /** The response to an error. Undefined lets the error pass unchanged, so that it's logged like any unexpected one. */
-export function answerTo(error: LockError, answers: HttpAnswers): HttpAnswer | undefined {
-  const answer = answers[error.code];
-  if (error.httpStatus !== 500) return answer ?? {};
+export function responseTo(error: LockError, responses: HttpAnswers): HttpAnswer | undefined {
+  const response = responses[error.code];
+  if (error.httpStatus !== 500) return response ?? {};
   // An invalid argument from the program stays an unexpected error; one from the request has the status 400.
-  return error instanceof LockArgumentError ? undefined : answer;
+  return error instanceof LockArgumentError ? undefined : response;
 }
 
 /** Fills in the status of the error, and a message. */
-export function completeAnswer(
+export function completeResponse(
   error: LockError,
   { status = error.httpStatus, message }: HttpAnswer,
 ): Required<HttpAnswer> {
@@ -81,7 +81,7 @@ function messageOf(error: LockError): string {
   return MESSAGES[error.code] ?? MESSAGES[error.httpStatus] ?? 'Lock failed';
 }
 
-function refusal(owner: string, option: string, value: unknown, expected: string): LockArgumentError {
+function invalidOption(owner: string, option: string, value: unknown, expected: string): LockArgumentError {
   return new LockArgumentError(
     `${owner}: invalid option "${option}": expected ${expected} (got ${inspect(value, { depth: 0 })}).`,
     owner,

@@ -11,7 +11,7 @@ import type { Observable } from 'rxjs';
 import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import { isLockError, LockTimeoutError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
 import type { Notices } from '../../shared/warnings.js';
-import { answerTo, completeAnswer, HTTP_ANSWERS, type HttpAnswer, type HttpAnswers } from './http-answers.js';
+import { responseTo, completeResponse, HTTP_RESPONSES, type HttpAnswer, type HttpAnswers } from './http-answers.js';
 import { InlineInterceptor, runInterceptorsInline, type Call } from './inline-interceptor.js';
 import { IntrinsicException } from '../../compat/nest-10.js';
 
@@ -19,7 +19,7 @@ import { IntrinsicException } from '../../compat/nest-10.js';
 export class LockHttpException extends HttpException {
   /** @param answer the response from the option `http`; by default, the status of the error. */
   constructor(error: LockError, answer: HttpAnswer = {}) {
-    const { status, message } = completeAnswer(error, answer);
+    const { status, message } = completeResponse(error, answer);
     super({ statusCode: status, error: error.code, message }, status, { cause: error });
     this.message = message;
   }
@@ -32,7 +32,7 @@ export class LockGraphqlException extends IntrinsicException {
 
   /** @param answer the response from the option `http`; by default, the status of the error. */
   constructor(error: LockError, answer: HttpAnswer = {}) {
-    const { status, message } = completeAnswer(error, answer);
+    const { status, message } = completeResponse(error, answer);
     super(message, { cause: error });
     this.extensions = { code: error.code, statusCode: status };
   }
@@ -42,15 +42,15 @@ export class LockGraphqlException extends IntrinsicException {
 export function lockHttpProvider(service: InjectionToken): Provider {
   return {
     provide: APP_INTERCEPTOR,
-    inject: [service, HttpAdapterHost, ExternalContextCreator, { token: HTTP_ANSWERS, optional: true }],
+    inject: [service, HttpAdapterHost, ExternalContextCreator, { token: HTTP_RESPONSES, optional: true }],
     useFactory: async (
       locks: { readonly warnings?: Notices } | undefined,
       adapterHost: HttpAdapterHost,
       contextCreator: ExternalContextCreator,
-      answers: HttpAnswers | false = {},
+      responses: HttpAnswers | false = {},
     ) => {
       await runInterceptorsInline(contextCreator);
-      return new LockHttpInterceptor(answers, adapterHost, locks?.warnings);
+      return new LockHttpInterceptor(responses, adapterHost, locks?.warnings);
     },
   };
 }
@@ -64,7 +64,7 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
   private hasWarned = false;
 
   constructor(
-    private readonly answers: HttpAnswers | false,
+    private readonly responses: HttpAnswers | false,
     private readonly adapterHost: HttpAdapterHost,
     /** Missing if a test has replaced the service with a mock. */
     private readonly warnings: Notices | undefined,
@@ -86,15 +86,15 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
   }
 
   override appliesTo(type: string | undefined): boolean {
-    return this.answers !== false && (type === 'http' || type === 'graphql');
+    return this.responses !== false && (type === 'http' || type === 'graphql');
   }
 
   override mapValue(value: unknown, call: Call): unknown {
-    return isAsyncGenerator(value) ? this.streamOf(value, call) : value;
+    return isAsyncGenerator(value) ? this.mapStreamErrors(value, call) : value;
   }
 
   override mapError(error: unknown, { type, args }: Call): unknown {
-    const answer = isLockError(error) && this.answers ? answerTo(error, this.answers) : undefined;
+    const answer = isLockError(error) && this.responses ? responseTo(error, this.responses) : undefined;
     if (!answer) return error;
     if (type === 'graphql') return new LockGraphqlException(error as LockError, answer);
     if (error instanceof LockTimeoutError) {
@@ -108,9 +108,9 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
   /**
    * A locked generator only acquires its lock when Nest reads the first piece, after all interceptors have returned.
    */
-  private async *streamOf(pieces: AsyncGenerator, call: Call): AsyncGenerator {
+  private async *mapStreamErrors(chunks: AsyncGenerator, call: Call): AsyncGenerator {
     try {
-      yield* pieces;
+      yield* chunks;
     } catch (error) {
       throw this.mapError(error, call);
     }

@@ -1,7 +1,7 @@
 import type { DynamicModule, Provider } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { lockHttpProvider } from '../http/lock-http.interceptor.js';
-import { HTTP_ANSWERS, resolveHttp } from '../http/http-answers.js';
+import { HTTP_RESPONSES, resolveHttp } from '../http/http-answers.js';
 import { decoratedLockOptions } from './startup-report.js';
 import { checkInstanceName, getLockServiceToken } from '../service/lock-service-token.js';
 import { LockService } from '../service/lock.service.js';
@@ -25,7 +25,7 @@ export function withLockProviders(
     {
       provide: token,
       // Injecting HTTP_ANSWERS validates it first: if it's invalid, the app must fail before anything connects.
-      inject: [optionsToken, ModulesContainer, LockInstances, ...(name === undefined ? [HTTP_ANSWERS] : [])],
+      inject: [optionsToken, ModulesContainer, LockInstances, ...(name === undefined ? [HTTP_RESPONSES] : [])],
       useFactory: async (options: RedisLockModuleOptions, modules: ModulesContainer, instances: LockInstances) =>
         instances.start(() => new LockService(options, name, decoratedLockOptions(modules, name))),
     },
@@ -43,9 +43,9 @@ export function withLockProviders(
   const exported: NonNullable<DynamicModule['exports']> = [token];
   if (name === undefined) {
     // The interceptors of all instances inject it.
-    exported.push(HTTP_ANSWERS);
+    exported.push(HTTP_RESPONSES);
     providers.push({
-      provide: HTTP_ANSWERS,
+      provide: HTTP_RESPONSES,
       inject: [optionsToken],
       useFactory: (options?: RedisLockModuleOptions) => resolveHttp(options?.http),
     });

@@ -16,7 +16,7 @@ import { ReplicaPool } from './replica-pool.js';
 import type { Script } from '../scripts/script.js';
 import { lookScript } from '../scripts/key-contents.js';
 import type { ServerClock } from '../server/server-clock.js';
-import { ScriptSender, type Batching, type ScriptCall } from './script-sender.js';
+import { BatchingSender, type Batching, type ScriptCall } from './script-sender.js';
 import { spansSlots } from '../capabilities/capabilities.js';
 
 /** Logs nothing, because the connection for commands reports the same problems. */
@@ -35,7 +35,7 @@ export interface LockServer {
 export class RedisConnection {
   private readonly link: ServerLink;
   private readonly redis: Redis;
-  private readonly sender: ScriptSender;
+  private readonly sender: BatchingSender;
   private pool: ReplicaPool<RedisConnection> | undefined;
 
   /** @throws LockArgumentError if the source is invalid. */
@@ -43,10 +43,10 @@ export class RedisConnection {
     this.link = new ServerLink(options);
     this.redis = this.link.redis;
     const { commandTimeoutMs, batching, common: warnings = options.warnings } = options;
-    this.sender = new ScriptSender({ link: this.link, commandTimeoutMs, warnings, batching, recover: this.recover });
+    this.sender = new BatchingSender({ link: this.link, commandTimeoutMs, warnings, batching, recover: this.recover });
   }
 
-  /** See {@link ScriptSender.resent}. */
+  /** See {@link BatchingSender.resent}. */
   get resent(): number {
     return this.sender.resent;
   }

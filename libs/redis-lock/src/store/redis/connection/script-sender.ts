@@ -10,7 +10,7 @@ import type { Script } from '../scripts/script.js';
 import type { ServerLink } from '../server/server-link.js';
 import { SilenceWatch } from './silence-watch.js';
 import { createSocketGetter, type RedisSocket } from './redis-socket.js';
-import { WriteBatch } from './socket-cork.js';
+import { SocketCork } from './socket-cork.js';
 
 /** The most calls in one batch. Redis serves nobody else while it runs, and this process can fill the next meanwhile. */
 export const BATCH_SIZE = 32;
@@ -39,18 +39,18 @@ export interface ScriptCall extends Command {
   readonly stillWanted: (() => boolean) | undefined;
   readonly asking: boolean;
   /** Tells the store's observer that the call is over. */
-  readonly observed: ((error?: unknown) => void) | undefined;
+  readonly onSettled: ((error?: unknown) => void) | undefined;
   readonly resolve: (reply: unknown) => void;
 }
 
-/** What a {@link ScriptSender} needs of its connection. */
-export interface ScriptSenderDeps {
+/** What a {@link BatchingSender} needs of its connection. */
+export interface BatchingSenderDeps {
   readonly link: ServerLink;
   readonly commandTimeoutMs: number;
   readonly warnings: Notices;
   readonly batching: Batching | undefined;
   /** Turns a call's error into its outcome. `used`: the capabilities that it was sent with. */
-  readonly recover: (call: ScriptCall, error: unknown, used: Capabilities) => Promise<unknown>;
+  readonly recover: (call: ScriptCall, error: unknown, sentWith: Capabilities) => Promise<unknown>;
 }
 
 /**
@@ -60,20 +60,20 @@ export interface ScriptSenderDeps {
  * The calls that follow from a reply go out in two halves. As one batch, Redis and this process would take turns; this
  * way, each works on one half while the other has the second.
  */
-export class ScriptSender {
+export class BatchingSender {
   /** How often calls were resent, and so ran after later ones. */
   resent = 0;
-  private due: ScriptCall[] = [];
+  private pending: ScriptCall[] = [];
   /** How many calls were sent and have no reply yet. */
   private inFlight = 0;
   /** While the callers of a reply resume: how many calls were under way when it arrived. Otherwise 0. */
   private resuming = 0;
   private batching: Batching | undefined;
-  private readonly writes = new WriteBatch();
+  private readonly cork = new SocketCork();
   private readonly socket: () => RedisSocket | undefined;
   private readonly silence: SilenceWatch;
 
-  constructor(private readonly deps: ScriptSenderDeps) {
+  constructor(private readonly deps: BatchingSenderDeps) {
     this.batching = deps.batching;
     this.socket = createSocketGetter(deps.link.redis, deps.warnings);
     this.silence = new SilenceWatch(deps.link.redis, this.socket, 2 * deps.commandTimeoutMs);
@@ -81,11 +81,11 @@ export class ScriptSender {
 
   add(call: ScriptCall): void {
     const isBusy = this.silence.pending > 0;
-    if (!(isBusy || this.resuming > 1) || !this.batchingNow?.script.scripts.includes(call.script)) {
+    if (!(isBusy || this.resuming > 1) || !this.activeBatching?.script.scripts.includes(call.script)) {
       this.flush();
       this.send([call]);
-    } else if (this.due.push(call) >= this.batchSize) this.flush();
-    else if (this.due.length === 1) {
+    } else if (this.pending.push(call) >= this.batchSize) this.flush();
+    else if (this.pending.length === 1) {
       // The callers of one reply resume in step, so a microtask is enough to collect their next calls.
       if (!isBusy) void Promise.resolve().then(this.flush);
       // Requests from different sockets arrive in different callbacks, which only an immediate waits for.
@@ -96,10 +96,10 @@ export class ScriptSender {
 
   /** Sends the calls that are due. */
   readonly flush = (): void => {
-    const { due } = this;
-    if (due.length === 0) return;
-    this.due = [];
-    this.send(due);
+    const { pending } = this;
+    if (pending.length === 0) return;
+    this.pending = [];
+    this.send(pending);
   };
 
   private get batchSize(): number {
@@ -107,37 +107,37 @@ export class ScriptSender {
     return this.resuming === 0 ? BATCH_SIZE : Math.min(BATCH_SIZE, half);
   }
 
-  private get batchingNow(): Batching | undefined {
+  private get activeBatching(): Batching | undefined {
     return this.deps.link.adapter.capabilities.batches ? this.batching : undefined;
   }
 
-  /** @param inFull sends the script's text, because the server doesn't know its digest. */
-  private send(all: readonly ScriptCall[], inFull = false): void {
-    const batching = this.batchingNow;
+  /** @param withSource sends the script's text, because the server doesn't know its digest. */
+  private send(all: readonly ScriptCall[], withSource = false): void {
+    const batching = this.activeBatching;
     if (!batching && all.length > 1) return all.forEach((call) => this.send([call]));
     const calls = all.filter(this.keepIfWanted);
     const first = calls[0];
     if (!first) return;
     const { redis, adapter } = this.deps.link;
     const { capabilities } = adapter;
-    const { script, keys, args } = batching && calls.length > 1 ? batchOf(calls, batching) : first;
+    const { script, keys, args } = batching && calls.length > 1 ? toBatch(calls, batching) : first;
     const { lua, sha, read } = adapter.script(script);
-    const words = [inFull ? lua : sha, keys.length, ...adaptKeys(script, keys, capabilities), ...args];
+    const words = [withSource ? lua : sha, keys.length, ...adaptKeys(script, keys, capabilities), ...args];
     if (first.asking) redis.asking().catch(() => undefined);
     // A batch is worth a packet of its own: Redis works on it while this process fills the next.
-    if (calls.length === 1) this.writes.writing(this.socket(), this.silence.pending > 0);
+    if (calls.length === 1) this.cork.beforeWrite(this.socket(), this.silence.pending > 0);
     this.silence.onSent();
     this.inFlight += calls.length;
     // Not a Command of ours: the user's client may come from another copy of ioredis, which wouldn't accept it.
-    redis.call(inFull ? 'eval' : 'evalsha', ...(words as string[])).then(
-      (answer) => {
+    redis.call(withSource ? 'eval' : 'evalsha', ...(words as string[])).then(
+      (reply) => {
         adapter.onScriptRan();
-        if (calls.length === 1) this.settle(first, read, answer, capabilities);
-        else this.settleBatch(calls, () => read(answer, args) as unknown[], capabilities);
+        if (calls.length === 1) this.settle(first, read, reply, capabilities);
+        else this.settleBatch(calls, () => read(reply, args) as unknown[], capabilities);
         this.onReply(calls);
       },
       (error: unknown) => {
-        this.refused(calls, error, capabilities, inFull);
+        this.onFailure(calls, error, capabilities, withSource);
         this.onReply(calls);
       },
     );
@@ -150,15 +150,15 @@ export class ScriptSender {
   };
 
   private onReply({ length }: readonly ScriptCall[]): void {
-    const underWay = this.inFlight + this.due.length;
+    const outstanding = this.inFlight + this.pending.length;
     this.inFlight -= length;
-    if (underWay > Math.max(1, this.resuming)) {
+    if (outstanding > Math.max(1, this.resuming)) {
       // From a promise's callback, this runs when all others have.
       if (this.resuming === 0) process.nextTick(this.onResumed);
-      this.resuming = underWay;
+      this.resuming = outstanding;
     }
     this.silence.onReply();
-    this.writes.flush();
+    this.cork.flush();
     if (this.silence.pending === 0) this.flush();
   }
 
@@ -166,32 +166,32 @@ export class ScriptSender {
     this.resuming = 0;
   };
 
-  private settleBatch(calls: readonly ScriptCall[], read: () => readonly unknown[], used: Capabilities): void {
+  private settleBatch(calls: readonly ScriptCall[], read: () => readonly unknown[], sentWith: Capabilities): void {
     try {
-      const answers = read();
-      calls.forEach((call, at) => this.settle(call, call.script.read, answers[at], used));
+      const replies = read();
+      calls.forEach((call, at) => this.settle(call, call.script.read, replies[at], sentWith));
     } catch (error) {
-      for (const call of calls) this.fail(call, error, used);
+      for (const call of calls) this.fail(call, error, sentWith);
     }
   }
 
-  private settle(call: ScriptCall, read: Command['script']['read'], answer: unknown, used: Capabilities): void {
-    if (answer instanceof Error) {
+  private settle(call: ScriptCall, read: Command['script']['read'], reply: unknown, sentWith: Capabilities): void {
+    if (reply instanceof Error) {
       // ioredis doesn't see an error inside a batch, such as the READONLY of a demoted master.
       const { redis } = this.deps.link;
-      if (redis.options.reconnectOnError?.(answer)) redis.disconnect(true);
-      return this.fail(call, answer, used);
+      if (redis.options.reconnectOnError?.(reply)) redis.disconnect(true);
+      return this.fail(call, reply, sentWith);
     }
     try {
-      call.resolve(read(answer, call.args));
-      call.observed?.();
+      call.resolve(read(reply, call.args));
+      call.onSettled?.();
     } catch (error) {
-      this.fail(call, error, used);
+      this.fail(call, error, sentWith);
     }
   }
 
-  private refused(calls: readonly ScriptCall[], error: unknown, used: Capabilities, inFull: boolean): void {
-    if (!inFull && isNoScript(error)) {
+  private onFailure(calls: readonly ScriptCall[], error: unknown, sentWith: Capabilities, withSource: boolean): void {
+    if (!withSource && isNoScript(error)) {
       this.resent++;
       this.send(calls, true);
     } else if (calls.length > 1 && (isCrossSlot(error) || isRefusal(error))) {
@@ -199,18 +199,18 @@ export class ScriptSender {
       this.resent++;
       if (isCrossSlot(error)) this.batching = undefined;
       for (const call of calls) this.send([call]);
-    } else for (const call of calls) this.fail(call, error, used);
+    } else for (const call of calls) this.fail(call, error, sentWith);
   }
 
-  private fail(call: ScriptCall, error: unknown, used: Capabilities): void {
+  private fail(call: ScriptCall, error: unknown, sentWith: Capabilities): void {
     // A Redlock node is never probed, so only an error shows that it's sharded.
     if (spansSlots(error)) this.batching = undefined;
-    call.observed?.(error);
-    call.resolve(this.deps.recover(call, error, used));
+    call.onSettled?.(error);
+    call.resolve(this.deps.recover(call, error, sentWith));
   }
 }
 
-function batchOf(calls: readonly ScriptCall[], { script, fence }: Batching): Command {
+function toBatch(calls: readonly ScriptCall[], { script, fence }: Batching): Command {
   const keys: string[] = [];
   const args: unknown[] = [];
   let previous: ScriptCall | undefined;

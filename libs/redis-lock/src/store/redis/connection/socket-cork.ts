@@ -1,29 +1,29 @@
 import type { RedisSocket } from './redis-socket.js';
 
 /** How many commands of one turn of the event loop are sent together. */
-const TOGETHER = 16;
+const MAX_BUFFERED = 16;
 
 /**
  * Sends the commands of one turn of the event loop in few packets, unless the server is idle. A packet for each command
  * costs both sides more than the command does.
  */
-export class WriteBatch {
+export class SocketCork {
   private corked: RedisSocket | undefined;
-  private waiting = 0;
+  private buffered = 0;
 
   /** Call this before writing a command. `isBusy`: the server still has others to answer. */
-  writing(stream: RedisSocket | undefined, isBusy: boolean): void {
+  beforeWrite(stream: RedisSocket | undefined, isBusy: boolean): void {
     if (!stream) return;
     if (this.corked === stream) {
-      if (++this.waiting < TOGETHER) return;
-      this.waiting = 0;
+      if (++this.buffered < MAX_BUFFERED) return;
+      this.buffered = 0;
       stream.uncork();
       stream.cork();
       return;
     }
     if (!isBusy) return;
     this.corked = stream;
-    this.waiting = 0;
+    this.buffered = 0;
     stream.cork();
     process.nextTick(this.flush);
   }

@@ -50,13 +50,13 @@ while first <= calls do
 end
 return answers
 `;
-  const read = (answers: readonly unknown[]): unknown[] => answers.map(answerOrError);
+  const read = (replies: readonly unknown[]): unknown[] => replies.map(toReplyOrError);
   return { ...defineScript('batch', ['lock', 'queue', 'fence'], source, read), scripts };
 }
 
-function answerOrError(answer: unknown): unknown {
-  if (!Array.isArray(answer) || answer[0] !== 'error') return answer;
-  const message = String(answer[1]).trim();
+function toReplyOrError(reply: unknown): unknown {
+  if (!Array.isArray(reply) || reply[0] !== 'error') return reply;
+  const message = String(reply[1]).trim();
   // Redis adds this code to an error that has none, unless the script catches it.
   return new Error(/^[A-Z]+ /.test(message) ? message : `ERR ${message}`);
 }
