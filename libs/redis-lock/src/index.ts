@@ -17,7 +17,7 @@ export { LockedHandler, type LockedHandlerOptions } from './nest/handlers/locked
 export type { ReturnKind } from './nest/locked/invoke-locked.js';
 export { Locked, type BusyCall, type LockedDecorator, type LockedOptions } from './nest/locked/locked.decorator.js';
 export type { MethodKey } from './nest/locked/method-key.js';
-export type { HttpAnswer, HttpAnswers } from './nest/http/http-answers.js';
+export type { HttpAnswer, HttpAnswers } from './nest/http/error-responses.js';
 export { LockGraphqlException, LockHttpException } from './nest/http/lock-http.interceptor.js';
 export { getLockServiceToken, InjectLockService, type LockServiceToken } from './nest/service/lock-service-token.js';
 export { LockService } from './nest/service/lock.service.js';

@@ -11,7 +11,7 @@ import type { Observable } from 'rxjs';
 import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import { isLockError, LockTimeoutError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
 import type { Notices } from '../../shared/warnings.js';
-import { responseTo, completeResponse, HTTP_RESPONSES, type HttpAnswer, type HttpAnswers } from './http-answers.js';
+import { responseTo, completeResponse, HTTP_RESPONSES, type HttpAnswer, type HttpAnswers } from './error-responses.js';
 import { InlineInterceptor, runInterceptorsInline, type Call } from './inline-interceptor.js';
 import { IntrinsicException } from '../../compat/nest-10.js';
 

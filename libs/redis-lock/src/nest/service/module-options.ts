@@ -1,5 +1,5 @@
 import type { LockClientConfig, LockClientOptions } from '../../create-lock-client.js';
-import type { HttpAnswers } from '../http/http-answers.js';
+import type { HttpAnswers } from '../http/error-responses.js';
 
 /** Options of `RedisLockModule.forRoot`: those of a lock client, plus what Nest adds. */
 export interface RedisLockModuleOptions extends LockClientOptions {

@@ -7,7 +7,7 @@ import { dedupeWarnings } from '../redis/server/dedupe-warnings.js';
 import { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
 import type { RedisServerSource } from '../redis/ioredis/open-connection.js';
-import type { Batching } from '../redis/connection/script-sender.js';
+import type { Batching } from '../redis/connection/batching-sender.js';
 import { MissedReleases } from './missed-releases.js';
 
 export interface ServerGroupOptions {

@@ -16,7 +16,7 @@ import { ReplicaPool } from './replica-pool.js';
 import type { Script } from '../scripts/script.js';
 import { lookScript } from '../scripts/key-contents.js';
 import type { ServerClock } from '../server/server-clock.js';
-import { BatchingSender, type Batching, type ScriptCall } from './script-sender.js';
+import { BatchingSender, type Batching, type ScriptCall } from './batching-sender.js';
 import { spansSlots } from '../capabilities/capabilities.js';
 
 /** Logs nothing, because the connection for commands reports the same problems. */
