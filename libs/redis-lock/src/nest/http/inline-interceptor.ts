@@ -1,9 +1,10 @@
-// Nest puts a handler behind a chain of Observables as soon as it has one interceptor, and adds a link for each further
-// one. That costs a simple route a third more CPU time. No public API can see a handler's errors before the
-// application's interceptors and filters do, so this file wraps the private method that builds the chain.
-import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
+// As soon as a handler has one interceptor, Nest runs it behind a chain of Observables, with one link per interceptor.
+// That costs a simple route a third more CPU time. No public API can see a handler's errors before the application's
+// interceptors and filters do, so this file wraps the private method that builds the chain.
+import { RequestMethod, type CallHandler, type ExecutionContext, type NestInterceptor } from '@nestjs/common';
 import { SSE_METADATA } from '@nestjs/common/constants.js';
 import type { ExternalContextCreator } from '@nestjs/core';
+import { RouterExecutionContext } from '@nestjs/core/router/router-execution-context.js';
 import { catchError, from, isObservable, lastValueFrom, map, throwError, type Observable } from 'rxjs';
 
 /** One call of a handler. */
@@ -17,10 +18,10 @@ export interface Call {
 interface Consumer {
   intercept: (
     this: Consumer,
-    interceptors: readonly NestInterceptor[],
+    interceptors: NestInterceptor[],
     args: unknown[],
     instance: object,
-    callback: () => unknown,
+    handler: () => unknown,
     next: () => Promise<unknown>,
     type?: string,
   ) => Promise<unknown>;
@@ -30,8 +31,8 @@ interface Consumer {
 const INLINE = Symbol.for('nestjs-redis-lock.inline-interceptor');
 
 /**
- * An interceptor that only maps the values and errors that come back. It keeps its place among the other interceptors,
- * but needs no link in their chain, and no chain if it's the only one.
+ * An interceptor that only maps a handler's values and errors. It keeps its place among the other interceptors, but
+ * needs no link in their chain, and no chain if it's the only one.
  */
 export abstract class InlineInterceptor {
   readonly [INLINE] = true;
@@ -66,13 +67,24 @@ export abstract class InlineInterceptor {
   }
 }
 
+/** A handler's interceptors, without links for the inline ones. */
+interface Plan {
+  /** What Nest builds the chain from. */
+  readonly links: NestInterceptor[];
+  /** The inline interceptors that come before all links, from the inside out. */
+  readonly around: InlineInterceptor[];
+}
+
 const PASS_THROUGH: NestInterceptor = { intercept: (_, next) => next.handle() };
 
 const patches = new WeakMap<object, Promise<void>>();
 
+/** By the list of interceptors that Nest keeps for each handler. */
+const plans = new WeakMap<object, Plan>();
+
 /**
  * Takes each {@link InlineInterceptor} out of the chains that Nest builds; handlers without one aren't affected. If this
- * version of Nest works differently, it changes nothing, and Nest calls them like any interceptor.
+ * version of Nest works differently, nothing is patched, and Nest calls them like any other interceptor.
  */
 export async function runInterceptorsInline(contextCreator: ExternalContextCreator): Promise<void> {
   const consumer: unknown = Reflect.get(contextCreator, 'interceptorsConsumer');
@@ -85,21 +97,33 @@ export async function runInterceptorsInline(contextCreator: ExternalContextCreat
 
 async function patchIfKnown(prototype: Consumer, consumer: Consumer): Promise<void> {
   const { intercept } = prototype;
-  if (!(await worksAsKnown(intercept, consumer).catch(() => false))) return;
-  prototype.intercept = function interceptInline(interceptors, args, ...rest): Promise<unknown> {
-    const at = interceptors.findIndex(isInline);
-    if (at === -1) return intercept.call(this, interceptors, args, ...rest);
-    const inline = interceptors[at] as unknown as InlineInterceptor;
-    // An event stream keeps its chain: behind one, it opens while the handler runs, and a plain result is an event.
-    const outer = interceptors[at - 1] ?? (sendsEvents(rest[1]) ? PASS_THROUGH : undefined);
-    const others = interceptors.slice(at + 1);
-    if (outer) others.unshift(...interceptors.slice(0, Math.max(0, at - 1)), joined(outer, inline));
-    const result = interceptInline.call(this, others, args, ...rest);
-    return outer ? result : inline.mapResult(result, { type: rest[3], args });
+  const probes = await Promise.all([buildsChainsAsKnown(intercept, consumer), routerPassesEmptyLists()]).catch(() => [
+    false,
+  ]);
+  if (probes.includes(false)) return;
+  prototype.intercept = function interceptInline(interceptors, args, instance, handler, next, type): Promise<unknown> {
+    const { links, around } = plans.get(interceptors) ?? createPlan(interceptors, handler, type);
+    let result = intercept.call(this, links, args, instance, handler, next, type);
+    for (const inline of around) result = inline.mapResult(result, { type, args });
+    return result;
   };
 }
 
-function isInline(interceptor: object): boolean {
+function createPlan(interceptors: NestInterceptor[], handler: object, type: string | undefined): Plan {
+  const plan: Plan = { links: [], around: [] };
+  for (const interceptor of interceptors) {
+    if (!isInline(interceptor)) plan.links.push(interceptor);
+    // An event stream keeps its chain: behind one, it opens while the handler runs, and a plain result is an event.
+    else if (plan.links.length === 0 && !sendsEvents(handler)) plan.around.unshift(interceptor);
+    else plan.links.push(joinLinks(plan.links.pop() ?? PASS_THROUGH, interceptor));
+  }
+  // The router prepares for a chain on each request unless its own list is empty.
+  if (type === 'http' && plan.links.length === 0) interceptors.length = 0;
+  plans.set(interceptors, plan);
+  return plan;
+}
+
+function isInline(interceptor: object): interceptor is InlineInterceptor {
   return (interceptor as Partial<InlineInterceptor>)[INLINE] === true;
 }
 
@@ -108,15 +132,15 @@ export function sendsEvents(handler: object): boolean {
   return Reflect.getMetadata(SSE_METADATA, handler) === true;
 }
 
-/** One link that does the work of two. */
-function joined(outer: NestInterceptor, inline: InlineInterceptor): NestInterceptor {
+/** Returns one link that does the work of two. */
+function joinLinks(outer: NestInterceptor, inline: InlineInterceptor): NestInterceptor {
   return {
     intercept: (context, next) => outer.intercept(context, { handle: () => inline.interceptInline(context, next) }),
   };
 }
 
-/** Tries the method with and without an interceptor. It may also reject. */
-async function worksAsKnown(intercept: Consumer['intercept'], consumer: Consumer): Promise<boolean> {
+/** Calls Nest's method with and without an interceptor. It may also reject. */
+async function buildsChainsAsKnown(intercept: Consumer['intercept'], consumer: Consumer): Promise<boolean> {
   const handler = async (): Promise<string> => 'result';
   const run = (interceptors: NestInterceptor[]): Promise<unknown> =>
     intercept.call(consumer, interceptors, ['argument'], {}, handler, handler, 'probe').then((result) => result);
@@ -126,4 +150,14 @@ async function worksAsKnown(intercept: Consumer['intercept'], consumer: Consumer
   };
   const [plain, chained] = [await run([]), await run([describe])];
   return plain === 'result' && isObservable(chained) && (await lastValueFrom(chained)) === 'probe,argument,result';
+}
+
+/** Sends a request through a router made of stubs, to see that it calls `intercept` for a route with no interceptors. */
+async function routerPassesEmptyLists(): Promise<boolean> {
+  const called = new Set<string | symbol>();
+  const stub = new Proxy({}, { get: (_, method) => () => (called.add(method), []) });
+  const router = Reflect.construct(RouterExecutionContext, Array(RouterExecutionContext.length).fill(stub));
+  const controller = { handle: (): void => undefined };
+  await router.create(controller, controller.handle, 'handle', '', RequestMethod.GET)({}, {}, controller.handle);
+  return called.has('intercept');
 }
