@@ -112,9 +112,9 @@ export class RedisConnection {
       const error = new LockUnavailableError(name, unusableReason, { mayHaveRun: false, retryable: false });
       return Promise.reject(markLogged(error));
     }
-    const observed = this.options.commands?.onSent(script.name);
+    const onSettled = this.options.commands?.onSent(script.name);
     return new Promise((resolve) => {
-      this.sender.add({ script, name, keys, args, stillWanted, asking, observed, resolve } as unknown as ScriptCall);
+      this.sender.add({ script, name, keys, args, stillWanted, asking, onSettled, resolve } as unknown as ScriptCall);
     });
   }
 
