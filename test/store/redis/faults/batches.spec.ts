@@ -59,7 +59,7 @@ describeWithRedisServer('Batches', () => {
   });
 
   test.each([
-    [8, [8]],
+    [8, [4, 4]],
     [24, [12, 12]],
   ])('the %d calls that follow from one reply go out as %j', async (count, batches) => {
     const { store } = fixture;

@@ -12,18 +12,15 @@ import { SilenceWatch } from './silence-watch.js';
 import { createSocketGetter, type RedisSocket } from './redis-socket.js';
 import { SocketCork } from './socket-cork.js';
 
-/** The most calls in one batch. Redis serves nobody else while it runs, and this process can fill the next meanwhile. */
+/** The most calls in one batch. Redis serves no other client while a batch runs, so it stays small. */
 export const BATCH_SIZE = 32;
-
-/** A batch isn't split below this size: one more packet would cost more than working side by side saves. */
-const SMALLEST_SPLIT = 8;
 
 /** How a store's calls are batched. */
 export interface Batching {
   readonly script: BatchScript<readonly [string, number, number, ...unknown[]]>;
   /** The key of the token counter. Undefined if fencing is off. */
   readonly fence: string | undefined;
-  /** The next callback may block the event loop for longer than a lease, so no call may wait for it. */
+  /** Whether the app may block the event loop for longer than a lease. No call may then wait for the next callback. */
   readonly mayBlock: boolean;
 }
 
@@ -38,27 +35,27 @@ export interface ScriptCall extends Command {
   readonly name: string;
   readonly stillWanted: (() => boolean) | undefined;
   readonly asking: boolean;
-  /** Tells the store's observer that the call is over. */
+  /** Reports the end of the call to the store's observer. */
   readonly onSettled: ((error?: unknown) => void) | undefined;
   readonly resolve: (reply: unknown) => void;
 }
 
-/** What a {@link BatchingSender} needs of its connection. */
 export interface BatchingSenderDeps {
   readonly link: ServerLink;
   readonly commandTimeoutMs: number;
   readonly warnings: Notices;
   readonly batching: Batching | undefined;
-  /** Turns a call's error into its outcome. `used`: the capabilities that it was sent with. */
+  /** Retries a failed call, or turns its error into a reply or a lock error. */
   readonly recover: (call: ScriptCall, error: unknown, sentWith: Capabilities) => Promise<unknown>;
 }
 
 /**
- * Sends calls of scripts to one server, in order. If the server owes no reply, a call is sent at once. Otherwise it joins
- * a batch, which is sent when it's full, when the last reply arrives, or at the end of this turn of the event loop.
+ * Sends script calls to one server, in order, and batches them under load. If no call is in flight, a call is sent at
+ * once. Otherwise it joins a batch, which is sent when it's full, when the last reply arrives, or at the end of this
+ * turn of the event loop.
  *
- * The calls that follow from a reply go out in two halves. As one batch, Redis and this process would take turns; this
- * way, each works on one half while the other has the second.
+ * When a reply lets several callers continue, their next calls are sent in two halves. With a single batch, Redis and
+ * this process would take turns. With two, each works on one half while the other works on the second.
  */
 export class BatchingSender {
   /** How often calls were resent, and so ran after later ones. */
@@ -66,7 +63,7 @@ export class BatchingSender {
   private pending: ScriptCall[] = [];
   /** How many calls were sent and have no reply yet. */
   private inFlight = 0;
-  /** While the callers of a reply resume: how many calls were under way when it arrived. Otherwise 0. */
+  /** While the callers of a reply resume: how many calls were outstanding when it arrived. Otherwise 0. */
   private resuming = 0;
   private batching: Batching | undefined;
   private readonly cork = new SocketCork();
@@ -94,7 +91,7 @@ export class BatchingSender {
     }
   }
 
-  /** Sends the calls that are due. */
+  /** Sends the pending calls. */
   readonly flush = (): void => {
     const { pending } = this;
     if (pending.length === 0) return;
@@ -103,8 +100,7 @@ export class BatchingSender {
   };
 
   private get batchSize(): number {
-    const half = Math.max(SMALLEST_SPLIT, Math.ceil(this.resuming / 2));
-    return this.resuming === 0 ? BATCH_SIZE : Math.min(BATCH_SIZE, half);
+    return this.resuming === 0 ? BATCH_SIZE : Math.min(BATCH_SIZE, Math.ceil(this.resuming / 2));
   }
 
   private get activeBatching(): Batching | undefined {
@@ -128,7 +124,7 @@ export class BatchingSender {
     if (calls.length === 1) this.cork.beforeWrite(this.socket(), this.silence.pending > 0);
     this.silence.onSent();
     this.inFlight += calls.length;
-    // Not a Command of ours: the user's client may come from another copy of ioredis, which wouldn't accept it.
+    // The user's client may come from another copy of ioredis, which would reject a Command object of our copy.
     redis.call(withSource ? 'eval' : 'evalsha', ...(words as string[])).then(
       (reply) => {
         adapter.onScriptRan();
@@ -153,7 +149,7 @@ export class BatchingSender {
     const outstanding = this.inFlight + this.pending.length;
     this.inFlight -= length;
     if (outstanding > Math.max(1, this.resuming)) {
-      // From a promise's callback, this runs when all others have.
+      // A tick that is scheduled from a microtask runs after all other microtasks, so every caller has resumed by then.
       if (this.resuming === 0) process.nextTick(this.onResumed);
       this.resuming = outstanding;
     }
@@ -203,7 +199,7 @@ export class BatchingSender {
   }
 
   private fail(call: ScriptCall, error: unknown, sentWith: Capabilities): void {
-    // A Redlock node is never probed, so only an error shows that it's sharded.
+    // A Redlock server is never probed, so only an error shows that it's sharded.
     if (spansSlots(error)) this.batching = undefined;
     call.onSettled?.(error);
     call.resolve(this.deps.recover(call, error, sentWith));
