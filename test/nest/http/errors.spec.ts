@@ -85,7 +85,7 @@ class VoucherController {
   }
 }
 
-/** What many applications have: it is asked before any filter of a module. */
+/** What many applications have: it runs before any filter of a module. */
 @Catch()
 class CatchEverything implements ExceptionFilter {
   readonly caught: unknown[] = [];
@@ -99,14 +99,14 @@ class CatchEverything implements ExceptionFilter {
   }
 }
 
-describeWithRedis('Errors of locks as HTTP answers', () => {
+describeWithRedis('Lock errors as HTTP responses', () => {
   const fixture = NestFixture.use();
 
   for (const platform of PLATFORMS) {
     const start = async (parts: Partial<ServerSetup> = {}) =>
       fixture.server({ controllers: [VoucherController], providers: [Vouchers], platform, ...parts });
 
-    test(`busy and timed out on ${platform} → 429, Retry-After on a timeout, and never the key`, async () => {
+    test(`a busy lock or a timeout is a 429 without the key on ${platform}, with Retry-After on a timeout`, async () => {
       const server = await start();
       await fixture.lockElsewhere('voucher:7');
       for (const route of ['busy/7', 'handler/7/x']) {
@@ -126,7 +126,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
       expect(late.text).not.toContain('voucher');
     });
 
-    test(`Redis out of reach on ${platform} → 503, and never the key or the address`, async () => {
+    test(`an unreachable Redis is a 503 without the key or the address on ${platform}`, async () => {
       const port = await freePort();
       const server = await start({
         lock: { connection: `redis://127.0.0.1:${port}`, commandTimeout: 100, wait: 200 },
@@ -142,7 +142,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
       }
     });
 
-    test(`a bad value on ${platform} → 400 when it came from the request, else 500`, async () => {
+    test(`an invalid value is a 400 on ${platform} if it came from the request, and otherwise a 500`, async () => {
       const server = await start();
       const fromRequest = await server.get('/handler/07/x');
       expect([fromRequest.status, fromRequest.json]).toEqual([
@@ -154,7 +154,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
       expect(fixture.logs.of('error').join()).toContain('Vouchers.badArgument');
     });
 
-    test(`lost while the handler ran on ${platform} → 500, logged like every unexpected error`, async () => {
+    test(`a lock lost during the handler is a 500 on ${platform}, and is logged like any unexpected error`, async () => {
       const server = await start();
       const vouchers = server.app.get(Vouchers);
       const answer = server.get('/holds/7');
@@ -168,7 +168,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
       expect(fixture.logs.of('error').join()).toMatch(/Lock "voucher:7".*was lost/);
     });
 
-    test(`case 30: NotFoundException in a locked method on ${platform} → 404, and the filter gets the same object`, async () => {
+    test(`case 30: a locked method's NotFoundException is a 404 on ${platform}, and the filter gets the same object`, async () => {
       const filter = new CatchEverything();
       const server = await start({ configure: (app) => void app.useGlobalFilters(filter) });
       const { status, json } = await server.get('/missing/7');
@@ -178,7 +178,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
       await fixture.expectNothingLocked();
     });
 
-    test(`a catch-all filter on ${platform} → gets an HttpException with the status, and the LockError as its cause`, async () => {
+    test(`a catch-all filter on ${platform} gets an HttpException with the status, and the LockError as its cause`, async () => {
       const filter = new CatchEverything();
       const server = await start({ configure: (app) => void app.useGlobalFilters(filter) });
       await fixture.lockElsewhere('voucher:7');
@@ -196,7 +196,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
       expect(ours).toMatchObject({ code: 'LOCK_ARGUMENT', httpStatus: 500 });
     });
 
-    test(`http: false on ${platform} → the errors pass as they are`, async () => {
+    test(`errors pass unchanged with http: false on ${platform}`, async () => {
       const filter = new CatchEverything();
       const configure = (app: INestApplication): void => void app.useGlobalFilters(filter);
       const server = await start({ configure, lock: { http: false } });
@@ -207,7 +207,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
       expect(filter.caught.map((error) => isLockError(error) && error.code)).toEqual(['LOCK_BUSY', 'LOCK_BUSY']);
     });
 
-    test(`shutting down on ${platform} → 503 for what is new`, async () => {
+    test(`a new request during the shutdown gets a 503 on ${platform}`, async () => {
       const server = await start({ lock: { shutdown: { drain: '20s' } } });
       const vouchers = server.app.get(Vouchers);
       const running = server.get('/holds/7');
@@ -224,7 +224,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
     });
   }
 
-  test('outside of HTTP → the errors pass as they are', async () => {
+  test('errors pass unchanged outside HTTP', async () => {
     const app = await fixture.module({ providers: [Vouchers] });
     await fixture.lockElsewhere('voucher:7');
     expect(await rejection(app.get(Vouchers).busy('7'))).toMatchObject({ code: 'LOCK_BUSY', key: 'voucher:7' });
@@ -239,7 +239,7 @@ describeWithRedis('Errors of locks as HTTP answers', () => {
     expect(locksOf(app)).toBeInstanceOf(LockService);
   });
 
-  test('case 30: what a locked method throws → the same object reaches its caller, also no Error', async () => {
+  test("case 30: a locked method's caller gets the same object that it threw, even if it isn't an Error", async () => {
     @Injectable()
     class Throws {
       @Locked('x')

@@ -83,7 +83,7 @@ describeWithRedis('The option http', () => {
     [{ LOCK_BUSY: { status: 200 } }, /"http\.LOCK_BUSY\.status": expected .*from 400 to 599 \(got 200\)/],
     [{ LOCK_BUSY: { status: '409' } }, /status": expected .*\(got '409'\)/],
     [{ LOCK_BUSY: { message: 7 } }, /message": expected a string \(got 7\)/],
-  ])('%j does not start', async (http, message) => {
+  ])('rejects %j at startup', async (http, message) => {
     const error = await rejection(fixture.module({ lock: { http: http as boolean } }));
     expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', message: expect.stringMatching(message) });
   });

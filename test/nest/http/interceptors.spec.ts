@@ -11,6 +11,7 @@ import {
 } from '@nestjs/common';
 import { APP_INTERCEPTOR, ApplicationConfig, type ExternalContextCreator } from '@nestjs/core';
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
+import { RouterExecutionContext } from '@nestjs/core/router/router-execution-context.js';
 import { LockBusyError, RedisLockModule } from 'nestjs-redis-lock';
 import { concat, lastValueFrom, map, of, tap, timer, type Observable } from 'rxjs';
 import { InlineInterceptor, runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
@@ -109,7 +110,8 @@ describeWithRedis("The module's interceptor", () => {
       };
       const imports = [RedisLockModule.forRoot({ name: 'second', store: 'memory' })];
       const server = await fixture.server({ platform, controllers: [Routes], imports, providers, configure });
-      for (const path of ['/throws', '/rejects', '/observable', '/pipe']) {
+      // A route's first request takes the interceptor out of its list, so each is requested twice.
+      for (const path of ['/throws', '/rejects', '/observable', '/pipe'].flatMap((each) => [each, each])) {
         expect([path, (await server.get(path)).status, seen.splice(0)]).toEqual([path, 429, expected]);
       }
       expect([(await server.get('/guard')).status, seen]).toEqual([500, []]);
@@ -130,6 +132,16 @@ describeWithRedis("The module's interceptor", () => {
       expect((await server.get('/plain')).text).toBe('plain');
       expect((await server.get('/rejects')).status).toBe(429);
       expect(chains).not.toHaveBeenCalled();
+    });
+
+    test("leaves the router an empty list for such a route, and still maps the route's errors", async () => {
+      const server = await fixture.server({ platform, controllers: [Routes] });
+      const intercept = jest.spyOn(InterceptorsConsumer.prototype, 'intercept');
+      fixture.closeLater(() => intercept.mockRestore());
+      const responses = await Promise.all([1, 2, 3].map(async () => server.get('/rejects')));
+      expect(responses.map(({ status }) => status)).toEqual([429, 429, 429]);
+      expect(intercept.mock.lastCall?.[0]).toEqual([]);
+      expect(server.app.get(ApplicationConfig).getGlobalInterceptors()).toHaveLength(1);
     });
   });
 
@@ -165,4 +177,16 @@ test.each<[string, unknown]>([
   const prototype = Object.assign(Object.create(InterceptorsConsumer.prototype) as object, { intercept });
   await runInterceptorsInline({ interceptorsConsumer: Object.create(prototype) } as unknown as ExternalContextCreator);
   expect(prototype.intercept).toBe(intercept);
+});
+
+test.each([
+  ['is patched if the router calls it', true],
+  ["isn't patched if the router skips it", false],
+])("Nest's method %s for a route without interceptors", async (_, isCalled) => {
+  const create = jest.spyOn(RouterExecutionContext.prototype, 'create');
+  if (!isCalled) create.mockReturnValue(async () => undefined);
+  const prototype = Object.assign(Object.create(InterceptorsConsumer.prototype) as object, { intercept: unpatched });
+  await runInterceptorsInline({ interceptorsConsumer: Object.create(prototype) } as unknown as ExternalContextCreator);
+  create.mockRestore();
+  expect(prototype.intercept !== unpatched).toBe(isCalled);
 });

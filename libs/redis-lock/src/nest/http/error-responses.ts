@@ -16,7 +16,7 @@ export interface HttpAnswer {
 /** Custom responses by error code: `{ LOCK_BUSY: { status: 409, message: 'Your order is on its way' } }`. */
 export type HttpAnswers = Partial<Record<LockErrorCode, HttpAnswer>>;
 
-/** The token of the responses. The instance without a name provides them to all others. */
+/** The injection token of the custom responses. The unnamed instance of the module provides them to all others. */
 export const HTTP_RESPONSES = Symbol('RedisLockModule: http');
 
 const MESSAGES: Record<number | string, string> = {
@@ -56,7 +56,11 @@ export function resolveHttp(given: unknown = true): HttpAnswers | false {
   return http;
 }
 
-/** The response to an error. Undefined lets the error pass unchanged, so that it's logged like any unexpected one. */
+/**
+ * Decides whether a lock error becomes a response, and returns what the option `http` overrides of it. The default
+ * status, such as 429, is the error's `httpStatus` (see `shared/lock.errors.ts`). Undefined lets the error pass
+ * unchanged, so that Nest logs it like any unexpected error.
+ */
 export function responseTo(error: LockError, responses: HttpAnswers): HttpAnswer | undefined {
   const response = responses[error.code];
   if (error.httpStatus !== 500) return response ?? {};
@@ -64,7 +68,7 @@ export function responseTo(error: LockError, responses: HttpAnswers): HttpAnswer
   return error instanceof LockArgumentError ? undefined : response;
 }
 
-/** Fills in the status of the error, and a message. */
+/** Fills in the error's own status and the default message, where the option `http` has none. */
 export function completeResponse(
   error: LockError,
   { status = error.httpStatus, message }: HttpAnswer,

@@ -97,10 +97,9 @@ export async function runInterceptorsInline(contextCreator: ExternalContextCreat
 
 async function patchIfKnown(prototype: Consumer, consumer: Consumer): Promise<void> {
   const { intercept } = prototype;
-  const probes = await Promise.all([buildsChainsAsKnown(intercept, consumer), routerPassesEmptyLists()]).catch(() => [
-    false,
-  ]);
-  if (probes.includes(false)) return;
+  const probe = async (): Promise<boolean> =>
+    (await buildsChainsAsKnown(intercept, consumer)) && routerPassesEmptyLists();
+  if (!(await probe().catch(() => false))) return;
   prototype.intercept = function interceptInline(interceptors, args, instance, handler, next, type): Promise<unknown> {
     const { links, around } = plans.get(interceptors) ?? createPlan(interceptors, handler, type);
     let result = intercept.call(this, links, args, instance, handler, next, type);
@@ -155,7 +154,11 @@ async function buildsChainsAsKnown(intercept: Consumer['intercept'], consumer: C
 /** Sends a request through a router made of stubs, to see that it calls `intercept` for a route with no interceptors. */
 async function routerPassesEmptyLists(): Promise<boolean> {
   const called = new Set<string | symbol>();
-  const stub = new Proxy({}, { get: (_, method) => () => (called.add(method), []) });
+  const record = (method: string | symbol): [] => {
+    called.add(method);
+    return [];
+  };
+  const stub = new Proxy({}, { get: (_, method) => () => record(method) });
   const router = Reflect.construct(RouterExecutionContext, Array(RouterExecutionContext.length).fill(stub));
   const controller = { handle: (): void => undefined };
   await router.create(controller, controller.handle, 'handle', '', RequestMethod.GET)({}, {}, controller.handle);

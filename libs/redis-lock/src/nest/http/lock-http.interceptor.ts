@@ -94,19 +94,20 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
   }
 
   override mapError(error: unknown, { type, args }: Call): unknown {
-    const answer = isLockError(error) && this.responses ? responseTo(error, this.responses) : undefined;
-    if (!answer) return error;
-    if (type === 'graphql') return new LockGraphqlException(error as LockError, answer);
+    if (!isLockError(error) || !this.responses) return error;
+    const response = responseTo(error, this.responses);
+    if (!response) return error;
+    if (type === 'graphql') return new LockGraphqlException(error, response);
     if (error instanceof LockTimeoutError) {
-      const [, response] = args;
+      const [, httpResponse] = args;
       const seconds = Math.max(1, Math.ceil(error.waitedMs / 1000));
-      this.adapterHost.httpAdapter.setHeader(response, 'Retry-After', String(seconds));
+      this.adapterHost.httpAdapter.setHeader(httpResponse, 'Retry-After', String(seconds));
     }
-    return new LockHttpException(error as LockError, answer);
+    return new LockHttpException(error, response);
   }
 
   /**
-   * A locked generator only acquires its lock when Nest reads the first piece, after all interceptors have returned.
+   * A locked generator only acquires its lock when Nest reads the first chunk, after all interceptors have returned.
    */
   private async *mapStreamErrors(chunks: AsyncGenerator, call: Call): AsyncGenerator {
     try {

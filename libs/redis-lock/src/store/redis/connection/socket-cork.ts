@@ -4,14 +4,14 @@ import type { RedisSocket } from './redis-socket.js';
 const MAX_BUFFERED = 16;
 
 /**
- * Sends the commands of one turn of the event loop in few packets, unless the server is idle. A packet for each command
- * costs both sides more than the command does.
+ * Corks the socket, so that the commands of one turn of the event loop share a few packets, unless the server is idle.
+ * A packet for each command costs both sides more than the command does.
  */
 export class SocketCork {
   private corked: RedisSocket | undefined;
   private buffered = 0;
 
-  /** Call this before writing a command. `isBusy`: the server still has others to answer. */
+  /** Call this before writing a command. `isBusy`: other commands are in flight. */
   beforeWrite(stream: RedisSocket | undefined, isBusy: boolean): void {
     if (!stream) return;
     if (this.corked === stream) {
@@ -28,7 +28,7 @@ export class SocketCork {
     process.nextTick(this.flush);
   }
 
-  /** Sends what was held back. Call this on each reply too: under a test's fake timers, the next tick may never come. */
+  /** Sends the buffered commands. Call this on each reply too: under a test's fake timers, the next tick may never come. */
   readonly flush = (): void => {
     const { corked } = this;
     this.corked = undefined;

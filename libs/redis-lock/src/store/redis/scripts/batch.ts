@@ -12,7 +12,7 @@ import { lua } from './script.js';
 /**
  * Replaces `count`: the nth number that any lock takes in a batch comes from the batch's nth range, so each lock's
  * numbers still grow. That saves a write for each acquisition, and leaves enough numbers for hand-overs at any rate. A
- * member that counts on reserved numbers skips the ranges that have none.
+ * member that relies on reserved numbers skips the ranges that have none.
  */
 const SHARED_RANGES = lua`${COUNT}
 local newRange, ranges, rationed, taken = count, {}, {}, {}
@@ -28,7 +28,7 @@ local function count(_, member)
 end
 `;
 
-/** Acquires free locks, and releases locks that nobody waits for or has joined, with half the commands. */
+/** Acquires free locks, and releases locks that have no waiters and no joined holders, with half the commands. */
 const SHORTCUTS = lua`${OWN}
 local function acquireFree(first, last, offset)
   if now > tonumber(ARGV[3]) or redis.call('EXISTS', unpack(keys, 2 * first - 1, 2 * last)) > 0 then return end
@@ -66,7 +66,7 @@ shortcuts['acquire'], shortcuts['release'] = acquireFree, releaseUnwanted
  * KEYS  the lock and the queue of each call, then the fence
  * ARGV  for each group of calls that differ only in their lock and first argument: the script's name, the number of
  *       calls, the number of arguments of one call, the arguments from the second on, and each call's first argument
- * Answer: for each call what its script answers, or 'error' and the message
+ * Reply: for each call, the reply of its script, or 'error' and the message
  */
 export const batchScript = defineBatch(
   [acquireScript, releaseScript, renewScript],

@@ -3,7 +3,7 @@ import { compose, defineScript, lua, type Lua, type Script } from './script.js';
 /** Any script, for code that only passes its arguments and its reply on. */
 export type AnyScript = Pick<Script<never, unknown>, 'name' | 'keys' | 'source'>;
 
-/** A script that runs calls of other scripts. Its reply has each call's raw answer, or its error. */
+/** A script that runs calls of other scripts. Its reply has each call's raw reply, or its error. */
 export interface BatchScript<Args extends readonly unknown[]> extends Script<Args, readonly unknown[]> {
   /** The scripts that it can run. */
   readonly scripts: readonly AnyScript[];
@@ -13,9 +13,9 @@ export interface BatchScript<Args extends readonly unknown[]> extends Script<Arg
  * Builds a batch from the source of its scripts, so that a call does the same in a batch as alone. Each sees its own
  * KEYS and ARGV, and fails without the others. Calls come in groups that differ only in their lock and first argument.
  * @param scripts their KEYS must be `lock`, `queue` and `fence`, or the first of these.
- * @param shared pieces that run once for the whole batch, and are left out of the scripts. They may set
- * `shortcuts[name]` to a function `(first, last, offset)` that answers a group's calls more cheaply, from the first on,
- * for as long as it can. The first argument of call i is `args[offset + i]`, and the others are in ARGV.
+ * @param shared fragments that run once for the whole batch, and are left out of the scripts. They may set
+ * `shortcuts[name]` to a function `(first, last, offset)` that handles a group's calls more cheaply, from the first on,
+ * and leaves the rest to the script. The first argument of call i is `args[offset + i]`, and the others are in ARGV.
  */
 export function defineBatch(
   scripts: readonly AnyScript[],
