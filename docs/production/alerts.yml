@@ -1,5 +1,5 @@
 # Alerts for Prometheus on the locks of nestjs-redis-lock: see docs/monitoring.md.
-# Some exporters append the unit to a name, so "(_seconds)?" stands where there may be one.
+# Some exporters append the unit to a name, so the names that can have one end in "(_seconds)?".
 groups:
   - name: nestjs-redis-lock
     rules:
@@ -9,11 +9,11 @@ groups:
         annotations:
           summary: 'Lock {{ $labels.template }} was lost ({{ $labels.reason }}): another caller may have run at the same time.'
           remedy: >-
-            Check what was written under it. "expired": see what held up Redis or the process. "taken": see whether Redis failed over, was
+            Check what was written under the lock. "expired": find out what stalled Redis or the process. "taken": check whether Redis failed over, was
             flushed or evicts keys. "maxHold" and "shutdown": shorten the work, or raise the option.
 
       - alert: LockWaitLong
-        # More than callers put up with.
+        # Set the limit to the longest wait that your callers can accept.
         expr: >-
           histogram_quantile(0.99, sum by (client, template, le) (
           rate({__name__=~"nestjs_redis_lock_acquire_duration(_seconds)?_bucket"}[5m]))) > 1
@@ -39,7 +39,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'A lease on {{ $labels.instance }} should have been renewed {{ $value | humanizeDuration }} ago, and ends soon.'
-          remedy: 'See whether Redis answers, and whether something blocks the event loop of the process.'
+          remedy: 'Check whether Redis is responding, and whether something blocks the event loop of the process.'
 
       - alert: LocksDegraded
         expr: max by (client, instance, reason) (nestjs_redis_lock_degraded) > 0
@@ -48,10 +48,11 @@ groups:
         annotations:
           summary: 'The locks on {{ $labels.instance }} are degraded: {{ $labels.reason }}.'
           remedy: >-
-            "unreachable" and "node_away": check Redis and the way to it. "polling": allow the Redis user to subscribe. "renewal_overdue": see
+            "unreachable" and "node_away": check Redis and the network. "polling": allow the Redis user to subscribe. "renewal_overdue": see
             LockRenewalOverdue. "replicas_missing": bring the replicas back.
 
-      # A task was due twice and ran on no node, without a pause. Each rule is for tasks that are due at least twice within its time.
+      # A task that isn't paused was due twice, and no node ran it. Each of the three rules covers the tasks that are due at least twice
+      # in its window: 10 minutes, 3 hours or 50 hours.
       - alert: TaskNotRun
         expr: >-
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[10m])) == 0
@@ -78,7 +79,7 @@ groups:
         labels: { severity: critical, period: days }
         annotations: *task
 
-      # A node reports what a deployment missed before its first scrape, so a new series above 0 counts too.
+      # A new node reports the ticks missed during a deployment before it is first scraped, so a series that starts above 0 counts too.
       - alert: TaskTickLost
         expr: >-
           sum by (client, template, reason) (
@@ -91,8 +92,8 @@ groups:
             "missed": no node could start it in time, so check "catchUp" and how long runs take. "exhausted": read the log of the task. Then
             run it by hand with runTask().
 
-      # For tasks that are due at least daily: select rarer ones by template, in a rule with their own limit.
-      # The range remembers nodes that are gone, and the last lines leave out tasks that no node has any more, and paused ones.
+      # This rule suits tasks that are due at least daily. For rarer ones, add a rule that selects them by template and has its own limit.
+      # The 7-day range keeps the successes of nodes that are gone. The last two lines leave out removed tasks and paused ones.
       - alert: TaskSuccessOverdue
         expr: >-
           time() - max by (client, template) (max_over_time({__name__=~"nestjs_redis_lock_task_last_success(_seconds)?"}[7d])) > 26 * 3600
