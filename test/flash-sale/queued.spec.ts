@@ -4,7 +4,7 @@ import { LockService } from 'nestjs-redis-lock';
 import { Gate } from '../../apps/flash-sale/src/queued/gate.js';
 import { OrderWorker } from '../../apps/flash-sale/src/queued/order.worker.js';
 import { ORDERS, type OrdersQueue } from '../../apps/flash-sale/src/queued/orders.queue.js';
-import { reservationOf } from '../../apps/flash-sale/src/queued/reservation.js';
+import { parseReservation } from '../../apps/flash-sale/src/queued/reservation.js';
 import { Reservations } from '../../apps/flash-sale/src/queued/reservations.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
@@ -126,9 +126,9 @@ describeWithMariadb('the queued route', () => {
       const id = String(orderId);
       await sale.settled(id);
       await sale.app.redis.zadd('sale:{sale}:reserved', 0, id);
-      await sale.app.app.get(Reservations).moveAgain(id);
+      await sale.app.app.get(Reservations).returnToOutbox(id);
       await sale.settled(id);
-      await sale.app.app.get(OrderWorker).persist(reservationOf(id));
+      await sale.app.app.get(OrderWorker).persist(parseReservation(id));
       expect(await sale.books(voucherId)).toMatchObject({ stock: 9, orders: 1, reserved: 0 });
     });
 
@@ -162,7 +162,7 @@ describeWithMariadb('the queued route', () => {
         await sale.app.orders.query('DROP TRIGGER broken');
       }
       await waitFor(async () => (await sale.books(voucherId)).gateStock === 1);
-      await sale.app.app.get(OrderWorker).persist(reservationOf(id));
+      await sale.app.app.get(OrderWorker).persist(parseReservation(id));
       expect(await sale.books(voucherId)).toMatchObject({ stock: 1, orders: 0, reserved: 0 });
       const again = await sale.buy(voucherId, 7);
       expect(await sale.settled(again.body.orderId)).toMatchObject({ status: 'persisted' });

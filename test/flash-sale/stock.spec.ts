@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from '@jest/globals';
-import type { Answer, TestApp } from '../../apps/flash-sale/test/test-app.js';
+import type { TestResponse, TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { useNodes } from './support/use-nodes.js';
 
@@ -14,7 +14,7 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
   const product = (id: number): string => `${app.prefix}:product:${id}`;
 
   /** Who doesn't get the lock in time, on a busy machine, tries again. */
-  async function deduct(at: TestApp): Promise<Answer> {
+  async function deduct(at: TestApp): Promise<TestResponse> {
     const answer = await at.post('/stock/1/deduct', { quantity: 1 });
     return answer.status === 429 ? deduct(at) : answer;
   }

@@ -10,7 +10,7 @@ import { AppConfig, readConfig } from '../src/config/app-config.js';
 import { VoucherOrder } from '../src/orders/voucher-order.entity.js';
 import { SeckillVoucher } from '../src/seckill/seckill-voucher.entity.js';
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   /** Of the body, when it has one. */
   readonly message?: unknown;
@@ -72,32 +72,32 @@ export class TestApp {
     return (await this.vouchers.findOneByOrFail({ id: voucherId })).stock;
   }
 
-  get(path: string): Promise<Answer> {
+  get(path: string): Promise<TestResponse> {
     return this.send('GET', path);
   }
 
-  buy(voucherId: number | string, suffix: string, userId?: number | string): Promise<Answer> {
+  buy(voucherId: number | string, suffix: string, userId?: number | string): Promise<TestResponse> {
     const headers: Record<string, string> = userId === undefined ? {} : { 'x-user-id': String(userId) };
     return this.post(`/voucher-order/seckill/${voucherId}${suffix}`, undefined, headers);
   }
 
-  post(path: string, body?: unknown, headers?: Record<string, string>): Promise<Answer> {
+  post(path: string, body?: unknown, headers?: Record<string, string>): Promise<TestResponse> {
     return this.send('POST', path, body, headers);
   }
 
-  put(path: string, body: unknown): Promise<Answer> {
+  put(path: string, body: unknown): Promise<TestResponse> {
     return this.send('PUT', path, body);
   }
 
-  private async send(method: string, path: string, body?: unknown, headers = {}): Promise<Answer> {
+  private async send(method: string, path: string, body?: unknown, headers = {}): Promise<TestResponse> {
     const response = await fetch(this.url + path, {
       method,
       headers: body === undefined ? headers : { ...headers, 'content-type': 'application/json' },
       body: JSON.stringify(body),
     });
     const text = await response.text();
-    const answer = (text ? JSON.parse(text) : {}) as Record<string, unknown>;
-    return { status: response.status, message: answer.message, body: answer, headers: response.headers };
+    const json = (text ? JSON.parse(text) : {}) as Record<string, unknown>;
+    return { status: response.status, message: json.message, body: json, headers: response.headers };
   }
 
   /** Shuts this node down; others may go on. */

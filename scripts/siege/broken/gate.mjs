@@ -7,7 +7,7 @@ const { Gate } = await moduleOfApp('queued/gate.js');
 /** @this {any} a Gate @param {number} voucherId @param {number} userId */
 Gate.prototype.reserve = async function (voucherId, userId) {
   const { client, runId } = this.redis;
-  const [gate, buyers] = [this.gate(voucherId), this.buyers(voucherId)];
+  const [gate, buyers] = [this.gateKey(voucherId), this.buyersKey(voucherId)];
   const [server, stock] = await client.hmget(gate, 'server', 'stock');
   if (runId === '' || server !== runId) return { outcome: 'closed' };
   const purchased = await client.hget(buyers, userId);

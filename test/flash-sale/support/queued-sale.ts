@@ -1,5 +1,5 @@
 import { afterAll, beforeAll } from '@jest/globals';
-import { TestApp, type Answer } from '../../../apps/flash-sale/test/test-app.js';
+import { TestApp, type TestResponse } from '../../../apps/flash-sale/test/test-app.js';
 import { startMariadb, startRedis, type MariadbServer, type RedisServer } from '../../../scripts/lib/servers.mjs';
 import { waitFor } from '../../support/wait-for.js';
 
@@ -28,7 +28,7 @@ export class QueuedSale {
     return voucherId;
   }
 
-  buy(voucherId: number, userId: number, node = this.app): Promise<Answer> {
+  buy(voucherId: number, userId: number, node = this.app): Promise<TestResponse> {
     return node.buy(voucherId, '/queued', userId);
   }
 

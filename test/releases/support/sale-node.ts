@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { Child } from '../../../scripts/lib/child.mjs';
 import type { Checkout } from './checkout.js';
 
-export interface Answer {
+export interface SaleResponse {
   readonly status: number;
   readonly body: Record<string, unknown>;
 }
@@ -23,13 +23,13 @@ export class SaleNode extends Child {
     return this;
   }
 
-  async send(method: string, path: string, body?: object, headers: Record<string, string> = {}): Promise<Answer> {
+  async send(method: string, path: string, body?: object, headers: Record<string, string> = {}): Promise<SaleResponse> {
     const json = body && { body: JSON.stringify(body), headers: { ...headers, 'content-type': 'application/json' } };
     const response = await fetch(this.url + path, { method, headers, ...json });
-    return { status: response.status, body: JSON.parse((await response.text()) || '{}') as Answer['body'] };
+    return { status: response.status, body: JSON.parse((await response.text()) || '{}') as SaleResponse['body'] };
   }
 
-  buy(user: number, voucher: number, route = ''): Promise<Answer> {
+  buy(user: number, voucher: number, route = ''): Promise<SaleResponse> {
     return this.send('POST', `/voucher-order/seckill/${voucher}${route}`, undefined, { 'x-user-id': String(user) });
   }
 }

@@ -12,7 +12,7 @@ export interface Firing {
   done?: boolean;
 }
 
-const REMEMBERED_FIRINGS = 1_000;
+const MAX_FIRINGS = 1_000;
 
 /** What this node has seen since it started; the demo reads it. */
 @Injectable()
@@ -21,10 +21,10 @@ export class StatsService {
   indexHits = 0;
   readonly firings: Firing[] = [];
 
-  fired(turn: Omit<Firing, 'at'>): Firing {
-    const firing = { at: Date.now(), ...turn };
+  recordFiring(fields: Omit<Firing, 'at'>): Firing {
+    const firing = { at: Date.now(), ...fields };
     this.firings.push(firing);
-    if (this.firings.length > REMEMBERED_FIRINGS) this.firings.shift();
+    if (this.firings.length > MAX_FIRINGS) this.firings.shift();
     return firing;
   }
 }

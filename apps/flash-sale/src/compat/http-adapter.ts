@@ -39,7 +39,7 @@ export function createHttpAdapter(): FastifyAdapter {
   fastify.addContentTypeParser(IGNORED, (_request, _body, done) => done(null));
   fastify.addContentTypeParser(LENIENT_JSON, { parseAs: 'buffer' }, async (request: FastifyRequest, body: Buffer) => {
     try {
-      const text = await textOf(request, body);
+      const text = await decodeBody(request, body);
       return text === '' ? undefined : await parseJson(request, text);
     } catch {
       throw new BadRequestException('The body is not valid JSON, or is too large');
@@ -48,7 +48,7 @@ export function createHttpAdapter(): FastifyAdapter {
   return adapter;
 }
 
-async function textOf({ raw: { headers }, routeOptions }: FastifyRequest, body: Buffer): Promise<string> {
+async function decodeBody({ raw: { headers }, routeOptions }: FastifyRequest, body: Buffer): Promise<string> {
   const decompress = decompressors.get(headers['content-encoding']?.toLowerCase() ?? '');
   const bytes = decompress ? await decompress(body, { maxOutputLength: routeOptions.bodyLimit }) : body;
   if (!/charset="?utf-16/i.test(headers['content-type'] ?? '')) return bytes.toString();

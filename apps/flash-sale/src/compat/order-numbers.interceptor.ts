@@ -12,7 +12,7 @@ export class OrderNumbersInterceptor implements NestInterceptor<Body, Body> {
   constructor(private readonly settings: SaleSettings) {}
 
   intercept(context: ExecutionContext, next: CallHandler<Body>): Observable<Body> {
-    if (!this.settings.numbersOrders) return next.handle();
+    if (!this.settings.hasNumberedOrders) return next.handle();
     const { id } = context.switchToHttp().getRequest<FastifyRequest<{ Params: { id?: string } }>>().params;
     // UUIDs and the ids of queued orders contain a hyphen.
     if (id !== undefined && !/\w-/.test(id)) new PositiveIntPipe().transform(id, { type: 'param', data: 'id' });

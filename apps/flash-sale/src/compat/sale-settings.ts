@@ -10,7 +10,7 @@ import { inTimeZone } from './time-zone.js';
  */
 @Injectable()
 export class SaleSettings {
-  numbersOrders = false;
+  hasNumberedOrders = false;
 
   constructor(
     private readonly dataSource: DataSource,
@@ -22,21 +22,21 @@ export class SaleSettings {
     const [{ orderIds = 'uuid', timeZone = 'UTC' } = {}] = await this.dataSource.query<Record<string, string>[]>(
       'SELECT orderIds, timeZone FROM sale_settings',
     );
-    this.numbersOrders = (this.config.ORDER_IDS ?? orderIds) === 'number';
+    this.hasNumberedOrders = (this.config.ORDER_IDS ?? orderIds) === 'number';
     if (timeZone === 'UTC') return;
-    const instantOf = inTimeZone(timeZone);
+    const toInstant = inTimeZone(timeZone);
     this.dataSource.subscribers.push({
       listenTo: () => SeckillVoucher,
       afterLoad: (voucher: Partial<SeckillVoucher>): void => {
-        voucher.begin &&= instantOf(voucher.begin);
-        voucher.end &&= instantOf(voucher.end);
+        voucher.begin &&= toInstant(voucher.begin);
+        voucher.end &&= toInstant(voucher.end);
       },
     });
   }
 
   /** The next order number, or undefined if orders get UUIDs. */
   async nextOrderId(): Promise<string | undefined> {
-    if (!this.numbersOrders) return undefined;
+    if (!this.hasNumberedOrders) return undefined;
     const { insertId } = await this.dataSource.query<{ insertId: number }>('INSERT INTO order_number VALUES ()');
     return String(insertId);
   }

@@ -9,7 +9,7 @@ import { SaleRedis } from '../queued/sale-redis.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import type { SaleReport } from './reports.js';
 
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 @Injectable()
 export class LiveSale {
@@ -23,15 +23,15 @@ export class LiveSale {
     private readonly config: AppConfig,
     streams: OpenStreams,
   ) {
-    const sale = timer(0, LOOK_EVERY_MS).pipe(
-      exhaustMap(() => this.look()),
+    const sale = timer(0, POLL_INTERVAL_MS).pipe(
+      exhaustMap(() => this.readSale()),
       map((data) => ({ type: 'sale', data })),
     );
-    this.events = merge(sale, this.nodes()).pipe(share(), streams.untilShutdown());
+    this.events = merge(sale, this.subscribeToNodes()).pipe(share(), streams.untilShutdown());
   }
 
   /** What all nodes report. Who listens to Redis can't ask it anything, so this has a connection of its own. */
-  private nodes(): Observable<MessageEvent> {
+  private subscribeToNodes(): Observable<MessageEvent> {
     return new Observable((viewers) => {
       const redis = this.redis.client.duplicate();
       redis.on('error', () => undefined); // the first connection logs it
@@ -41,13 +41,13 @@ export class LiveSale {
     });
   }
 
-  private async look(): Promise<SaleReport> {
+  private async readSale(): Promise<SaleReport> {
     const { NODE_NAME: node, DEMO_CONTROL_URL } = this.config;
     const report = { node, buttons: DEMO_CONTROL_URL !== undefined };
     try {
       const [newest] = await this.vouchers.find({ order: { id: 'DESC' }, take: 1 });
       if (!newest) return report;
-      const books = await this.books.of(newest.id).catch(() => this.books.ofDatabase(newest.id));
+      const books = await this.books.read(newest.id).catch(() => this.books.readFromDatabase(newest.id));
       return { ...report, books, away: 'gate' in books ? undefined : 'Redis' };
     } catch {
       return { ...report, away: 'The database' };

@@ -27,10 +27,10 @@ export class NodeReporter implements OnModuleInit {
 
   onModuleInit(): void {
     // A hook of Fastify costs less than a middleware, which matters when everybody clicks at once.
-    this.http.httpAdapter.getInstance<FastifyInstance>().addHook('onResponse', this.count);
+    this.http.httpAdapter.getInstance<FastifyInstance>().addHook('onResponse', this.onResponse);
   }
 
-  private readonly count: onResponseHookHandler = ({ method, url }, { statusCode }, done) => {
+  private readonly onResponse: onResponseHookHandler = ({ method, url }, { statusCode }, done) => {
     if (method === 'POST' && url.startsWith('/voucher-order/seckill/')) {
       this.counts.requests++;
       if (statusCode < 300) this.counts.accepted++;

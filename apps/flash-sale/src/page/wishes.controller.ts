@@ -14,7 +14,7 @@ export class WishesController {
 
   @Post()
   @HttpCode(200)
-  async passOn(@Body() wish: WishDto): Promise<unknown> {
+  async forward(@Body() wish: WishDto): Promise<unknown> {
     const { DEMO_CONTROL_URL } = this.config;
     if (!DEMO_CONTROL_URL)
       throw new ServiceUnavailableException('The demo is not running. Start it with npm run demo -- --open');

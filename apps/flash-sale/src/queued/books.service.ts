@@ -30,19 +30,19 @@ export class BooksService {
     private readonly reservations: Reservations,
   ) {}
 
-  async of(voucherId: number): Promise<Books> {
-    const { voucher, books } = await this.read(voucherId);
-    const gateStock = await this.gate.stockOf(voucher);
-    const reserved = (await this.reservations.of(voucherId)).length;
+  async read(voucherId: number): Promise<Books> {
+    const { voucher, books } = await this.query(voucherId);
+    const gateStock = await this.gate.readStock(voucher);
+    const reserved = (await this.reservations.listByVoucher(voucherId)).length;
     return { ...books, reserved, gate: gateStock === undefined ? 'closed' : 'open', gateStock: gateStock ?? 0 };
   }
 
   /** Needs no Redis. */
-  async ofDatabase(voucherId: number): Promise<DatabaseBooks> {
-    return (await this.read(voucherId)).books;
+  async readFromDatabase(voucherId: number): Promise<DatabaseBooks> {
+    return (await this.query(voucherId)).books;
   }
 
-  private async read(voucherId: number): Promise<{ voucher: SeckillVoucher; books: DatabaseBooks }> {
+  private async query(voucherId: number): Promise<{ voucher: SeckillVoucher; books: DatabaseBooks }> {
     // One statement, so that both are of the same moment.
     const { entities, raw } = await this.vouchers
       .createQueryBuilder('voucher')

@@ -19,7 +19,7 @@ export class OrderStatusService {
   ) {}
 
   /** Redis first: an order leaves it once it is in the database, not before. */
-  async of(orderId: string): Promise<OrderStatus> {
+  async read(orderId: string): Promise<OrderStatus> {
     const isReserved = await this.reservations.has(orderId).catch(() => undefined);
     if (isReserved) return { orderId, status: 'reserved' };
     const order = await this.orders.findOneBy({ id: orderId });

@@ -36,11 +36,11 @@ export class OrderWorker extends WorkerHost {
       await job.moveToDelayed(Date.now() + 1_000, token);
       throw new DelayedError();
     }
-    await this.reservations.settled(job.data.id);
+    await this.reservations.settle(job.data.id);
   }
 
   @OnWorkerEvent('error')
-  warn({ message }: Error): void {
+  onError({ message }: Error): void {
     this.logger.warn(message);
   }
 

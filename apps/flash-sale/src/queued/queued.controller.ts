@@ -11,7 +11,7 @@ import { ClosedGate } from './closed-gate.js';
 import { Gate } from './gate.js';
 import { OrderStatusService, type OrderStatus } from './order-status.service.js';
 
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 /** Rejects early, queues what it accepts, and persists it later. */
 @Controller('voucher-order')
@@ -31,29 +31,29 @@ export class QueuedController {
     @Param('voucherId', PositiveIntPipe) voucherId: number,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<{ orderId: string }> {
-    const answer = await this.gate.reserve(voucherId, userId);
-    if (answer.outcome === 'reserved') return { orderId: answer.orderId };
-    if (answer.outcome !== 'closed') throw new RefusedException(answer.outcome, answer.orderId);
-    const reason = await this.closedGate.reason(voucherId);
-    if (reason instanceof ServiceUnavailableException) void reply.header('Retry-After', '1');
-    throw reason;
+    const result = await this.gate.reserve(voucherId, userId);
+    if (result.outcome === 'reserved') return { orderId: result.orderId };
+    if (result.outcome !== 'closed') throw new RefusedException(result.outcome, result.orderId);
+    const error = await this.closedGate.createError(voucherId);
+    if (error instanceof ServiceUnavailableException) void reply.header('Retry-After', '1');
+    throw error;
   }
 
   @Get('seckill/:voucherId/books')
   readBooks(@Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Books> {
-    return this.books.of(voucherId);
+    return this.books.read(voucherId);
   }
 
   @Get(':id')
   read(@Param('id', OrderIdPipe) id: string): Promise<OrderStatus> {
-    return this.status.of(id);
+    return this.status.read(id);
   }
 
   /** The status now and whenever it changes, until it is final. */
   @Sse(':id/events')
   follow(@Param('id', OrderIdPipe) id: string): Observable<{ data: OrderStatus }> {
-    return timer(0, LOOK_EVERY_MS).pipe(
-      exhaustMap(() => this.status.of(id)),
+    return timer(0, POLL_INTERVAL_MS).pipe(
+      exhaustMap(() => this.status.read(id)),
       distinctUntilKeyChanged('status'),
       takeWhile(({ status }) => status === 'reserved', true),
       map((data) => ({ data })),

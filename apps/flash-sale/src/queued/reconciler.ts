@@ -11,13 +11,13 @@ import { refusals } from '../seckill/refusal.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { Gate } from './gate.js';
 import { ORDERS, type OrdersQueue } from './orders.queue.js';
-import { reservationOf, type Reservation } from './reservation.js';
+import { parseReservation, type Reservation } from './reservation.js';
 import { Reservations } from './reservations.js';
 
 const DAY = 86_400_000;
 /** After that a reservation should have become an order, in ms. */
-const OVERDUE = 30_000;
-const AT_ONCE = 100;
+const OVERDUE_MS = 30_000;
+const BATCH_SIZE = 100;
 const UNFINISHED: JobType[] = ['wait', 'active', 'delayed', 'prioritized'];
 
 /**
@@ -40,14 +40,14 @@ export class Reconciler {
     const { fencingToken } = currentLock();
     await this.refuseFailed(fencingToken);
     await this.moveOverdue();
-    const known = await this.gate.vouchers();
+    const known = await this.gate.listVoucherIds();
     const vouchers = await this.vouchers.findBy([{ end: MoreThan(new Date(Date.now() - DAY)) }, { id: In(known) }]);
     const closed: SeckillVoucher[] = [];
     for (const voucher of vouchers) {
-      const gateStock = await this.gate.stockOf(voucher);
+      const gateStock = await this.gate.readStock(voucher);
       if (gateStock === undefined) closed.push(voucher);
       // Somebody has sold what the gate doesn't know of, such as a worker whose job Redis has forgotten.
-      else if (gateStock > voucher.stock) await this.gate.lower(voucher, fencingToken);
+      else if (gateStock > voucher.stock) await this.gate.lowerStock(voucher, fencingToken);
     }
     await this.openGates(closed, fencingToken);
     const existing = new Set(vouchers.map(({ id }) => id));
@@ -56,11 +56,11 @@ export class Reconciler {
 
   /** Stock and buyer come back with the gate, which opens again with what the database has. */
   private async refuseFailed(fence: number): Promise<void> {
-    for (const job of await this.queue.getFailed(0, AT_ONCE - 1)) {
+    for (const job of await this.queue.getFailed(0, BATCH_SIZE - 1)) {
       const known = Object.values<string>(refusals).includes(job.failedReason);
       await this.refuse(job.data, known ? job.failedReason : 'It could not be processed', fence);
       if (!(await this.gate.close(job.data.voucherId, fence))) return;
-      await this.reservations.settled(job.data.id);
+      await this.reservations.settle(job.data.id);
       await job.remove();
     }
   }
@@ -76,8 +76,8 @@ export class Reconciler {
 
   /** Gives the queue what it has lost. A worker that finds the order persisted settles the reservation. */
   private async moveOverdue(): Promise<void> {
-    for (const id of await this.reservations.olderThan(OVERDUE, AT_ONCE)) {
-      if (!(await this.queue.getJob(id))) await this.reservations.moveAgain(id);
+    for (const id of await this.reservations.listOlderThan(OVERDUE_MS, BATCH_SIZE)) {
+      if (!(await this.queue.getJob(id))) await this.reservations.returnToOutbox(id);
     }
   }
 
@@ -87,8 +87,8 @@ export class Reconciler {
     for (const { id } of vouchers) if (await this.gate.close(id, fence)) closed.push(id);
     if (closed.length === 0) return;
     const jobs = await this.queue.getJobs(UNFINISHED);
-    const reserved = new Set([...(await this.reservations.all()), ...jobs.map(({ data }) => data.id)]);
-    const all = [...reserved].map(reservationOf);
+    const reserved = new Set([...(await this.reservations.list()), ...jobs.map(({ data }) => data.id)]);
+    const all = [...reserved].map(parseReservation);
     for (const id of closed) await this.openGate(id, all, fence);
   }
 

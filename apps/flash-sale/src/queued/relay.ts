@@ -3,10 +3,10 @@ import { Injectable, Logger } from '@nestjs/common';
 import { Interval } from '@nestjs/schedule';
 import { CronLocked } from 'nestjs-redis-lock';
 import { ORDERS, type OrdersQueue } from './orders.queue.js';
-import { reservationOf } from './reservation.js';
+import { parseReservation } from './reservation.js';
 import { Reservations } from './reservations.js';
 
-const AT_ONCE = 500;
+const BATCH_SIZE = 500;
 
 /**
  * Moves reservations from the outbox into the queue. If it crashes in between, the next one moves them again: a job with the same id
@@ -26,9 +26,13 @@ export class Relay {
   @Interval(100)
   @CronLocked('relay', { ttl: '3s' })
   async move(): Promise<void> {
-    for (let ids = await this.reservations.next(AT_ONCE); ids.length > 0; ids = await this.reservations.next(AT_ONCE)) {
-      await this.queue.addBulk(ids.map((id) => ({ name: 'persist', data: reservationOf(id), opts: { jobId: id } })));
-      await this.reservations.moved(ids);
+    for (
+      let ids = await this.reservations.peekOutbox(BATCH_SIZE);
+      ids.length > 0;
+      ids = await this.reservations.peekOutbox(BATCH_SIZE)
+    ) {
+      await this.queue.addBulk(ids.map((id) => ({ name: 'persist', data: parseReservation(id), opts: { jobId: id } })));
+      await this.reservations.removeFromOutbox(ids);
     }
   }
 }

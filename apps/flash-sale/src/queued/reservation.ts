@@ -6,7 +6,7 @@ export interface Reservation {
   readonly userId: number;
 }
 
-export function reservationOf(id: string): Reservation {
+export function parseReservation(id: string): Reservation {
   const [voucherId, userId] = id.split('-').map(Number);
   return { id, voucherId: Number(voucherId), userId: Number(userId) };
 }

@@ -1,5 +1,5 @@
 import { Injectable } from '@nestjs/common';
-import { reservationOf } from './reservation.js';
+import { parseReservation } from './reservation.js';
 import { SaleRedis } from './sale-redis.js';
 
 /** Orders that are promised, and neither persisted nor refused yet. Those in the outbox have still to go into the queue. */
@@ -17,37 +17,37 @@ export class Reservations {
     return (await this.redis.client.zscore(this.reserved, id)) !== null;
   }
 
-  all(): Promise<string[]> {
+  list(): Promise<string[]> {
     return this.redis.client.zrange(this.reserved, 0, -1);
   }
 
-  async of(voucherId: number): Promise<string[]> {
-    return (await this.all()).filter((id) => reservationOf(id).voucherId === voucherId);
+  async listByVoucher(voucherId: number): Promise<string[]> {
+    return (await this.list()).filter((id) => parseReservation(id).voucherId === voucherId);
   }
 
   /** The oldest of those that were made so many ms ago. */
-  olderThan(ms: number, limit: number): Promise<string[]> {
+  listOlderThan(ms: number, limit: number): Promise<string[]> {
     const before = (Date.now() - ms) * 1_000;
     return this.redis.client.zrangebyscore(this.reserved, 0, before, 'LIMIT', 0, limit);
   }
 
   /** The oldest in the outbox. */
-  next(limit: number): Promise<string[]> {
+  peekOutbox(limit: number): Promise<string[]> {
     return this.redis.client.zrange(this.outbox, 0, limit - 1);
   }
 
   /** They are in the queue. */
-  async moved(ids: string[]): Promise<void> {
+  async removeFromOutbox(ids: string[]): Promise<void> {
     await this.redis.client.zrem(this.outbox, ...ids);
   }
 
   /** Moves it into the queue once more; an order that is persisted already is not persisted again. */
-  async moveAgain(id: string): Promise<void> {
+  async returnToOutbox(id: string): Promise<void> {
     await this.redis.client.zadd(this.outbox, 0, id);
   }
 
   /** The order is persisted or refused. */
-  async settled(id: string): Promise<void> {
+  async settle(id: string): Promise<void> {
     await this.redis.client.zrem(this.reserved, id);
   }
 }

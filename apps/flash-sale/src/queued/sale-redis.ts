@@ -25,7 +25,7 @@ export class SaleRedis implements OnApplicationShutdown {
     });
     this.client.on('error', (error) => this.logger.warn(error.message));
     this.client.on('close', () => (this.runId = ''));
-    this.client.on('ready', () => void this.meet());
+    this.client.on('ready', () => void this.loadRunId());
   }
 
   key(name: string): string {
@@ -36,7 +36,7 @@ export class SaleRedis implements OnApplicationShutdown {
     this.client.disconnect();
   }
 
-  private async meet(): Promise<void> {
+  private async loadRunId(): Promise<void> {
     try {
       const info = await this.client.info('server');
       this.runId = /^run_id:(\w+)/m.exec(info)?.[1] ?? '';

@@ -20,7 +20,7 @@ export class PendingOrdersReport {
     private readonly locks: LockService,
   ) {
     locks.events.on('skipped', ({ key }) => {
-      if (key === 'scheduler:pending-orders') this.stats.fired({ ran: false });
+      if (key === 'scheduler:pending-orders') this.stats.recordFiring({ ran: false });
     });
   }
 
@@ -32,7 +32,7 @@ export class PendingOrdersReport {
   @CronLocked('pending-orders', { ttl: '10s', maxHold: '1m', catchUp: '1m', attempts: 3 })
   async write(): Promise<ReportDto | undefined> {
     const { tick, attempt } = currentTask();
-    const firing = this.stats.fired({ ran: true, tick, attempt, done: false });
+    const firing = this.stats.recordFiring({ ran: true, tick, attempt, done: false });
     const pendingOrders = await this.orders.countBy({ status: 'pending' });
     const report: ReportDto = { pendingOrders, at: Date.now(), node: this.config.NODE_NAME };
     await fencedSet(this.redis, 'pending-orders', JSON.stringify(report), currentLock());

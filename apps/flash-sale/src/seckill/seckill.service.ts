@@ -9,7 +9,7 @@ import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { RefusedException } from './refusal.js';
 import { SeckillVoucher } from './seckill-voucher.entity.js';
 
-export interface SeckillAnswer {
+export interface Purchase {
   readonly orderId: string;
   readonly status: 'success';
 }
@@ -34,7 +34,7 @@ export class SeckillService {
    * One order a user: that is what a lock per user and voucher around this method guards, because between "has no order" and the new
    * order there is time for another request of that user. The stock is shared by all users, so that lock does not guard it; see `takeFromStock`.
    */
-  async buy(userId: number, voucherId: number): Promise<SeckillAnswer> {
+  async buy(userId: number, voucherId: number): Promise<Purchase> {
     const voucher = await this.findOnSale(voucherId);
     if (await this.orders.existsBy({ buyerId: String(userId), voucherId })) throw new RefusedException('purchased');
     if (voucher.stock < 1) throw new RefusedException('soldOut');

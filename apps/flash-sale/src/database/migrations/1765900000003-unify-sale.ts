@@ -13,7 +13,7 @@ export class UnifySale1765900000003 implements MigrationInterface {
         orderIds ENUM('uuid', 'number') NOT NULL,
         timeZone VARCHAR(64) NOT NULL
       ) ENGINE=InnoDB`);
-    if (isNumbered(await columnsOf(runner, 'voucher_order'))) {
+    if (isNumbered(await readColumns(runner, 'voucher_order'))) {
       await refuseForeignKeys(runner);
       await lockOrders(runner);
     }
@@ -31,7 +31,7 @@ export class UnifySale1765900000003 implements MigrationInterface {
 }
 
 async function convertOrders(runner: QueryRunner): Promise<void> {
-  const columns = await columnsOf(runner, 'voucher_order');
+  const columns = await readColumns(runner, 'voucher_order');
   if (columns.get('insertId') === 'auto_increment') return;
   await runner.query('INSERT IGNORE INTO sale_settings VALUES (1, ?)', [
     isNumbered(columns) ? ['number', localTimeZone()] : ['uuid', 'UTC'],
@@ -127,7 +127,7 @@ async function exemptDuplicates(runner: QueryRunner): Promise<void> {
 }
 
 async function convertVouchers(runner: QueryRunner): Promise<void> {
-  if (!(await columnsOf(runner, 'seckill_voucher')).has('total')) {
+  if (!(await readColumns(runner, 'seckill_voucher')).has('total')) {
     await runner.query('ALTER TABLE seckill_voucher ADD total INT NULL AFTER id');
   }
   await runner.query('ALTER TABLE seckill_voucher ALTER total SET DEFAULT (stock)');
@@ -150,7 +150,7 @@ function localTimeZone(): string {
 }
 
 /** Each column's name and its extras, such as `auto_increment`. */
-async function columnsOf(runner: QueryRunner, table: string): Promise<Map<string, string>> {
+async function readColumns(runner: QueryRunner, table: string): Promise<Map<string, string>> {
   const columns = await rows<{ Field: string; Extra: string }>(runner, `SHOW COLUMNS FROM ${table}`);
   return new Map(columns.map(({ Field, Extra }) => [Field, Extra]));
 }
