@@ -1,6 +1,6 @@
 import { afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { LockService } from 'nestjs-redis-lock';
-import { StatsService } from '../../apps/flash-sale/src/common/stats.service.js';
+import { StatsService } from '../../apps/flash-sale/src/demo/stats.service.js';
 import type { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';

@@ -1,7 +1,7 @@
 import { Injectable, type CallHandler, type ExecutionContext, type NestInterceptor } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { map, type Observable } from 'rxjs';
-import { PositiveIntPipe } from '../common/positive-int.pipe.js';
+import { PositiveIntPipe } from '../http/positive-int.pipe.js';
 import { SaleSettings } from './sale-settings.js';
 
 type Body = Record<string, unknown>;

@@ -1,5 +1,5 @@
 import { Controller, Param, Post } from '@nestjs/common';
-import { OrderIdPipe } from '../common/order-id.pipe.js';
+import { OrderIdPipe } from '../http/order-id.pipe.js';
 import type { LabelDto } from './label.dto.js';
 import { LabelsService } from './labels.service.js';
 

@@ -1,6 +1,6 @@
 import { Controller, HttpCode, Param, Post, UseInterceptors } from '@nestjs/common';
 import { currentLock, Locked } from 'nestjs-redis-lock';
-import { OrderIdPipe } from '../common/order-id.pipe.js';
+import { OrderIdPipe } from '../http/order-id.pipe.js';
 import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js';
 import { OrdersService } from './orders.service.js';
 import type { VoucherOrder } from './voucher-order.entity.js';

@@ -1,6 +1,6 @@
 import { ApiHideProperty } from '@nestjs/swagger';
 import { Column, Entity, PrimaryGeneratedColumn, VirtualColumn } from 'typeorm';
-import { BigintColumn } from '../common/bigint-column.js';
+import { BigintColumn } from '../database/bigint-column.js';
 
 export type OrderStatus = 'pending' | 'completed' | 'refused';
 

@@ -2,7 +2,7 @@ import { Injectable, type MessageEvent } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
 import { exhaustMap, map, merge, Observable, share, timer } from 'rxjs';
 import { Repository } from 'typeorm';
-import { OpenStreams } from '../common/open-streams.js';
+import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
 import { BooksService } from '../queued/books.service.js';
 import { SaleRedis } from '../queued/sale-redis.js';

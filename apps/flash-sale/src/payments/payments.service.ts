@@ -2,7 +2,7 @@ import { Injectable } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
 import { Idempotent } from 'nestjs-redis-lock';
 import { Repository } from 'typeorm';
-import { isDuplicateKey } from '../common/duplicate-key.js';
+import { isDuplicateKey } from '../database/duplicate-key.js';
 import type { PaymentCallbackDto } from './payment-callback.dto.js';
 import { Payment } from './payment.entity.js';
 

@@ -4,7 +4,7 @@ import { InjectRepository } from '@nestjs/typeorm';
 import { DelayedError, UnrecoverableError, type Job } from 'bullmq';
 import { currentLock, isLockError, Locked } from 'nestjs-redis-lock';
 import { Repository } from 'typeorm';
-import { isDuplicateKey } from '../common/duplicate-key.js';
+import { isDuplicateKey } from '../database/duplicate-key.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { RefusedException, refusals } from '../seckill/refusal.js';
 import { SeckillService } from '../seckill/seckill.service.js';

@@ -1,10 +1,10 @@
 import { Controller, Get, HttpCode, Param, Post, Res, ServiceUnavailableException, Sse } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { distinctUntilKeyChanged, exhaustMap, map, takeWhile, timer, type Observable } from 'rxjs';
-import { OpenStreams } from '../common/open-streams.js';
-import { OrderIdPipe } from '../common/order-id.pipe.js';
-import { PositiveIntPipe } from '../common/positive-int.pipe.js';
-import { UserId } from '../common/user-id.decorator.js';
+import { OpenStreams } from '../http/open-streams.js';
+import { OrderIdPipe } from '../http/order-id.pipe.js';
+import { PositiveIntPipe } from '../http/positive-int.pipe.js';
+import { UserId } from '../http/user-id.decorator.js';
 import { RefusedException } from '../seckill/refusal.js';
 import { BooksService, type Books } from './books.service.js';
 import { ClosedGate } from './closed-gate.js';

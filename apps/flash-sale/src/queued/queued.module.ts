@@ -1,7 +1,7 @@
 import { BullModule } from '@nestjs/bullmq';
 import { Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
-import { OpenStreams } from '../common/open-streams.js';
+import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { SeckillModule } from '../seckill/seckill.module.js';

@@ -5,7 +5,7 @@ import { InjectRepository } from '@nestjs/typeorm';
 import type { JobType } from 'bullmq';
 import { CronLocked, currentLock } from 'nestjs-redis-lock';
 import { In, MoreThan, Repository } from 'typeorm';
-import { isDuplicateKey } from '../common/duplicate-key.js';
+import { isDuplicateKey } from '../database/duplicate-key.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { refusals } from '../seckill/refusal.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';

@@ -4,7 +4,7 @@ import { InjectRepository } from '@nestjs/typeorm';
 import { Redis } from 'ioredis';
 import { CronLocked, currentLock, currentTask, fencedSet, LockService } from 'nestjs-redis-lock';
 import { Repository } from 'typeorm';
-import { StatsService } from '../common/stats.service.js';
+import { StatsService } from '../demo/stats.service.js';
 import { AppConfig } from '../config/app-config.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import type { ReportDto } from './report.dto.js';

@@ -1,7 +1,7 @@
 import { Controller, Param, Post, UseInterceptors } from '@nestjs/common';
 import { lockKey, Locked } from 'nestjs-redis-lock';
-import { PositiveIntPipe } from '../common/positive-int.pipe.js';
-import { UserId } from '../common/user-id.decorator.js';
+import { PositiveIntPipe } from '../http/positive-int.pipe.js';
+import { UserId } from '../http/user-id.decorator.js';
 import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js';
 import { ProcessLocks } from './process-locks.js';
 import { SeckillService, type Purchase } from './seckill.service.js';

@@ -1,8 +1,8 @@
 import { Injectable, NotFoundException } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
 import { DataSource, MoreThan, Repository, type EntityManager } from 'typeorm';
-import { isDuplicateKey } from '../common/duplicate-key.js';
-import { StatsService } from '../common/stats.service.js';
+import { isDuplicateKey } from '../database/duplicate-key.js';
+import { StatsService } from '../demo/stats.service.js';
 import { SaleSettings } from '../compat/sale-settings.js';
 import { AppConfig } from '../config/app-config.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';

@@ -1,6 +1,6 @@
 import { Body, Controller, HttpCode, Param, Post } from '@nestjs/common';
 import { currentLock, Locked } from 'nestjs-redis-lock';
-import { PositiveIntPipe } from '../common/positive-int.pipe.js';
+import { PositiveIntPipe } from '../http/positive-int.pipe.js';
 import { DeductDto } from './deduct.dto.js';
 import { StockService } from './stock.service.js';
 
