@@ -1,4 +1,4 @@
-import type { INestApplication } from '@nestjs/common';
+import type { INestApplication, Type } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { getRepositoryToken } from '@nestjs/typeorm';
 import type { Redis } from 'ioredis';
@@ -34,8 +34,13 @@ export class TestApp {
     readonly redis: Redis,
   ) {}
 
-  /** With the same prefix and database, several are nodes of one app. `env` sets what else is in the configuration. */
-  static async start(databaseUrl: string, prefix = uniquePrefix(), env: NodeJS.ProcessEnv = {}): Promise<TestApp> {
+  /**
+   * Apps with the same prefix and database are nodes of one app.
+   *
+   * @param env further variables of the configuration
+   * @param plainServices services to run without their subclasses from `demo` and `compat`
+   */
+  static async start(databaseUrl: string, prefix = uniquePrefix(), env: NodeJS.ProcessEnv = {}, plainServices: Type[] = []): Promise<TestApp> {
     const config = readConfig({
       REDIS_URL: sharedRedisUrl(),
       REDIS_PREFIX: prefix,
@@ -48,6 +53,7 @@ export class TestApp {
     const app = Test.createTestingModule({ imports: [AppModule] })
       .overrideProvider(AppConfig)
       .useValue(config);
+    for (const service of plainServices) app.overrideProvider(service).useClass(service);
     test.app = (await app.setLogger(logger).compile()).createNestApplication(createHttpAdapter(), { logger });
     await test.app.listen(0, '127.0.0.1');
     test.url = await test.app.getUrl();

@@ -1,5 +1,4 @@
 import { Controller, HttpCode, Param, Post, UseInterceptors } from '@nestjs/common';
-import { currentLock, Locked } from 'nestjs-redis-lock';
 import { OrderIdPipe } from '../http/order-id.pipe.js';
 import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js';
 import { OrdersService } from './orders.service.js';
@@ -12,8 +11,7 @@ export class OrdersController {
 
   @Post(':id/process')
   @HttpCode(200)
-  @Locked('order:process:<id>', { ttl: '60s' })
   process(@Param('id', OrderIdPipe) id: string): Promise<VoucherOrder> {
-    return this.orders.process(id, currentLock());
+    return this.orders.process(id);
   }
 }

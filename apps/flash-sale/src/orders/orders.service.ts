@@ -1,6 +1,6 @@
 import { Injectable, NotFoundException } from '@nestjs/common';
 import { InjectRepository } from '@nestjs/typeorm';
-import type { LockHandle } from 'nestjs-redis-lock';
+import { currentLock, Locked } from 'nestjs-redis-lock';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { Repository } from 'typeorm';
 import { VoucherOrder } from './voucher-order.entity.js';
@@ -10,10 +10,12 @@ export class OrdersService {
   constructor(@InjectRepository(VoucherOrder) private readonly orders: Repository<VoucherOrder>) {}
 
   /**
-   * Completes a pending order; one that is completed stays as it is. The statement that writes compares the fencing token, so a holder
-   * that was paused beyond its lease and wakes up writes nothing once a later holder has been here.
+   * Completes a pending order, and leaves any other order unchanged. The UPDATE compares fencing tokens, so a node that
+   * was paused past its lease can't overwrite what a later holder has written.
    */
-  async process(id: string, lock: LockHandle): Promise<VoucherOrder> {
+  @Locked('order:process:<id>', { ttl: '60s' })
+  async process(id: string): Promise<VoucherOrder> {
+    const lock = currentLock();
     await fencedUpdate(this.orders.manager, VoucherOrder, { id, status: 'pending' }, { status: 'completed' }, lock);
     const order = await this.orders.findOneBy({ id });
     if (!order) throw new NotFoundException('No such order');

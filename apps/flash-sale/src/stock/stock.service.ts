@@ -1,22 +1,24 @@
 import { BadRequestException, Injectable } from '@nestjs/common';
 import { Redis } from 'ioredis';
-import type { LockHandle } from 'nestjs-redis-lock';
-import { fencedSetStock } from '../compat/fenced-stock.js';
+import { currentLock, fencedSet, Locked } from 'nestjs-redis-lock';
 
-/** Stock that is kept in Redis, in `<prefix>:product:<id>`; a product that is not there has none. */
+/** Keeps each product's stock in Redis, at `<prefix>:product:<id>`. A missing key means no stock. */
 @Injectable()
 export class StockService {
-  constructor(private readonly redis: Redis) {}
+  constructor(protected readonly redis: Redis) {}
 
-  /**
-   * Gives back the stock that is left. What was read is written under the lock, and rejected once a later holder has
-   * written.
-   */
-  async deduct(productId: number, quantity: number, lock: LockHandle): Promise<number> {
-    const product = `product:${productId}`;
-    const left = Number(await this.redis.get(product)) - quantity;
-    if (left < 0) throw new BadRequestException('Insufficient stock');
-    await fencedSetStock(this.redis, product, left, lock);
-    return left;
+  /** Returns the remaining stock. The lock keeps other deductions from running between the read and the write. */
+  @Locked('stock:<productId>', { ttl: '10s' })
+  async deduct(productId: number, quantity: number): Promise<number> {
+    const key = `product:${productId}`;
+    const remaining = Number(await this.redis.get(key)) - quantity;
+    if (remaining < 0) throw new BadRequestException('Insufficient stock');
+    await this.save(key, remaining);
+    return remaining;
+  }
+
+  /** Throws FencedError if this node has lost the lock and a later holder has already written the stock. */
+  protected async save(key: string, stock: number): Promise<void> {
+    await fencedSet(this.redis, key, String(stock), currentLock());
   }
 }

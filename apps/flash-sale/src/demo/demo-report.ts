@@ -1,0 +1,25 @@
+import { Inject, Injectable, type OnModuleInit } from '@nestjs/common';
+import { currentTask } from 'nestjs-redis-lock';
+import { PendingOrdersReport } from '../report/pending-orders.report.js';
+import type { ReportDto } from '../report/report.dto.js';
+import { StatsService } from './stats.service.js';
+
+/** Records each tick that this node runs or skips, so that the demo can check that every tick ran once. */
+@Injectable()
+export class DemoReport extends PendingOrdersReport implements OnModuleInit {
+  @Inject() private readonly stats!: StatsService;
+
+  onModuleInit(): void {
+    this.locks.events.on('skipped', ({ key }) => {
+      if (key === 'scheduler:pending-orders') this.stats.recordFiring({ ran: false });
+    });
+  }
+
+  protected override async countAndSave(): Promise<ReportDto> {
+    const { tick, attempt } = currentTask();
+    const firing = this.stats.recordFiring({ ran: true, tick, attempt, done: false });
+    const report = await super.countAndSave();
+    firing.done = true;
+    return report;
+  }
+}

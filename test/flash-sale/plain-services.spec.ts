@@ -1,0 +1,52 @@
+import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
+import { PendingOrdersReport } from '../../apps/flash-sale/src/report/pending-orders.report.js';
+import { SeckillService } from '../../apps/flash-sale/src/seckill/seckill.service.js';
+import { StockService } from '../../apps/flash-sale/src/stock/stock.service.js';
+import { TestApp } from '../../apps/flash-sale/test/test-app.js';
+import { startMariadb, type MariadbServer } from '../../scripts/lib/servers.mjs';
+import { describeWithMariadb } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
+
+/** Larger than any token that is issued before the year 2200. */
+const newerToken = 8e15;
+
+describeWithMariadb('A copy of the app without the subclasses in demo and compat', () => {
+  let mariadb: MariadbServer;
+  let app: TestApp;
+
+  beforeAll(async () => {
+    mariadb = await startMariadb();
+    app = await TestApp.start(mariadb.url, undefined, {}, [SeckillService, StockService, PendingOrdersReport]);
+  });
+
+  afterEach(() => void jest.restoreAllMocks());
+
+  afterAll(async () => {
+    await app?.close();
+    await mariadb?.stop();
+  });
+
+  test('deducts stock, and rejects the write once a later holder has written', async () => {
+    const { prefix, redis } = app;
+    await redis.set(`${prefix}:product:1`, 30);
+    expect((await app.post('/stock/1/deduct', { quantity: 2 })).body).toEqual({ stock: 28 });
+    expect(await redis.keys(`*${prefix}*product:1*fence`)).toEqual([`${prefix}:{product:1}:fence`]);
+    await redis.set(`${prefix}:{product:1}:fence`, newerToken);
+    expect((await app.post('/stock/1/deduct', { quantity: 2 })).status).toBe(409);
+    expect(await redis.get(`${prefix}:product:1`)).toBe('28');
+  });
+
+  test('sells one voucher per user, even if a second order gets past the check', async () => {
+    const voucherId = await app.newVoucher();
+    expect((await app.buy(voucherId, '', 7)).status).toBe(201);
+    jest.spyOn(app.orders, 'existsBy').mockResolvedValueOnce(false);
+    expect(await app.buy(voucherId, '', 7)).toMatchObject({ status: 400, message: 'User has already purchased' });
+    expect(await app.stockOf(voucherId)).toBe(9);
+    expect((await app.get('/stats')).body.indexHits).toBe(0);
+  });
+
+  test('writes the report, and records no statistics', async () => {
+    await waitFor(async () => (await app.get('/report')).status === 200);
+    expect((await app.get('/stats')).body.firings).toEqual([]);
+  });
+});
