@@ -1,7 +1,7 @@
 # From the root of the repository: docker build -f apps/flash-sale/Dockerfile -t flash-sale .
 FROM node:24-slim AS packages
 WORKDIR /app
-# Only what names the packages, so that a change of the code doesn't install them again.
+# Copy only the manifests, so that a code change doesn't reinstall the packages.
 COPY package.json package-lock.json ./
 COPY apps/flash-sale/package.json apps/flash-sale/
 
@@ -20,5 +20,5 @@ COPY --from=build /app/apps/flash-sale/dist apps/flash-sale/dist
 COPY apps/flash-sale/public apps/flash-sale/public
 USER node
 EXPOSE 3000
-# Node itself has to get the SIGTERM, so there is no npm and no shell around it.
+# Node must receive the SIGTERM itself, so it runs without npm or a shell.
 CMD ["node", "apps/flash-sale/dist/main.js"]

@@ -3,11 +3,11 @@ import { find, text } from './elements.js';
 
 /** @typedef {NonNullable<import('../src/page/reports.js').SaleReport['books']>} Books */
 
-/** How high the line is that shows what there was. There is room above it, for what must not be. */
+/** The height of the line for the initial stock. The room above it shows overselling. */
 const TOP = 0.88;
 
-/** @param {Books} books @returns {string | undefined} what is wrong with them */
-export function faultOf({ total, stock, orders }) {
+/** @param {Books} books @returns {string | undefined} the inconsistency, if there is one */
+export function describeFault({ total, stock, orders }) {
   if (stock + orders !== total) {
     return `The books are broken: ${text(orders)} orders and ${text(stock)} in stock, but the initial stock was ${text(total)}`;
   }
@@ -16,13 +16,13 @@ export function faultOf({ total, stock, orders }) {
 
 /** @param {Books | undefined} books */
 export function showBooks(books) {
-  const fault = books && faultOf(books);
+  const fault = books && describeFault(books);
   find('#headline').textContent = headline(books);
   find('#verdict').textContent = fault ? `⚠ ${fault}` : balance(books);
   find('#verdict').classList.toggle('trouble', fault !== undefined);
 }
 
-/** What the gate had when it was open last, by voucher. @type {Map<number, number>} */
+/** The gate's stock when it was last open, by voucher. @type {Map<number, number>} */
 const gateStocks = new Map();
 
 /** @param {Books | undefined} books */
@@ -30,7 +30,7 @@ function headline(books) {
   if (!books) return 'Flash sale';
   const { voucherId, total, stock, gate, gateStock = 0 } = books;
   if (gate === 'open') gateStocks.set(voucherId, gateStock);
-  // The gate knows first what is left, unless somebody buys without it.
+  // The gate has the most recent count, unless a purchase used another route.
   const left = Math.min(stock, gateStocks.get(voucherId) ?? stock);
   return `${text(total - left)} sold · ${left > 0 ? text(left) : 'none'} left`;
 }
@@ -56,6 +56,6 @@ export function drawBooks(points) {
   draw('stock', ({ stock, orders }) => stock + orders, area);
   draw('reserved', ({ orders, reserved = 0 }) => orders + reserved, area);
   draw('orders', ({ orders }) => orders, area);
-  draw('sum', (books) => (faultOf(books) ? undefined : books.total), line);
-  draw('broken', (books) => (faultOf(books) ? books.stock + books.orders : undefined), line);
+  draw('sum', (books) => (describeFault(books) ? undefined : books.total), line);
+  draw('broken', (books) => (describeFault(books) ? books.stock + books.orders : undefined), line);
 }

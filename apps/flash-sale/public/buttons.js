@@ -1,6 +1,6 @@
 import { tell } from './story.js';
 
-/** Passes on what somebody wishes who presses a button, and tells the answer. */
+/** Sends the action of a pressed button to the server, and shows the response in the story. */
 export function listenToButtons() {
   document.addEventListener('click', ({ target }) => {
     const button = /** @type {Element} */ (target).closest('button');
@@ -16,6 +16,6 @@ async function send({ wish, detail }) {
     const response = await fetch('page/wishes', { method: 'POST', headers, body });
     return (await response.json()).message;
   } catch {
-    return 'Nobody answered: try again in a few seconds';
+    return 'No response: try again in a few seconds';
   }
 }

@@ -2,14 +2,14 @@ import { POINTS } from './figures.js';
 
 /** The height of every drawing; the browser stretches it. */
 const HEIGHT = 100;
-/** How many points a drawing shows at least. */
+/** The minimum number of points in a drawing. */
 const LEAST = 30;
 
 /**
  * The points of a curve whose latest value is at the right edge. A value that is missing leaves a gap.
  *
  * @param {readonly (number | undefined)[]} values from 0 to 1
- * @returns {[x: number, y: number][][]} what is between the gaps
+ * @returns {[x: number, y: number][][]} the segments between the gaps
  */
 function runsOf(values) {
   /** @type {[number, number][][]} */
@@ -23,7 +23,7 @@ function runsOf(values) {
 
 /** @param {readonly (number | undefined)[]} values @returns {string} the `d` of a path */
 export function line(values) {
-  // The first point comes twice: a run of one is a dot.
+  // The first point is repeated, so that a single point is drawn as a dot.
   return runsOf(values)
     .map((run) => `M${[run[0], ...run].join('L')}`)
     .join('');
@@ -36,7 +36,7 @@ export function area(values) {
     .join('');
 }
 
-/** Makes all drawings as wide as what there is to show. @param {number} points */
+/** Scales all drawings to this number of points. @param {number} points */
 export function fit(points) {
   const width = Math.max(points, LEAST) - 1;
   for (const svg of document.querySelectorAll('svg')) {

@@ -5,7 +5,7 @@ export function find(selector, parent = document) {
   return /** @type {HTMLElement} */ (element);
 }
 
-/** @param {string} id of a template @returns {HTMLElement} its first element, made anew */
+/** @param {string} id of a template @returns {HTMLElement} a copy of its first element */
 export function make(id) {
   const template = /** @type {HTMLTemplateElement} */ (find(`template#${id}`));
   return /** @type {HTMLElement} */ (document.importNode(template.content, true).firstElementChild);

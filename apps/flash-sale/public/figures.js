@@ -1,15 +1,15 @@
 /** @typedef {import('../src/page/reports.js').NodeReport} NodeReport */
 /** @typedef {import('../src/page/reports.js').SaleReport} SaleReport */
 
-/** How many points a curve has: 50 s, since the server says something twice a second. */
+/** The number of points in a curve: 50 s, since the server reports twice a second. */
 export const POINTS = 100;
-/** A node that has said nothing for so many points is gone, and later it's forgotten. */
+/** A node counts as gone after this many points without a report, and is removed after `FORGOTTEN` points. */
 const GONE = 5;
 const FORGOTTEN = 120;
 
-/** One node, as it tells about itself. */
+/** One node, as its reports describe it. */
 class Node {
-  /** How many points it has been silent. */
+  /** The number of points since its last report. */
   silence = 0;
   wasGone = false;
   /** Requests a second, over the last 50 s. @type {number[]} */
@@ -22,7 +22,7 @@ class Node {
   }
 
   /** @param {NodeReport} report */
-  hear(report) {
+  onReport(report) {
     this.wasGone ||= this.isGone;
     this.before = this.latest;
     this.latest = report;
@@ -34,7 +34,7 @@ class Node {
   }
 
   /**
-   * How much a count has grown a second. It begins at 0 again when the node does.
+   * The growth of a count per second. Counts restart at 0 when the node restarts.
    *
    * @param {Exclude<keyof NodeReport, 'name' | 'at'>} count
    */
@@ -44,28 +44,28 @@ class Node {
   }
 }
 
-/** What the page knows: the nodes, and the last 50 s of the sale. */
+/** The page's state: the nodes, and the last 50 s of the sale. */
 export class Figures {
-  /** By their names. @type {Map<string, Node>} */
+  /** By name. @type {Map<string, Node>} */
   nodes = new Map();
   /** @type {{ books: SaleReport['books'], accepted: number, turnedAway: number, reserved: number, waitMs: number }[]} */
   points = [];
 
   /** @param {NodeReport} report */
-  hear(report) {
+  onReport(report) {
     const node = this.nodes.get(report.name);
-    if (node) node.hear(report);
+    if (node) node.onReport(report);
     else this.nodes.set(report.name, new Node(report));
   }
 
   /** @param {SaleReport} sale */
   add({ books, away }) {
     const nodes = [...this.nodes.values()];
-    // Nodes are heard through Redis: while that is away, nobody knows whether they are there.
+    // Reports travel through Redis, so silence means nothing while Redis is unreachable.
     if (away !== 'Redis') for (const node of nodes) node.silence++;
     const sum = (/** @type {Parameters<Node['rate']>[0]} */ count) =>
       nodes.reduce((total, node) => total + node.rate(count), 0);
-    // What was reserved stays so while Redis can't say it.
+    // Keep the last count of reservations while Redis is unreachable.
     const reserved = books?.reserved ?? this.points.at(-1)?.reserved ?? 0;
     this.points.push({
       books: books && { ...books, reserved },

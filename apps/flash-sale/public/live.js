@@ -1,8 +1,8 @@
-/** The server says something twice a second; after this long the connection is dead, even if the browser hasn't noticed. */
+/** The server reports twice a second. After this long, the connection is dead even if the browser hasn't noticed. */
 const SILENCE = 5_000;
 
 /**
- * Listens to the node that serves this page. The connection comes back by itself, also when that node was killed.
+ * Listens to the node that serves this page. It reconnects automatically, even after that node was killed.
  *
  * @param {{
  *   node: (report: import('../src/page/reports.js').NodeReport) => void,
@@ -11,15 +11,15 @@ const SILENCE = 5_000;
  * }} listeners
  */
 export function listen({ node, sale, lost }) {
-  let heardAt = 0;
+  let lastEventAt = 0;
   let source = open();
 
   function open() {
-    heardAt = Date.now();
+    lastEventAt = Date.now();
     const stream = new EventSource('page/live');
     stream.addEventListener('node', ({ data }) => node(JSON.parse(data)));
     stream.addEventListener('sale', ({ data }) => {
-      heardAt = Date.now();
+      lastEventAt = Date.now();
       sale(JSON.parse(data));
     });
     stream.onerror = lost;
@@ -27,8 +27,8 @@ export function listen({ node, sale, lost }) {
   }
 
   setInterval(() => {
-    // A browser tries again by itself after most errors, but not after all.
-    if (source.readyState !== EventSource.CLOSED && Date.now() - heardAt < SILENCE) return;
+    // Browsers reconnect by themselves after most errors, but not all.
+    if (source.readyState !== EventSource.CLOSED && Date.now() - lastEventAt < SILENCE) return;
     source.close();
     lost();
     source = open();

@@ -1,7 +1,7 @@
 import { spark } from './curves.js';
 import { find, make, text } from './elements.js';
 
-/** By the names of the nodes. @type {Map<string, HTMLElement>} */
+/** By node name. @type {Map<string, HTMLElement>} */
 const rows = new Map();
 
 /** @param {import('./figures.js').Figures['nodes']} nodes @param {string} serving the node that serves this page */
@@ -17,7 +17,7 @@ export function showNodes(nodes, serving) {
     /** @type {HTMLButtonElement} */ (find('button', row)).disabled = node.isGone;
     spark(row, node.history);
   }
-  // Only then, because a button that moves loses the focus.
+  // Reorder only when needed, because a button that moves loses the focus.
   if (body.children.length !== rows.size) {
     body.replaceChildren(...[...rows].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, row]) => row));
   }

@@ -25,7 +25,7 @@ function showTiles() {
 
 listenToButtons();
 listen({
-  node: (report) => figures.hear(report),
+  node: (report) => figures.onReport(report),
   sale: (sale) => {
     figures.add(sale);
     document.body.classList.remove('lost');

@@ -1,45 +1,45 @@
-import { faultOf } from './books.js';
+import { describeFault } from './books.js';
 import { find, make, text } from './elements.js';
 
-/** How many lines the story has at most. */
+/** The maximum number of lines in the story. */
 const LONGEST = 8;
 
-/** What was said last, by what it is about. @type {Map<string, string | undefined>} */
+/** The last message on each topic. @type {Map<string, string | undefined>} */
 const known = new Map();
-/** A gate that is closed for so many looks is news when it opens: for 1.5 s. */
+/** The story mentions a reopened gate only if it was closed for more than this many reports (1.5 s). */
 const NEWS = 3;
-/** How often in a row the gate was closed. */
-let looksClosed = 0;
+/** The number of consecutive reports with a closed gate. */
+let closedReports = 0;
 
 /**
- * Tells what has changed since the last time.
+ * Adds what has changed since the previous report.
  *
  * @param {import('./figures.js').Figures} figures
  * @param {import('../src/page/reports.js').SaleReport} sale
  */
 export function tellStory({ nodes }, { books, away }) {
-  about('servers', away ? `${away} doesn’t answer` : known.get('servers') && 'Redis and the database answer');
+  update('servers', away ? `${away} doesn’t answer` : known.get('servers') && 'Redis and the database answer');
   for (const [name, node] of nodes) {
-    about(name, node.isGone ? `${name} is gone` : node.wasGone ? `${name} is back` : undefined);
+    update(name, node.isGone ? `${name} is gone` : node.wasGone ? `${name} is back` : undefined);
   }
   if (!books) return;
   const { voucherId, total, stock, gate } = books;
-  about('sale', `Voucher ${voucherId} is on sale: ${text(total)} in stock`);
-  about('stock', stock === 0 ? `Voucher ${voucherId} is sold out` : undefined);
-  about('books', faultOf(books) && 'The books are broken');
-  // A gate is closed for a moment when somebody has bought without it. That's no news.
-  looksClosed = gate === 'open' ? 0 : looksClosed + 1;
-  if (looksClosed > 0) {
-    if (away || looksClosed > NEWS) about('gate', undefined);
+  update('sale', `Voucher ${voucherId} is on sale: ${text(total)} in stock`);
+  update('stock', stock === 0 ? `Voucher ${voucherId} is sold out` : undefined);
+  update('books', describeFault(books) && 'The books are broken');
+  // A gate closes briefly after a purchase through another route, which isn't worth a line.
+  closedReports = gate === 'open' ? 0 : closedReports + 1;
+  if (closedReports > 0) {
+    if (away || closedReports > NEWS) update('gate', undefined);
   } else if (stock > 0) {
-    about('gate', `The gate lets buyers of voucher ${voucherId} in`);
+    update('gate', `The gate lets buyers of voucher ${voucherId} in`);
   }
 }
 
-/** @param {string} what @param {string | undefined} said now */
-function about(what, said) {
-  if (said && said !== known.get(what)) tell(said);
-  known.set(what, said);
+/** Adds the message unless it repeats the topic's last one. @param {string} topic @param {string | undefined} message */
+function update(topic, message) {
+  if (message && message !== known.get(topic)) tell(message);
+  known.set(topic, message);
 }
 
 /** @param {string} news */

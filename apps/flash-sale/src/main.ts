@@ -8,13 +8,13 @@ import { AppConfig } from './config/app-config.js';
 import { setUpOpenApi } from './openapi.js';
 
 const app = await NestFactory.create<NestFastifyApplication>(AppModule, createHttpAdapter());
-// Without the hooks a SIGTERM would end the process in the middle of what it does under a lock.
+// Without the hooks, a SIGTERM would end the process in the middle of locked work.
 app.enableShutdownHooks();
-// Some of it can wait for a Redis that is away. The platform would end the process 2 s later.
+// Shutdown can hang while Redis is unreachable. Exit after 8 s, since the platform kills the process at 10 s.
 for (const signal of ['SIGTERM', 'SIGINT']) {
   process.once(signal, () => setTimeout(() => process.exit(1), 8_000).unref());
 }
 setUpOpenApi(app);
-// With an empty host, Node listens on all addresses: IPv4, and IPv6 where there is any.
+// With an empty host, Node listens on all addresses: IPv4, and IPv6 if it is available.
 await app.listen(app.get(AppConfig).PORT, '');
 new Logger('FlashSale').log(`Listening on ${(await app.getUrl()).replace('[::1]', '127.0.0.1')}`);

@@ -1,7 +1,7 @@
 import type { INestApplication } from '@nestjs/common';
 import { DocumentBuilder, SwaggerModule } from '@nestjs/swagger';
 
-/** Shows all routes at `/api`, to read and to try. The document itself is at `/api-json`. */
+/** Serves Swagger UI at `/api`, and the OpenAPI document at `/api-json`. */
 export function setUpOpenApi(app: INestApplication): void {
   const config = new DocumentBuilder()
     .setTitle('Flash sale')

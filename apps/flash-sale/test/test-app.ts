@@ -12,7 +12,7 @@ import { SeckillVoucher } from '../src/seckill/seckill-voucher.entity.js';
 
 export interface TestResponse {
   readonly status: number;
-  /** Of the body, when it has one. */
+  /** The `message` of the body, if it has one. */
   readonly message?: unknown;
   readonly body: Record<string, unknown>;
   readonly headers: Headers;
@@ -20,9 +20,9 @@ export interface TestResponse {
 
 const DAY = 86_400_000;
 
-/** The whole app in this process, at a free port. */
+/** The whole app, running in this process on a free port. */
 export class TestApp {
-  /** What was logged as an error. */
+  /** The logged errors. */
   readonly errors: string[] = [];
   private readonly log = (message: unknown): void => void this.errors.push(String(message));
   app!: INestApplication;
@@ -40,7 +40,12 @@ export class TestApp {
    * @param env further variables of the configuration
    * @param plainServices services to run without their subclasses from `demo` and `compat`
    */
-  static async start(databaseUrl: string, prefix = uniquePrefix(), env: NodeJS.ProcessEnv = {}, plainServices: Type[] = []): Promise<TestApp> {
+  static async start(
+    databaseUrl: string,
+    prefix = uniquePrefix(),
+    env: NodeJS.ProcessEnv = {},
+    plainServices: Type[] = [],
+  ): Promise<TestApp> {
     const config = readConfig({
       REDIS_URL: sharedRedisUrl(),
       REDIS_PREFIX: prefix,
@@ -68,7 +73,7 @@ export class TestApp {
     return this.app.get<Repository<VoucherOrder>>(getRepositoryToken(VoucherOrder));
   }
 
-  /** A voucher whose sale is on, unless `begin` and `end` say otherwise: days from now. */
+  /** Creates a voucher that is on sale by default. `begin` and `end` are in days from now. */
   async newVoucher({ stock = 10, begin = -1, end = 1 } = {}): Promise<number> {
     const day = (days: number): Date => new Date(Date.now() + days * DAY);
     return (await this.vouchers.save({ total: stock, stock, begin: day(begin), end: day(end) })).id;
@@ -106,13 +111,13 @@ export class TestApp {
     return { status: response.status, message: json.message, body: json, headers: response.headers };
   }
 
-  /** Shuts this node down; others may go on. */
+  /** Shuts this node down, and leaves the app's data for other nodes. */
   async stop(): Promise<void> {
     this.stopped ??= this.app.close();
     await this.stopped;
   }
 
-  /** Shuts this node down, and deletes what the app has in Redis. */
+  /** Shuts this node down, and deletes the app's keys from Redis. */
   async close(): Promise<void> {
     await this.stop();
     const keys = await this.redis.keys(`*${this.prefix}:*`);

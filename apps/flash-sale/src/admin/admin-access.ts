@@ -1,22 +1,22 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 
-/** An address of this machine, as a socket has it: IPv4, the same in IPv6, or IPv6. */
+/** A socket's loopback address: IPv4, IPv4-mapped IPv6, or IPv6. */
 const LOOPBACK = /^(?:(?:::ffff:)?127\.\d+\.\d+\.\d+|::1)$/;
 
-/** A name of this machine, as a browser has it. */
+/** The `Host` header that a browser sends to its own machine. */
 const LOCAL_HOST = /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i;
 
-/** Whether a request has the password of the user `admin`, by basic authentication. */
+/** Whether a request carries the password of the user `admin` in basic authentication. */
 export function hasPassword({ headers }: Pick<IncomingMessage, 'headers'>, password: string): boolean {
   const expected = `Basic ${Buffer.from(`admin:${password}`).toString('base64')}`;
-  // The hashes have one length, so the time tells nothing about how much of the password was right.
+  // The hashes have the same length, so the timing doesn't reveal how much of the password was right.
   return timingSafeEqual(hash(headers.authorization ?? ''), hash(expected));
 }
 
 /**
- * Whether a request comes from a browser on this machine. The `Host` keeps out pages of other sites whose name leads here.
- * Some proxies look local themselves and don't say for whom they ask: behind one, set a password.
+ * Whether a request comes from a browser on this machine. Checking `Host` blocks other sites whose name resolves to
+ * this machine. Some proxies look local and add no forwarding header, so set a password behind a proxy.
  */
 export function isFromThisMachine({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>): boolean {
   const isForwarded = headers['x-forwarded-for'] !== undefined || headers.forwarded !== undefined;

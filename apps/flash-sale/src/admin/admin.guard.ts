@@ -10,8 +10,8 @@ import { AppConfig } from '../config/app-config.js';
 import { hasPassword, isFromThisMachine } from './admin-access.js';
 
 /**
- * Lets in who knows ADMIN_PASSWORD; browsers ask for it, and send it with everything that a page loads. Without a password,
- * only this machine gets in. Use HTTPS, or everybody on the way can read it.
+ * Requires ADMIN_PASSWORD, which browsers prompt for and then send with every request of the page. If no password is
+ * set, it allows only local requests. Use HTTPS, because basic authentication sends the password in clear text.
  */
 @Injectable()
 export class AdminGuard implements CanActivate {

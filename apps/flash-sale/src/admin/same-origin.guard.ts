@@ -2,8 +2,8 @@ import { ForbiddenException, Injectable, type CanActivate, type ExecutionContext
 import type { FastifyRequest } from 'fastify';
 
 /**
- * Lets in only our own pages. A page of another site can send requests as well, and the browser adds the password. Browsers say
- * where a request comes from over HTTPS and on this machine.
+ * Allows only requests from the app's own pages. Another site can send requests too, and the browser would add the
+ * password. Browsers send `Sec-Fetch-Site` only over HTTPS and to localhost.
  */
 @Injectable()
 export class SameOriginGuard implements CanActivate {

@@ -14,7 +14,7 @@ export class CatalogueService {
     private readonly redis: Redis,
   ) {}
 
-  /** Readers don't wait for each other, only for who replaces the catalogue. */
+  /** Readers wait only for a writer, not for each other. */
   @Locked('catalogue', { mode: 'read' })
   async read(): Promise<CatalogueItemDto[]> {
     const products = await this.products.find({ order: { id: 'ASC' } });
@@ -31,7 +31,7 @@ export class CatalogueService {
     await this.products.manager.transaction(async (tx) => {
       await tx.deleteAll(Product);
       await tx.insert(Product, items);
-      // Last, because it throws if the lock was lost and a later writer has been here. Then nothing is written.
+      // This comes last. It throws if a later writer has already written, which rolls the transaction back.
       await fencedSet(this.redis, 'prices', JSON.stringify(prices), currentLock());
     });
   }

@@ -6,7 +6,7 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { FastifyRequest } from 'fastify';
 
 const EXPRESS_ROUTES = /^\/(voucher-order|orders|stock)\//;
-/** Internal content types, which pick the parsers below for those routes alone. */
+/** Internal content types that select the parsers below, for these routes only. */
 const LENIENT_JSON = 'application/x.lenient-json';
 const IGNORED = 'application/x.ignored';
 

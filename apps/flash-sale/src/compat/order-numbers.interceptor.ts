@@ -6,7 +6,10 @@ import { SaleSettings } from './sale-settings.js';
 
 type Body = Record<string, unknown>;
 
-/** Where orders are numbered, the routes of 8073787 take and return their ids as numbers. Inside the app, ids are strings. */
+/**
+ * If orders are numbered, the routes of 8073787 accept and return order ids as numbers. Inside the app, ids are
+ * strings.
+ */
 @Injectable()
 export class OrderNumbersInterceptor implements NestInterceptor<Body, Body> {
   constructor(private readonly settings: SaleSettings) {}

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { readConfig } from './app-config.js';
 
 describe('The configuration', () => {
-  test('has a default for all that the app needs', () => {
+  test('has a default for every required variable', () => {
     expect(readConfig({})).toEqual({
       REDIS_URL: 'redis://127.0.0.1:6379',
       REDIS_PREFIX: 'flash-sale',
@@ -12,7 +12,7 @@ describe('The configuration', () => {
     });
   });
 
-  test('has what the environment sets, and nothing else of it', () => {
+  test('reads its own variables from the environment, and no others', () => {
     const env = {
       REDIS_URL: 'rediss://user:s3cret@redis_1:6380/2',
       REDIS_PREFIX: 'shop:eu',
@@ -25,12 +25,12 @@ describe('The configuration', () => {
     expect(readConfig({ ...env, HOME: '/root' })).toEqual(env);
   });
 
-  test('takes the forms that 8073787 took', () => {
+  test('accepts the formats that 8073787 accepted', () => {
     const env = { REDIS_URL: '/run/redis.sock', DATABASE_URL: 'mariadb://db/shop', FLASH_SALE_SAFETY_NETS: 'off' };
     expect(readConfig({ ...env, PORT: '080' })).toMatchObject({ ...env, PORT: '80' });
   });
 
-  test('takes an empty variable for one that is not set', () => {
+  test('treats an empty variable as unset', () => {
     expect(readConfig({ PORT: '', ADMIN_PASSWORD: '' })).toEqual(readConfig({}));
   });
 
@@ -47,11 +47,11 @@ describe('The configuration', () => {
     ],
     ['ORDER_IDS', 'int', 'ORDER_IDS must be uuid or number'],
     ['DEMO_CONTROL_URL', '4000', 'DEMO_CONTROL_URL must be an address like http://127.0.0.1:4000'],
-  ])('refuses %s=%s', (name, value, message) => {
+  ])('rejects %s=%s', (name, value, message) => {
     expect(() => readConfig({ [name]: value })).toThrow(message);
   });
 
-  test('names every variable that is wrong', () => {
+  test('names every invalid variable', () => {
     expect(() => readConfig({ PORT: 'a', REDIS_URL: 'b' })).toThrow(/REDIS_URL must .*; PORT must /);
   });
 });

@@ -2,13 +2,13 @@ import { hostname } from 'node:os';
 import { plainToInstance, Transform } from 'class-transformer';
 import { IsIn, IsOptional, IsPort, IsString, Matches, validateSync } from 'class-validator';
 
-/** The environment variables that this app reads, and what each is without one. To read them, inject this class. */
+/** The app's environment variables and their defaults. Inject this class to read them. */
 export class AppConfig {
   /** A URL, or the path of a socket. */
   @Matches(/^(rediss?:\/\/|\/)[^/]/, { message: 'must be an address like redis://127.0.0.1:6379' })
   readonly REDIS_URL: string = 'redis://127.0.0.1:6379';
 
-  /** In front of every key that this app writes to Redis. */
+  /** The prefix of every key that this app writes to Redis. */
   @Matches(/^[\w.:-]+$/, { message: 'must consist of letters, digits and . : - _' })
   readonly REDIS_PREFIX: string = 'flash-sale';
 
@@ -18,35 +18,38 @@ export class AppConfig {
   })
   readonly DATABASE_URL: string = 'mysql://root@127.0.0.1:3306/flash_sale';
 
-  /** 0: any free port. */
+  /** 0 picks a free port. */
   @Transform(({ value }: { value: string }) => value.replace(/^0+(?=\d)/, ''))
   @IsPort({ message: 'must be a number from 0 to 65535' })
   readonly PORT: string = '3000';
 
-  /** `off` lets this node bypass the unique index and the condition on the stock, to show what a lock covers by itself. */
+  /** `off` makes this node bypass the unique index and the stock condition, to show what a lock alone covers. */
   @IsOptional()
   readonly FLASH_SALE_SAFETY_NETS?: string;
 
-  /** The ids of new orders, except queued ones. The default is `number` in a database of 8073787, and `uuid` in any other. */
+  /**
+   * The id format of new orders, except queued ones. The default is `number` in a database that 8073787 created, and
+   * `uuid` in any other.
+   */
   @IsOptional()
   @IsIn(['uuid', 'number'], { message: 'must be uuid or number' })
   readonly ORDER_IDS?: string;
 
-  /** Of the user `admin`, who may see the locks. Without one, only this machine may. */
+  /** The password of the user `admin`, who may open the dashboard. Without it, only local requests are allowed. */
   @IsOptional()
   readonly ADMIN_PASSWORD?: string;
 
-  /** What this node is called where several are shown. */
+  /** This node's name on the sale's page and in reports. */
   @IsString()
   readonly NODE_NAME: string = `${hostname()}:${process.pid}`;
 
-  /** Where the demo listens for the buttons of the page. Without it, there are none. */
+  /** The URL at which the demo handles the page's buttons. Without it, the page shows no buttons. */
   @IsOptional()
   @Matches(/^http:\/\/[^/]/, { message: 'must be an address like http://127.0.0.1:4000' })
   readonly DEMO_CONTROL_URL?: string;
 }
 
-/** An empty variable counts as none: that is how Docker Compose and shells pass on what isn't set. */
+/** Treats an empty variable as unset, because Docker Compose and shells pass unset variables on as empty. */
 export function readConfig(env: NodeJS.ProcessEnv = process.env): AppConfig {
   const set = Object.fromEntries(Object.entries(env).filter(([, value]) => value));
   const config = plainToInstance(AppConfig, set);

@@ -2,7 +2,7 @@ import { Global, Module } from '@nestjs/common';
 import { ConfigModule as EnvModule } from '@nestjs/config';
 import { AppConfig, readConfig } from './app-config.js';
 
-/** Reads the file `.env`, if there is one, and the environment, which has precedence. With a wrong value, the app does not start. */
+/** Reads the environment and an optional `.env` file; the environment wins. An invalid value stops the startup. */
 @Global()
 @Module({
   imports: [EnvModule.forRoot()],

@@ -3,7 +3,9 @@ import { LockService } from 'nestjs-redis-lock';
 import { DataSource } from 'typeorm';
 import { SaleSettings } from '../compat/sale-settings.js';
 
-/** Brings the tables up to date. Of nodes that start at the same time, the first one does it and the others find it done. */
+/**
+ * Runs the migrations under a lock. If several nodes start together, one migrates and the others find nothing to do.
+ */
 @Injectable()
 export class Migrator implements OnModuleInit {
   constructor(

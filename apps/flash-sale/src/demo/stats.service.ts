@@ -1,11 +1,11 @@
 import { Injectable } from '@nestjs/common';
 
-/** One node's turn at the scheduled job: whether it ran it or left it to another node. */
+/** One firing of the scheduled report on this node, which either ran or skipped it. */
 export interface Firing {
   /** ms since the epoch. */
   readonly at: number;
   readonly ran: boolean;
-  /** The scheduled time that a run is for, in ms since the epoch; absent if it was started by hand. */
+  /** The scheduled time of the run, in ms since the epoch. A manual run has none. */
   readonly tick?: number;
   readonly attempt?: number;
   /** Whether the run has written its report. */
@@ -14,10 +14,10 @@ export interface Firing {
 
 const MAX_FIRINGS = 1_000;
 
-/** What this node has seen since it started; the demo reads it. */
+/** This node's statistics since it started. The demo reads them from `/stats`. */
 @Injectable()
 export class StatsService {
-  /** How often the unique index had to refuse an order. */
+  /** How many orders the unique index has rejected. */
   indexHits = 0;
   readonly firings: Firing[] = [];
 

@@ -10,7 +10,7 @@ export class HealthController {
     private readonly database: TypeOrmHealthIndicator,
   ) {}
 
-  /** Whether to restart this node. It checks no server: a restart would not bring one back. */
+  /** Whether to restart this node. It checks no server, because a restart wouldn't bring a server back. */
   @Get('live')
   @HealthCheck()
   live(): Promise<HealthCheckResult> {

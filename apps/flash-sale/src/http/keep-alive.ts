@@ -3,8 +3,8 @@ import { Injectable, type BeforeApplicationShutdown } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 
 /**
- * Ends keep-alive when the app shuts down. A closing server only drops the connections that are idle at that moment: one that is still
- * being answered would hold up the shutdown for Fastify's keep-alive timeout of 72 s.
+ * Turns keep-alive off at shutdown. A closing server only drops the connections that are idle at that moment, so a
+ * connection with a request in flight would delay the shutdown by Fastify's keep-alive timeout of 72 s.
  */
 @Injectable()
 export class KeepAlive implements BeforeApplicationShutdown {

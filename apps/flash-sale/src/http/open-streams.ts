@@ -1,10 +1,10 @@
 import { Injectable, type BeforeApplicationShutdown } from '@nestjs/common';
 import { ReplaySubject, takeUntil, type MonoTypeOperatorFunction } from 'rxjs';
 
-/** Ends server-sent events when the app shuts down; it would wait for them for ever. */
+/** Ends server-sent event streams at shutdown, which would otherwise wait for them forever. */
 @Injectable()
 export class OpenStreams implements BeforeApplicationShutdown {
-  /** A browser opens its stream again at once: that one has to end too. */
+  /** Replays, because a browser reconnects immediately and its new stream must end too. */
   private readonly shutdown = new ReplaySubject<void>();
 
   untilShutdown<T>(): MonoTypeOperatorFunction<T> {

@@ -1,6 +1,9 @@
 import { BadRequestException, Injectable, type PipeTransform } from '@nestjs/common';
 
-/** Takes an order's id in its only form: the database would also find `ABC` and `abc ` under `abc`, which are three locks. */
+/**
+ * Accepts an order id only in its canonical form. The database could match `ABC` and `abc ` to the row `abc`, but each
+ * would get a different lock.
+ */
 @Injectable()
 export class OrderIdPipe implements PipeTransform<string, string> {
   transform(id: string): string {

@@ -1,6 +1,8 @@
 import { BadRequestException, Injectable, type ArgumentMetadata, type PipeTransform } from '@nestjs/common';
 
-/** Takes a positive integer in its only canonical form: `7`, but neither `07` nor `7.0` nor `7e0`. Everything else answers 400. */
+/**
+ * Accepts a positive integer only in its canonical form: `7`, but not `07`, `7.0` or `7e0`. Anything else gets a 400.
+ */
 @Injectable()
 export class PositiveIntPipe implements PipeTransform<unknown, number> {
   transform(value: unknown, { data = 'value' }: ArgumentMetadata): number {

@@ -6,5 +6,5 @@ const RequestHeader = createParamDecorator(
   (name: string, context: ExecutionContext) => context.switchToHttp().getRequest<FastifyRequest>().headers[name],
 );
 
-/** The user who asks. Anybody can send a header: a real app takes the user from its auth guard. */
+/** The id of the requesting user. Anyone can forge this header, so a real app takes the user from its auth guard. */
 export const UserId = (): ParameterDecorator => RequestHeader('x-user-id', PositiveIntPipe);

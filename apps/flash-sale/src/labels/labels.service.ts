@@ -7,7 +7,7 @@ import type { LabelDto } from './label.dto.js';
 export class LabelsService {
   constructor(private readonly carrier: Carrier) {}
 
-  /** The carrier takes three requests at once, from all of our nodes together. The others wait for their turn. */
+  /** The carrier allows three concurrent requests across all nodes. Further callers wait for a permit. */
   @Locked('carrier', { permits: 3, wait: '10s' })
   async print(orderId: string): Promise<LabelDto> {
     return this.carrier.print(orderId);

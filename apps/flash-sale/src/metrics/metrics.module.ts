@@ -8,7 +8,7 @@ const exporter = new PrometheusExporter({ preventServerStart: true });
 /** Collects the metrics of this node. */
 export const meterProvider = new MeterProvider({ readers: [exporter] });
 
-/** For Prometheus. A real app lets nobody else in: the names of your locks say something about your business. */
+/** The endpoint for Prometheus. Restrict it in a real app, because lock names reveal details of your business. */
 @Controller('metrics')
 class MetricsController {
   @Get()

@@ -4,10 +4,10 @@ import { BigintColumn } from '../database/bigint-column.js';
 
 export type OrderStatus = 'pending' | 'completed' | 'refused';
 
-/** The unique index on `voucherId` and `buyerId` is the last line of defence of "one order a user", below every lock. */
+/** If a lock ever fails, the unique index on `voucherId` and `buyerId` still enforces one order per user. */
 @Entity()
 export class VoucherOrder {
-  /** A UUID, unless the order has an id already: a number, or one that was reserved in Redis. */
+  /** A UUID, unless the order already has an id: an order number, or the id of its reservation in Redis. */
   @PrimaryGeneratedColumn('uuid')
   id!: string;
 
@@ -20,7 +20,7 @@ export class VoucherOrder {
   @Column({ type: 'varchar', length: 16, default: 'pending' })
   status!: OrderStatus;
 
-  /** Why it was refused. */
+  /** Why the order was refused. */
   @Column({ type: 'varchar', length: 255, nullable: true })
   reason!: string | null;
 
@@ -37,7 +37,10 @@ export class VoucherOrder {
   @Column({ type: 'boolean', nullable: true, select: false })
   guarded!: boolean | null;
 
-  /** Null if the order is older than this column. The database writes it in its own time zone, so it converts it too. */
+  /**
+   * Null if the order is older than this column. The database stores the time in its own zone, so the query converts
+   * it.
+   */
   @VirtualColumn({
     type: 'bigint',
     query: (order) => `FLOOR(UNIX_TIMESTAMP(${order}.createdAt) * 1000)`,

@@ -13,7 +13,7 @@ const POLL_INTERVAL_MS = 500;
 
 @Injectable()
 export class LiveSale {
-  /** One stream for everybody who looks. When nobody does, it asks nobody. */
+  /** One stream for all viewers. It polls only while there is a viewer. */
   readonly events: Observable<MessageEvent>;
 
   constructor(
@@ -30,7 +30,7 @@ export class LiveSale {
     this.events = merge(sale, this.subscribeToNodes()).pipe(share(), streams.untilShutdown());
   }
 
-  /** What all nodes report. Who listens to Redis can't ask it anything, so this has a connection of its own. */
+  /** Streams the reports of all nodes. A subscribed connection can't send commands, so this opens its own. */
   private subscribeToNodes(): Observable<MessageEvent> {
     return new Observable((viewers) => {
       const redis = this.redis.client.duplicate();

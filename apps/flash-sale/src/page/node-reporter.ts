@@ -7,7 +7,10 @@ import { AppConfig } from '../config/app-config.js';
 import { SaleRedis } from '../queued/sale-redis.js';
 import type { NodeReport } from './reports.js';
 
-/** Counts what this node does, and tells whoever shows the page. Nothing is kept: a node that says nothing is gone. */
+/**
+ * Counts this node's requests and locks, and publishes the counts for the page. Nothing is stored, so the page treats a
+ * silent node as gone.
+ */
 @Injectable()
 export class NodeReporter implements OnModuleInit {
   private readonly counts = { requests: 0, accepted: 0, turnedAway: 0, locks: 0, waitedMs: 0 };
@@ -26,7 +29,7 @@ export class NodeReporter implements OnModuleInit {
   }
 
   onModuleInit(): void {
-    // A hook of Fastify costs less than a middleware, which matters when everybody clicks at once.
+    // A Fastify hook costs less than a middleware, which matters during a burst.
     this.http.httpAdapter.getInstance<FastifyInstance>().addHook('onResponse', this.onResponse);
   }
 
@@ -42,7 +45,7 @@ export class NodeReporter implements OnModuleInit {
   @Interval(500)
   async report(): Promise<void> {
     const report: NodeReport = { name: this.config.NODE_NAME, at: Date.now(), ...this.counts };
-    // While Redis is away nobody hears it. The next report has everything.
+    // Reports are lost while Redis is unreachable, but the next one has the totals.
     await this.redis.client.publish(this.redis.key('nodes'), JSON.stringify(report)).catch(() => undefined);
   }
 }

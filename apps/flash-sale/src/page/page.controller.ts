@@ -16,7 +16,7 @@ const types: Record<string, string> = {
   '.svg': 'image/svg+xml',
 };
 
-/** The page loads nothing from elsewhere, runs no script that isn't a file of ours, and shows in no frame. */
+/** The page may load nothing from other origins, run no inline script, and appear in no frame. */
 const headers = {
   'Content-Security-Policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; " +

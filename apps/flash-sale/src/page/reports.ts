@@ -10,18 +10,18 @@ export interface NodeReport {
   readonly accepted: number;
   /** Requests that the gate refused, so that the database never saw them. */
   readonly turnedAway: number;
-  /** How many locks of orders were acquired, and how long callers waited for them in all, in ms. */
+  /** How many order locks were acquired, and the total time that callers waited for them, in ms. */
   readonly locks: number;
   readonly waitedMs: number;
 }
 
-/** What the node that serves the page says about the sale. */
+/** The state of the sale, as read by the node that serves the page. */
 export interface SaleReport {
   readonly node: string;
-  /** Of the newest voucher, if there is one. Without Redis there is only what the database says, and without that nothing. */
+  /** The figures of the newest voucher, if any. They are partial without Redis, and missing without the database. */
   readonly books?: (DatabaseBooks & Partial<Books>) | undefined;
-  /** Who doesn't answer. */
+  /** The server that is unreachable. */
   readonly away?: 'Redis' | 'The database' | undefined;
-  /** Whether somebody does what the buttons ask for. */
+  /** Whether the demo is running, and so can handle the buttons. */
   readonly buttons: boolean;
 }

@@ -1,11 +1,11 @@
 import { IsIn, IsOptional, IsString } from 'class-validator';
 
-/** What a button asks for. */
+/** The action that a button requests. */
 export class WishDto {
   @IsIn(['burst', 'kill', 'restart-redis'])
   wish!: string;
 
-  /** The way to buy, or the node to kill. */
+  /** The route to buy through, or the node to kill. */
   @IsOptional()
   @IsString()
   detail?: string;

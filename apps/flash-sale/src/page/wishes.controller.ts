@@ -5,7 +5,7 @@ import { SameOriginGuard } from '../admin/same-origin.guard.js';
 import { AppConfig } from '../config/app-config.js';
 import { WishDto } from './wish.dto.js';
 
-/** A node can't restart Redis, and shouldn't be able to. So it passes the buttons' wishes on to the demo that has started it. */
+/** Forwards the buttons' actions to the demo that started this node, since a node must not be able to restart Redis. */
 @ApiExcludeController()
 @Controller('page/wishes')
 @UseGuards(AdminGuard, SameOriginGuard)

@@ -1,7 +1,7 @@
 import { Transform } from 'class-transformer';
 import { IsInt, Matches, Max, Min } from 'class-validator';
 
-/** What the payment provider sends, again and again until it gets an answer. */
+/** The payment provider resends this until it gets a response. */
 export class PaymentCallbackDto {
   @Matches(/^\w{1,64}$/)
   id!: string;

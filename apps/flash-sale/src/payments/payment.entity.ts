@@ -1,6 +1,6 @@
 import { Column, Entity, PrimaryColumn } from 'typeorm';
 
-/** A payment that is booked. Its id is the provider's, so the database refuses to book it again. */
+/** A booked payment. Its primary key is the provider's id, so the database rejects a second booking. */
 @Entity()
 export class Payment {
   @PrimaryColumn({ type: 'varchar', length: 64 })

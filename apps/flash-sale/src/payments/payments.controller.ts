@@ -7,7 +7,7 @@ import { PaymentsService } from './payments.service.js';
 export class PaymentsController {
   constructor(private readonly payments: PaymentsService) {}
 
-  /** Anybody can call this: a real app checks the provider's signature first. */
+  /** Anyone can call this route. A real app checks the provider's signature first. */
   @Post('callback')
   @HttpCode(200)
   onPaid(@Body() callback: PaymentCallbackDto): Promise<Payment> {

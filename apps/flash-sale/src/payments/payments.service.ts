@@ -10,14 +10,14 @@ import { Payment } from './payment.entity.js';
 export class PaymentsService {
   constructor(@InjectRepository(Payment) private readonly payments: Repository<Payment>) {}
 
-  /** Books a payment once, and answers every call like the first one. Our provider repeats its calls for two days. */
+  /** Books a payment once, and returns the same result to every repeated call. The provider retries for two days. */
   @Idempotent('payment:<callback.id>', { keep: '3d' })
   async book(callback: PaymentCallbackDto): Promise<Payment> {
     const { id, orderId, cents } = callback;
     try {
       await this.payments.insert({ id, orderId, cents, bookedAt: new Date() });
     } catch (error) {
-      // A node has booked it and crashed before it could store its answer, or Redis has lost that answer.
+      // A node booked the payment and crashed before it stored the result, or Redis has lost that result.
       if (!isDuplicateKey(error)) throw error;
     }
     return this.payments.findOneByOrFail({ id });

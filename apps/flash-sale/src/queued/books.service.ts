@@ -5,10 +5,10 @@ import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { Gate } from './gate.js';
 import { Reservations } from './reservations.js';
 
-/** What the database says. */
+/** A voucher's figures in the database. */
 export interface DatabaseBooks {
   readonly voucherId: number;
-  /** What there was: always what is in stock and what was ordered, taken together. */
+  /** The initial stock, which always equals `stock` plus `orders`. */
   readonly total: number;
   readonly stock: number;
   readonly orders: number;
@@ -18,7 +18,7 @@ export interface Books extends DatabaseBooks {
   /** Accepted, and neither persisted nor refused yet. */
   readonly reserved: number;
   readonly gate: 'open' | 'closed';
-  /** What the gate still gives out; 0 while it is closed. */
+  /** How many vouchers the gate can still sell; 0 while it is closed. */
   readonly gateStock: number;
 }
 
@@ -37,13 +37,13 @@ export class BooksService {
     return { ...books, reserved, gate: gateStock === undefined ? 'closed' : 'open', gateStock: gateStock ?? 0 };
   }
 
-  /** Needs no Redis. */
+  /** Works without Redis. */
   async readFromDatabase(voucherId: number): Promise<DatabaseBooks> {
     return (await this.query(voucherId)).books;
   }
 
   private async query(voucherId: number): Promise<{ voucher: SeckillVoucher; books: DatabaseBooks }> {
-    // One statement, so that both are of the same moment.
+    // One statement reads the stock and the orders from the same snapshot.
     const { entities, raw } = await this.vouchers
       .createQueryBuilder('voucher')
       .addSelect('(SELECT COUNT(buyerId) FROM voucher_order WHERE voucherId = voucher.id)', 'orders')

@@ -1,14 +1,17 @@
 import { HttpException, Injectable, ServiceUnavailableException } from '@nestjs/common';
 import { SeckillService } from '../seckill/seckill.service.js';
 
-/** Says why nobody gets in: the gate will open soon, or there is no such sale. */
+/** Finds out why a gate is closed: either it will open soon, or the voucher isn't on sale. */
 @Injectable()
 export class ClosedGate {
   private isQuerying = false;
 
   constructor(private readonly sale: SeckillService) {}
 
-  /** One user at a time asks the database, which has enough to do when all gates are closed. The others are told to try again. */
+  /**
+   * Only one request at a time queries the database, which is busy enough while all gates are closed. The other
+   * requests get a 503.
+   */
   async createError(voucherId: number): Promise<HttpException> {
     if (!this.isQuerying) {
       this.isQuerying = true;

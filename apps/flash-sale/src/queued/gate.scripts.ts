@@ -1,10 +1,11 @@
 import type { Result } from 'ioredis';
 
 /**
- * Sells one, or says why not. What it checks and what it writes is one step for everybody else.
+ * Reserves one voucher, or returns the reason for refusing. The checks and the writes are atomic.
  *
  * KEYS: the gate, its buyers, all reservations, the outbox. ARGV: voucher, user, run id of the server.
- * Returns `{ 'reserved', order }`, `{ 'purchased', order }`, or one of `{ 'closed' }`, `{ 'early' }`, `{ 'late' }`, `{ 'soldOut' }`.
+ * Returns `{ 'reserved', order }`, `{ 'purchased', order }`, `{ 'closed' }`, `{ 'early' }`, `{ 'late' }` or `{
+ * 'soldOut' }`.
  */
 const RESERVE = /* lua */ `
 local server, begins, ends, stock = (table.unpack or unpack)(redis.call('HMGET', KEYS[1], 'server', 'begin', 'end', 'stock'))
@@ -24,9 +25,9 @@ redis.call('ZADD', KEYS[4], micros, order)
 return { 'reserved', order }`;
 
 /**
- * Closes a gate, for whoever has the newest fencing token.
+ * Closes a gate, unless a later holder of the lock has already closed it.
  *
- * KEYS: the gate. ARGV: fencing token, run id of the server. Returns 1, or 0 if somebody newer has been here.
+ * KEYS: the gate. ARGV: fencing token, run id of the server. Returns 1, or 0 if the token is stale.
  */
 const CLOSE = /* lua */ `
 if tonumber(redis.call('HGET', KEYS[1], 'fence') or 0) > tonumber(ARGV[1]) then return 0 end
@@ -35,7 +36,11 @@ redis.call('HSET', KEYS[1], 'fence', ARGV[1], 'closedOn', ARGV[2])
 redis.call('EXPIRE', KEYS[1], 86400)
 return 1`;
 
-/** Lowers the stock of a gate. KEYS: the gate. ARGV: fencing token, the most that is left. Returns 1, or 0 if nothing has changed. */
+/**
+ * Lowers the stock of a gate.
+ *
+ * KEYS: the gate. ARGV: fencing token, the maximum stock. Returns 1, or 0 if nothing changed.
+ */
 const LOWER = /* lua */ `
 local fence, stock = (table.unpack or unpack)(redis.call('HMGET', KEYS[1], 'fence', 'stock'))
 if not stock or tonumber(fence) > tonumber(ARGV[1]) or tonumber(stock) <= tonumber(ARGV[2]) then return 0 end
@@ -43,11 +48,12 @@ redis.call('HSET', KEYS[1], 'stock', ARGV[2])
 return 1`;
 
 /**
- * Opens a gate that the same fencing token has closed, and forgets the reservations that are settled. It stays closed for a server that has
- * been started since: what was counted before may be forgotten there.
+ * Opens a gate that was closed with the same fencing token, and removes the settled reservations. If the server has
+ * restarted since, the gate stays closed, because the server may have lost data that was counted.
  *
- * KEYS: the gate, its buyers, its new buyers, all reservations, the outbox, the vouchers with gates. ARGV: fencing token, voucher, total,
- * begin (ms), end (ms), stock, and the settled reservations. Returns 1, or 0 if somebody newer has closed it.
+ * KEYS: the gate, its buyers, its new buyers, all reservations, the outbox, the vouchers with gates.
+ * ARGV: fencing token, voucher, total, begin (ms), end (ms), stock, and the settled reservations.
+ * Returns 1, or 0 if a later holder has closed the gate.
  */
 const OPEN = /* lua */ `
 if redis.call('HGET', KEYS[1], 'fence') ~= ARGV[1] then return 0 end
@@ -75,7 +81,7 @@ declare module 'ioredis' {
   }
 }
 
-/** For the option `scripts` of ioredis, which makes a method of each. */
+/** The `scripts` option for ioredis, which turns each script into a method. */
 export const scripts = {
   reserveOrder: { numberOfKeys: 4, lua: RESERVE },
   closeGate: { numberOfKeys: 1, lua: CLOSE },

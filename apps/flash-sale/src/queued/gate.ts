@@ -6,16 +6,16 @@ import { SaleRedis } from './sale-redis.js';
 
 export type ReserveResult =
   | { readonly outcome: 'reserved'; readonly orderId: string }
-  /** `purchased` has the order that the user has already. */
+  /** With `purchased`, `orderId` is the user's existing order. */
   | { readonly outcome: Refusal; readonly orderId?: string }
   | { readonly outcome: 'closed' };
 
-/** What a gate starts with. */
+/** The state with which a gate opens. */
 export interface GateState {
   readonly voucher: SeckillVoucher;
-  /** What is neither sold nor reserved. */
+  /** The vouchers that are neither sold nor reserved. */
   readonly stock: number;
-  /** Everybody who has an order or a reservation, and its id. */
+  /** The id of each user's order or reservation. */
   readonly buyers: ReadonlyMap<number, string>;
   /** Reservations that have become an order or a refusal. */
   readonly settled: readonly string[];
@@ -24,8 +24,8 @@ export interface GateState {
 const BUYERS_PER_BATCH = 1_000;
 
 /**
- * Decides in Redis alone who gets a voucher, so that the database sees only those who do. It gives out what the database has in stock, and
- * counts by itself from then on.
+ * Decides in Redis alone which users get a voucher, so that only their requests reach the database. A gate opens with
+ * the stock from the database, and then keeps its own count.
  */
 @Injectable()
 export class Gate {
@@ -45,13 +45,13 @@ export class Gate {
       const [outcome, orderId] = await client.reserveOrder(...keys, voucherId, userId, runId);
       return { outcome, orderId } as ReserveResult;
     } catch (error) {
-      // Without Redis nothing is sold. If it has sold before it went away, the user's next click finds the order.
+      // Nothing is sold without Redis. If the script ran before the failure, the user's next click finds the order.
       if (error instanceof ReplyError) this.logger.warn(error);
       return { outcome: 'closed' };
     }
   }
 
-  /** What it still gives out; undefined while it is closed. */
+  /** Returns how many vouchers the gate can still sell, or undefined while it is closed. */
   async readStock({ id, total, begin, end }: SeckillVoucher): Promise<number | undefined> {
     const [stock, ...state] = await this.redis.client.hmget(
       this.gateKey(id),
@@ -61,7 +61,7 @@ export class Gate {
       'begin',
       'end',
     );
-    // Closed is also what was opened by a server that is gone, or for other terms than those of today.
+    // A gate also counts as closed if it was opened on another server, or before the voucher's terms changed.
     const open = [this.redis.runId, total, begin.getTime(), end.getTime()].map(String);
     return open.every((value, index) => value === state[index]) ? Number(stock) : undefined;
   }
@@ -71,25 +71,25 @@ export class Gate {
     return (await this.redis.client.smembers(this.redis.key('gates'))).map(Number);
   }
 
-  /** Leaves no more than the database has, without closing. */
+  /** Lowers the gate's stock to the database's, without closing the gate. */
   async lowerStock(voucher: SeckillVoucher, fencingToken: number): Promise<void> {
     await this.redis.client.lowerGate(this.gateKey(voucher.id), fencingToken, voucher.stock);
   }
 
-  /** Forgets the gate of a voucher that is gone. */
+  /** Removes the gate of a deleted voucher. */
   async remove(voucherId: number): Promise<void> {
     const { client } = this.redis;
     await client.del(this.gateKey(voucherId), this.buyersKey(voucherId));
     await client.srem(this.redis.key('gates'), voucherId);
   }
 
-  /** @returns false if somebody with a newer fencing token was here, or we don't know yet which server this is */
+  /** Returns false if a later holder has closed the gate, or if the server's run id isn't known yet. */
   async close(voucherId: number, fencingToken: number): Promise<boolean> {
     const { client, runId } = this.redis;
     return runId !== '' && (await client.closeGate(this.gateKey(voucherId), fencingToken, runId)) === 1;
   }
 
-  /** Opens what the same fencing token has closed; otherwise it does nothing. */
+  /** Opens the gate if it was closed with the same fencing token, and otherwise does nothing. */
   async open({ voucher, stock, buyers, settled }: GateState, fencingToken: number): Promise<void> {
     const { id, total, begin, end } = voucher;
     const newBuyers = this.redis.key(`buyers:${id}:${fencingToken}`);

@@ -7,7 +7,7 @@ import { Reservations } from './reservations.js';
 export interface OrderStatus {
   readonly orderId: string;
   readonly status: 'reserved' | 'persisted' | 'refused';
-  /** Why it was refused. */
+  /** Why the order was refused. */
   readonly reason?: string;
 }
 
@@ -18,7 +18,7 @@ export class OrderStatusService {
     private readonly reservations: Reservations,
   ) {}
 
-  /** Redis first: an order leaves it once it is in the database, not before. */
+  /** Checks Redis first, because a reservation is removed only after its order is in the database. */
   async read(orderId: string): Promise<OrderStatus> {
     const isReserved = await this.reservations.has(orderId).catch(() => undefined);
     if (isReserved) return { orderId, status: 'reserved' };

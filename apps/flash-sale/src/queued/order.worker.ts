@@ -13,8 +13,8 @@ import type { Reservation } from './reservation.js';
 import { Reservations } from './reservations.js';
 
 /**
- * Turns reservations into orders, on all nodes. It gives nothing back when it fails: it can't know whether its order was persisted, or will be by
- * another worker. That is for the reconciler.
+ * Turns reservations into orders, on every node. A failed job returns no stock, because the worker can't know whether
+ * the order was persisted or another worker will persist it. The reconciler decides that.
  */
 @Processor(ORDERS, { concurrency: 10, lockDuration: 10_000, stalledInterval: 5_000, maxStalledCount: 100 })
 export class OrderWorker extends WorkerHost {
@@ -44,7 +44,10 @@ export class OrderWorker extends WorkerHost {
     this.logger.warn(message);
   }
 
-  /** It waits for the lock in the queue, not here: orders whose locks a dead worker has left behind would take the places of others. */
+  /**
+   * With `wait: 0`, a job waits for a busy lock in the queue. Otherwise, jobs whose locks a dead worker left behind
+   * would occupy the slots of other jobs.
+   */
   @Locked('order:<reservation.userId>:<reservation.voucherId>', { ttl: '5s', wait: 0 })
   async persist(reservation: Reservation): Promise<void> {
     try {
@@ -54,7 +57,7 @@ export class OrderWorker extends WorkerHost {
       if (error instanceof RefusedException) throw new UnrecoverableError(error.message);
       if (!isDuplicateKey(error)) throw error;
     }
-    // Either this order was decided before, or the user has another one.
+    // Either this order was already persisted or refused, or the user has another order.
     if (!(await this.orders.existsBy({ id: reservation.id }))) throw new UnrecoverableError(refusals.purchased);
   }
 }

@@ -10,7 +10,7 @@ export type OrdersQueue = Queue<Reservation, void, 'persist'>;
 /** A job that didn't get its lock for one of these reasons is delayed, and keeps its attempts. */
 export const TRY_LATER = new Set<LockErrorCode>(['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_UNAVAILABLE', 'LOCK_SHUTDOWN']);
 
-/** A database that is away for less than a minute costs no order. */
+/** Orders survive a database outage of less than a minute. */
 export const defaultJobOptions: JobsOptions = {
   attempts: 60,
   backoff: { type: 'fixed', delay: 1_000 },

@@ -13,7 +13,7 @@ import { OrderStatusService, type OrderStatus } from './order-status.service.js'
 
 const POLL_INTERVAL_MS = 500;
 
-/** Rejects early, queues what it accepts, and persists it later. */
+/** Rejects requests early, and queues the accepted orders to be persisted later. */
 @Controller('voucher-order')
 export class QueuedController {
   constructor(
@@ -49,7 +49,7 @@ export class QueuedController {
     return this.status.read(id);
   }
 
-  /** The status now and whenever it changes, until it is final. */
+  /** Sends the current status and each change, until the status is final. */
   @Sse(':id/events')
   follow(@Param('id', OrderIdPipe) id: string): Observable<{ data: OrderStatus }> {
     return timer(0, POLL_INTERVAL_MS).pipe(

@@ -27,7 +27,7 @@ import { SaleRedisModule } from './sale-redis.module.js';
       name: ORDERS,
       inject: [AppConfig],
       useFactory: ({ REDIS_URL, REDIS_PREFIX }: AppConfig) => ({
-        // By itself, BullMQ waits for up to 20 s before it tries again.
+        // By default, BullMQ waits up to 20 s before it reconnects.
         connection: { url: REDIS_URL, retryStrategy: () => 1_000 },
         prefix: `${REDIS_PREFIX}:{sale}`,
         defaultJobOptions,

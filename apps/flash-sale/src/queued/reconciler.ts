@@ -15,14 +15,15 @@ import { parseReservation, type Reservation } from './reservation.js';
 import { Reservations } from './reservations.js';
 
 const DAY = 86_400_000;
-/** After that a reservation should have become an order, in ms. */
+/** A reservation should have become an order by this age. */
 const OVERDUE_MS = 30_000;
 const BATCH_SIZE = 100;
 const UNFINISHED: JobType[] = ['wait', 'active', 'delayed', 'prioritized'];
 
 /**
- * Keeps gate, queue and database in agreement, on one node at a time. Only here something is taken back: an order is refused after the queue
- * has given it up, and the refusal has the order's id in the database, so that a worker that wakes up late can't persist it any more.
+ * Keeps the gate, the queue and the database consistent, on one node at a time. Only this class cancels reservations.
+ * It refuses an order once its job has failed for good, and stores the refusal under the order's id, so that a late
+ * worker can no longer persist the order.
  */
 @Injectable()
 export class Reconciler {
@@ -46,7 +47,7 @@ export class Reconciler {
     for (const voucher of vouchers) {
       const gateStock = await this.gate.readStock(voucher);
       if (gateStock === undefined) closed.push(voucher);
-      // Somebody has sold what the gate doesn't know of, such as a worker whose job Redis has forgotten.
+      // A voucher was sold without the gate's knowledge, for example by a worker whose job Redis has lost.
       else if (gateStock > voucher.stock) await this.gate.lowerStock(voucher, fencingToken);
     }
     await this.openGates(closed, fencingToken);
@@ -54,7 +55,7 @@ export class Reconciler {
     for (const id of known) if (!existing.has(id)) await this.gate.remove(id);
   }
 
-  /** Stock and buyer come back with the gate, which opens again with what the database has. */
+  /** Closes the gate too. Reopening it from the database returns the stock and lets the user buy again. */
   private async refuseFailed(fence: number): Promise<void> {
     for (const job of await this.queue.getFailed(0, BATCH_SIZE - 1)) {
       const known = Object.values<string>(refusals).includes(job.failedReason);
@@ -69,19 +70,19 @@ export class Reconciler {
     try {
       await this.orders.insert({ ...reservation, status: 'refused', reason, fence });
     } catch (error) {
-      // It was persisted, though its worker had no answer, or refused before.
+      // The order was already refused, or it was persisted although its worker received no reply.
       if (!isDuplicateKey(error)) throw error;
     }
   }
 
-  /** Gives the queue what it has lost. A worker that finds the order persisted settles the reservation. */
+  /** Requeues reservations whose jobs were lost. If the order is already persisted, the worker just settles it. */
   private async moveOverdue(): Promise<void> {
     for (const id of await this.reservations.listOlderThan(OVERDUE_MS, BATCH_SIZE)) {
       if (!(await this.queue.getJob(id))) await this.reservations.returnToOutbox(id);
     }
   }
 
-  /** Closes them first: what is sold while we count would be sold twice. */
+  /** Closes the gates first, because anything sold during the count would be sold twice. */
   private async openGates(vouchers: SeckillVoucher[], fence: number): Promise<void> {
     const closed: number[] = [];
     for (const { id } of vouchers) if (await this.gate.close(id, fence)) closed.push(id);
@@ -94,7 +95,7 @@ export class Reconciler {
 
   private async openGate(voucherId: number, all: Reservation[], fence: number): Promise<void> {
     const reserved = all.filter((reservation) => reservation.voucherId === voucherId);
-    // One snapshot: what is an order there is no longer in stock there.
+    // Reads the stock and the orders from one snapshot, so that no voucher is counted twice.
     const [voucher, orders] = await this.orders.manager.transaction('REPEATABLE READ', async (tx) => [
       await tx.findOneByOrFail(SeckillVoucher, { id: voucherId }),
       await tx.findBy(VoucherOrder, { voucherId }),

@@ -9,8 +9,8 @@ import { Reservations } from './reservations.js';
 const BATCH_SIZE = 500;
 
 /**
- * Moves reservations from the outbox into the queue. If it crashes in between, the next one moves them again: a job with the same id
- * is no second job while the first is there, and later it finds its order persisted.
+ * Moves reservations from the outbox into the queue. After a crash between the two steps, the next run moves them
+ * again. That is safe: BullMQ ignores a job whose id is still queued, and a later job finds its order persisted.
  */
 @Injectable()
 export class Relay {

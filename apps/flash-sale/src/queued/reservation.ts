@@ -1,6 +1,6 @@
-/** What the gate has promised to a user. */
+/** A voucher that the gate has promised to a user. */
 export interface Reservation {
-  /** `<voucherId>-<userId>-<µs since the epoch>`, so that a string is all that the gate has to keep and to pass on. */
+  /** `<voucherId>-<userId>-<µs since the epoch>`, so that the gate only has to store and pass on one string. */
   readonly id: string;
   readonly voucherId: number;
   readonly userId: number;

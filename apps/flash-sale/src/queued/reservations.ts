@@ -2,7 +2,7 @@ import { Injectable } from '@nestjs/common';
 import { parseReservation } from './reservation.js';
 import { SaleRedis } from './sale-redis.js';
 
-/** Orders that are promised, and neither persisted nor refused yet. Those in the outbox have still to go into the queue. */
+/** Orders that were accepted, but are neither persisted nor refused yet. The outbox holds those not yet queued. */
 @Injectable()
 export class Reservations {
   private readonly reserved: string;
@@ -25,28 +25,28 @@ export class Reservations {
     return (await this.list()).filter((id) => parseReservation(id).voucherId === voucherId);
   }
 
-  /** The oldest of those that were made so many ms ago. */
+  /** Returns the oldest reservations that were made at least `ms` ago. */
   listOlderThan(ms: number, limit: number): Promise<string[]> {
     const before = (Date.now() - ms) * 1_000;
     return this.redis.client.zrangebyscore(this.reserved, 0, before, 'LIMIT', 0, limit);
   }
 
-  /** The oldest in the outbox. */
+  /** Returns the oldest reservations in the outbox. */
   peekOutbox(limit: number): Promise<string[]> {
     return this.redis.client.zrange(this.outbox, 0, limit - 1);
   }
 
-  /** They are in the queue. */
+  /** Call this once the reservations are in the queue. */
   async removeFromOutbox(ids: string[]): Promise<void> {
     await this.redis.client.zrem(this.outbox, ...ids);
   }
 
-  /** Moves it into the queue once more; an order that is persisted already is not persisted again. */
+  /** Makes the relay queue the reservation again. An order is never persisted twice. */
   async returnToOutbox(id: string): Promise<void> {
     await this.redis.client.zadd(this.outbox, 0, id);
   }
 
-  /** The order is persisted or refused. */
+  /** Removes a reservation whose order is persisted or refused. */
   async settle(id: string): Promise<void> {
     await this.redis.client.zrem(this.reserved, id);
   }

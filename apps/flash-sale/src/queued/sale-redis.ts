@@ -3,21 +3,21 @@ import { Redis } from 'ioredis';
 import { AppConfig } from '../config/app-config.js';
 import { scripts } from './gate.scripts.js';
 
-/** The connection to what the sale keeps in Redis. */
+/** The Redis connection for the gates and the reservations. */
 @Injectable()
 export class SaleRedis implements OnApplicationShutdown {
   private readonly logger = new Logger(SaleRedis.name);
   readonly client: Redis;
-  /** In front of all keys. They share a hash tag, so that a script may use several of them on a Cluster. */
+  /** The prefix of all keys. They share a hash tag, so that one script can use several of them on a Cluster. */
   readonly prefix: string;
-  /** Which process of Redis answers: after a restart or a failover, it may have forgotten something. Empty until we know. */
+  /** Identifies the Redis process, since a restart or a failover may lose data. It is empty until INFO has replied. */
   runId = '';
 
   constructor({ REDIS_URL, REDIS_PREFIX }: AppConfig) {
     this.prefix = `${REDIS_PREFIX}:{sale}`;
     this.client = new Redis(REDIS_URL, {
       scripts,
-      // What is under way when the connection breaks fails. By default it would be sent again, and could run twice.
+      // Commands in flight fail when the connection breaks. By default ioredis resends them, so they could run twice.
       maxRetriesPerRequest: 0,
       commandTimeout: 2_000,
       // Requests that arrive together go to Redis together.
@@ -41,7 +41,7 @@ export class SaleRedis implements OnApplicationShutdown {
       const info = await this.client.info('server');
       this.runId = /^run_id:(\w+)/m.exec(info)?.[1] ?? '';
     } catch {
-      // Whoever answers too late is asked again, over a new connection.
+      // Reconnects, which sends INFO again.
       this.client.disconnect(true);
     }
   }

@@ -1,6 +1,6 @@
 import { Injectable } from '@nestjs/common';
 
-/** Stands in for the client of a bank that gives us one connection. */
+/** Stands in for the client of a bank API that allows only one connection. */
 @Injectable()
 export class CentralBank {
   async dollarsForEuro(): Promise<number> {

@@ -2,6 +2,6 @@ export class RateDto {
   dollarsForEuro!: number;
   /** ms since the epoch. */
   at!: number;
-  /** The leader, who has asked the bank. */
+  /** The leader that fetched the rate. */
   node!: string;
 }

@@ -6,7 +6,7 @@ import { AppConfig } from '../config/app-config.js';
 import { CentralBank } from './central-bank.js';
 import type { RateDto } from './rate.dto.js';
 
-/** One node, the leader, asks the bank for the exchange rate every second, and all nodes can read it. */
+/** One node, the leader, fetches the exchange rate every second. All nodes can read it. */
 @Injectable()
 export class RatesService implements OnApplicationBootstrap {
   constructor(
@@ -25,14 +25,14 @@ export class RatesService implements OnApplicationBootstrap {
     return rate === null ? undefined : (JSON.parse(rate) as RateDto);
   }
 
-  /** If it throws, the next node tries. */
+  /** If this throws, another node takes over. */
   private async poll(leadership: Leadership): Promise<void> {
     const { signal } = leadership;
     while (!signal.aborted) {
       const dollarsForEuro = await this.bank.dollarsForEuro();
       const rate: RateDto = { dollarsForEuro, at: Date.now(), node: this.config.NODE_NAME };
       await fencedSet(this.redis, 'exchange-rate', JSON.stringify(rate), leadership);
-      await setTimeout(1_000, undefined, { signal }).catch(() => {}); // the end of the term ends the pause
+      await setTimeout(1_000, undefined, { signal }).catch(() => {}); // ends early when the leadership ends
     }
   }
 }

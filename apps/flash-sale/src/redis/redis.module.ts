@@ -2,7 +2,7 @@ import { Global, Logger, Module, type OnApplicationShutdown } from '@nestjs/comm
 import { Redis } from 'ioredis';
 import { AppConfig } from '../config/app-config.js';
 
-/** One connection for what the scenarios keep in Redis. Their keys begin with REDIS_PREFIX. */
+/** The connection for the app's own data in Redis. Its keys start with REDIS_PREFIX. */
 @Global()
 @Module({
   providers: [

@@ -2,6 +2,6 @@ export class ReportDto {
   pendingOrders!: number;
   /** ms since the epoch. */
   at!: number;
-  /** Who has counted them. */
+  /** The node that wrote the report. */
   node!: string;
 }

@@ -1,7 +1,7 @@
 import { Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { createLockClient, type LockKey } from 'nestjs-redis-lock';
 
-/** Locks in the memory of this process, for the route that shows why this is not enough. */
+/** In-memory locks, for the route that shows why they aren't enough for several nodes. */
 @Injectable()
 export class ProcessLocks implements OnApplicationShutdown {
   private readonly locks = createLockClient({ store: 'memory' });

@@ -11,7 +11,7 @@ export const refusals = {
 export type Refusal = keyof typeof refusals;
 
 export class RefusedException extends BadRequestException {
-  /** @param orderId of the order that the user has already */
+  /** @param orderId the id of the user's existing order */
   constructor(refusal: Refusal, orderId?: string) {
     super({ statusCode: 400, message: refusals[refusal], error: 'Bad Request', orderId });
   }

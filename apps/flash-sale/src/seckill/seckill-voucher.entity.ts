@@ -12,7 +12,7 @@ export class SeckillVoucher {
   @Column('int')
   stock!: number;
 
-  /** Both are stored in the time zone that `sale_settings` names: UTC in a new database. */
+  /** `begin` and `end` are stored in the time zone that `sale_settings` names, which is UTC in a new database. */
   @Column('datetime')
   begin!: Date;
 

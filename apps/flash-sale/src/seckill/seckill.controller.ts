@@ -6,7 +6,7 @@ import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js'
 import { ProcessLocks } from './process-locks.js';
 import { SeckillService, type Purchase } from './seckill.service.js';
 
-/** Three ways to guard one and the same method. */
+/** Three ways to lock the same method. Copy the first; the other two are here for comparison. */
 @Controller('voucher-order/seckill')
 @UseInterceptors(OrderNumbersInterceptor)
 export class SeckillController {
@@ -15,21 +15,23 @@ export class SeckillController {
     private readonly processLocks: ProcessLocks,
   ) {}
 
-  /** The lock to use: visible to all nodes, and renewed for as long as the work takes. */
+  /** The recommended lock. It excludes all nodes, and is renewed for as long as the work takes. */
   @Post(':voucherId')
   @Locked('order:<userId>:<voucherId>')
   buy(@UserId() userId: number, @Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Purchase> {
     return this.seckill.buy(userId, voucherId);
   }
 
-  /** A fixed lease: visible to all nodes, but over after 10 s, whether the work is done or not. */
+  /** A fixed lease. It excludes all nodes, but expires after 10 s even if the work is still running. */
   @Post(':voucherId/simple')
   @Locked('order:<userId>:<voucherId>', { ttl: '10s', wait: '2s', renew: false, reentrant: false })
   buySimple(@UserId() userId: number, @Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Purchase> {
     return this.seckill.buy(userId, voucherId);
   }
 
-  /** WRONG on more than one node: a mutex in the memory of this process, which no other node sees. Right on a single node. */
+  /**
+   * WRONG with more than one node, because other nodes can't see an in-memory mutex. It is correct on a single node.
+   */
   @Post(':voucherId/in-process')
   buyInProcess(@UserId() userId: number, @Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Purchase> {
     return this.processLocks.run(lockKey`order:${userId}:${voucherId}`, () => this.seckill.buy(userId, voucherId));

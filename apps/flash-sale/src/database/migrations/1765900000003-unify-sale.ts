@@ -149,7 +149,7 @@ function localTimeZone(): string {
   return timeZone && timeZone !== 'Etc/Unknown' ? timeZone : 'local';
 }
 
-/** Each column's name and its extras, such as `auto_increment`. */
+/** Maps each column's name to its extras, such as `auto_increment`. */
 async function readColumns(runner: QueryRunner, table: string): Promise<Map<string, string>> {
   const columns = await rows<{ Field: string; Extra: string }>(runner, `SHOW COLUMNS FROM ${table}`);
   return new Map(columns.map(({ Field, Extra }) => [Field, Extra]));
