@@ -16,7 +16,7 @@ const decompressors = new Map([
   ['br', promisify(brotliDecompress)],
 ]);
 
-/** Fastify, set up to accept the requests that 8073787 accepted with Express. */
+/** Fastify, set up to accept the requests that the first release accepted with Express. */
 export function createHttpAdapter(): FastifyAdapter {
   const adapter = new FastifyAdapter({
     routerOptions: { ignoreTrailingSlash: true, caseSensitive: false, maxParamLength: maxHeaderSize },

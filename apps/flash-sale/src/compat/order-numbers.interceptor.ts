@@ -7,7 +7,7 @@ import { SaleSettings } from './sale-settings.js';
 type Body = Record<string, unknown>;
 
 /**
- * If orders are numbered, the routes of 8073787 accept and return order ids as numbers. Inside the app, ids are
+ * If orders are numbered, the first release's routes accept and return order ids as numbers. Inside the app, ids are
  * strings.
  */
 @Injectable()

@@ -5,8 +5,8 @@ import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { inTimeZone } from './time-zone.js';
 
 /**
- * 8073787 has numbered orders and local sale times; later releases have UUIDs and UTC. No single format suits the
- * clients of both, so a database keeps the formats of the release that created it.
+ * The first release has numbered orders and local sale times; later releases have UUIDs and UTC. No single format suits
+ * the clients of both, so a database keeps the formats of the release that created it.
  */
 @Injectable()
 export class SaleSettings {

@@ -3,7 +3,8 @@ import { currentLock, FencedError, fenceKey, LockUnavailableError } from 'nestjs
 import { StockService } from '../stock/stock.service.js';
 
 /**
- * KEYS: the stock, its fence. ARGV: the fence of 8073787 (ioredis would prefix it in KEYS), fencing token, new stock.
+ * KEYS: the stock, its fence.
+ * ARGV: the first release's fence (ioredis would prefix it in KEYS), fencing token, new stock.
  * Returns nothing, or the content of the fence that rejects the write.
  */
 const SET = /* lua */ `
@@ -14,9 +15,10 @@ end
 redis.call('MSET', KEYS[1], ARGV[3], KEYS[2], ARGV[2], ARGV[1], ARGV[2])`;
 
 /**
- * Fences the stock against the nodes of every release. 8073787 keeps the token in `{<prefix>:product:1}:fence`, and
- * 8f68022 in `<prefix>:{product:1}:fence`. A write must check and raise both in one step: if `fencedSet` handled one
- * and a second command the other, a node that paused between the two could overwrite a later holder's stock.
+ * Fences the stock against the nodes of every release. The first release keeps the token in
+ * `{<prefix>:product:1}:fence`, and the second in `<prefix>:{product:1}:fence`. A write must check and raise both in
+ * one step: if `fencedSet` handled one and a second command the other, a node that paused between the two could
+ * overwrite a later holder's stock.
  */
 @Injectable()
 export class TwoFenceStockService extends StockService {

@@ -25,7 +25,7 @@ describe('The configuration', () => {
     expect(readConfig({ ...env, HOME: '/root' })).toEqual(env);
   });
 
-  test('accepts the formats that 8073787 accepted', () => {
+  test('accepts the formats that the first release accepted', () => {
     const env = { REDIS_URL: '/run/redis.sock', DATABASE_URL: 'mariadb://db/shop', FLASH_SALE_SAFETY_NETS: 'off' };
     expect(readConfig({ ...env, PORT: '080' })).toMatchObject({ ...env, PORT: '80' });
   });

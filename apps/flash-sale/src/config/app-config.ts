@@ -28,8 +28,8 @@ export class AppConfig {
   readonly FLASH_SALE_SAFETY_NETS?: string;
 
   /**
-   * The id format of new orders, except queued ones. The default is `number` in a database that 8073787 created, and
-   * `uuid` in any other.
+   * The id format of new orders, except queued ones. The default is `number` in a database that the first release
+   * created, and `uuid` in any other.
    */
   @IsOptional()
   @IsIn(['uuid', 'number'], { message: 'must be uuid or number' })

@@ -1,8 +1,8 @@
 import type { MigrationInterface, QueryRunner } from 'typeorm';
 
 /**
- * Gives the databases of 8073787 and 8f68022 the same tables, which running nodes of both releases can go on using.
- * DDL commits by itself, so each step is safe to repeat and leaves the tables usable.
+ * Gives the databases of the first two releases the same tables, which running nodes of both can go on using. DDL
+ * commits by itself, so each step is safe to repeat and leaves the tables usable.
  */
 export class UnifySale1765900000003 implements MigrationInterface {
   async up(runner: QueryRunner): Promise<void> {
@@ -37,8 +37,8 @@ async function convertOrders(runner: QueryRunner): Promise<void> {
     isNumbered(columns) ? ['number', localTimeZone()] : ['uuid', 'UTC'],
   ]);
 
-  // A node of 8073787 that starts would drop the columns it doesn't know. It fails before that, because TypeORM can't
-  // read the generated `buyerId` without a table `typeorm_metadata`, nor drop the index that `insertId` needs.
+  // A starting node of the first release would drop the columns it doesn't know. It fails before that, because TypeORM
+  // can't read the generated `buyerId` without a table `typeorm_metadata`, nor drop the index that `insertId` needs.
   const additions = Object.entries({
     reason: 'VARCHAR(255) NULL AFTER status',
     buyerId: "BIGINT AS (IF(status = 'refused', NULL, userId)) VIRTUAL AFTER fence",
@@ -62,7 +62,7 @@ async function convertOrders(runner: QueryRunner): Promise<void> {
       ADD CONSTRAINT order_has_id CHECK (id <> '')`);
 }
 
-/** Whether the orders still have the ids of 8073787. */
+/** Whether the orders still have the ids of the first release. */
 function isNumbered(columns: Map<string, string>): boolean {
   return columns.get('id') === 'auto_increment';
 }
@@ -96,7 +96,7 @@ async function lockOrders(runner: QueryRunner): Promise<void> {
   }
 }
 
-/** 8073787 inserts an order without an id, and takes the value of the AUTO_INCREMENT column for it. */
+/** The first release inserts an order without an id, and takes the value of the AUTO_INCREMENT column for it. */
 async function continueNumbering(runner: QueryRunner): Promise<void> {
   if (await hasTrigger(runner, 'number_order')) return;
   // MAX(id) would reuse the ids of deleted orders, and MySQL caches the counter in information_schema.
@@ -143,7 +143,7 @@ async function convertVouchers(runner: QueryRunner): Promise<void> {
   await runner.query('ALTER TABLE seckill_voucher MODIFY total INT NOT NULL DEFAULT (stock)');
 }
 
-/** 8073787 reads the times of a sale in its node's zone. Some zones, such as TZ=CST-8, have no name. */
+/** The first release reads the times of a sale in its node's zone. Some zones, such as TZ=CST-8, have no name. */
 function localTimeZone(): string {
   const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
   return timeZone && timeZone !== 'Etc/Unknown' ? timeZone : 'local';
