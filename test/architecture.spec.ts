@@ -8,8 +8,8 @@ import { readPage } from './docs/pages.js';
 const root = join(import.meta.dirname, '..');
 const source = (path: string): string => join(root, 'libs/redis-lock/src', path);
 
-describe('The layering that lint checks', () => {
-  it('has every folder that there is, and no other', () => {
+describe('The layer rules that lint checks', () => {
+  it('list every source folder, and no others', () => {
     const foldersOf = (room: string): string[] =>
       readdirSync(source(room), { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []));
     // Entries of the package, which nothing imports.
@@ -20,10 +20,10 @@ describe('The layering that lint checks', () => {
   });
 });
 
-describe('The page on the architecture', () => {
+describe('The architecture page', () => {
   const page = readPage('docs/architecture.md');
 
-  it('names functions that are where it says', () => {
+  it('names only functions that are in the files it gives', () => {
     const steps = [...page.matchAll(/^\d+\. \[(?<path>\S+)\]\(\S+\)\s+`(?<name>\w+)`/gmu)];
     expect(steps.length).toBeGreaterThan(10);
     const wrong = steps.filter(({ groups }) => {
@@ -33,7 +33,7 @@ describe('The page on the architecture', () => {
     expect(wrong.map(([step]) => step)).toEqual([]);
   });
 
-  it('leads to places that exist', () => {
+  it('links only to paths that exist', () => {
     const places = tableRows(page.slice(page.indexOf('| Where is…'))).map(([, place = '']) =>
       place.replaceAll('`', ''),
     );

@@ -34,7 +34,7 @@ describeWithRedisServer('The claims of the articles', () => {
   const isGone = async (name: string): Promise<boolean> => (await redis.exists(name)) === 0;
 
   describe('the lease', () => {
-    test('SETNX and then EXPIRE leaves a lock for ever when the process dies between; ours is never without a lease', async () => {
+    test('SETNX followed by EXPIRE locks forever if the process dies in between; our lock always has a lease', async () => {
       const died = new TwoStepLock(redis, key, 100).tryLock(async () => Promise.reject(new Error('killed')));
       await expect(died).rejects.toThrow('killed');
       expect(await redis.pttl(key)).toBe(-1);
@@ -45,7 +45,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(await fixture.lease('order')).toBeGreaterThan(0);
     });
 
-    test('a holder that dies frees the key with its lease, and whoever waits gets it then', async () => {
+    test('the key of a dead holder is freed when its lease expires, and a waiter then gets it', async () => {
       const [died, next] = [fixture.client(), fixture.client()];
       // A fixed lease: as if the process were gone, nobody renews it.
       const first = await died.acquire('order', { ttl: 200, renew: false });
@@ -53,7 +53,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(second.fencingToken).toBeGreaterThan(first.fencingToken);
     });
 
-    test('12 s of work under 10 s of lease (scaled down) outlives a fixed lease; ours is still held, and nobody else got in', async () => {
+    test('12 s of work outlives a fixed lease of 10 s (scaled down); our lock stays held and excludes others', async () => {
       const lease = 2_000;
       const [holder, other] = [fixture.client(), fixture.client()];
       const naive = new ScriptLock(redis, key, lease);
@@ -82,7 +82,7 @@ describeWithRedisServer('The claims of the articles', () => {
   });
 
   describe('the release', () => {
-    test("a blind DEL frees another's lock after the lease has ended; ours reports lost and does not touch it", async () => {
+    test("a blind DEL after the lease has expired frees another holder's lock; ours reports the loss and leaves the key alone", async () => {
       const slow = new BlindLock(redis, key, 50);
       const [second, third] = [new BlindLock(redis, key, MINUTE), new BlindLock(redis, key, MINUTE)];
       expect(await slow.tryLock()).toBe(true);
@@ -108,7 +108,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(await redis.hgetall(fixture.redisKey('order'))).toEqual(stranger);
     });
 
-    test("a token that GET reads before the DEL races: the lease ends between them, and another's lock is freed; ours asks and frees in one command", async () => {
+    test("GET followed by DEL frees another holder's lock if the lease expires in between; ours checks and deletes in one command", async () => {
       const [slow, second, third] = [200, MINUTE, MINUTE].map((lease) => new TokenLock(redis, key, lease));
       expect(await slow?.tryLock()).toBe(true);
       await slow?.unlock(async () => {
@@ -126,7 +126,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect((await log.scripts()).at(-1)).toBe('release');
     });
 
-    test("a release that meets the end of its lock and the next acquire, 200 times, never frees the next one's", async () => {
+    test("a release that races with expiry and the next acquire never frees the next holder's lock, in 200 tries", async () => {
       const [holder, next] = [fixture.client(), fixture.client()];
       const outcomes = new Set<string>();
       for (let round = 0; round < 200; round++) {
@@ -146,7 +146,7 @@ describeWithRedisServer('The claims of the articles', () => {
   });
 
   describe('re-entry', () => {
-    test('a nested call cannot enter a lock of SET NX; ours lets it in with the same token, and the key is free only after the outermost', async () => {
+    test('a nested call cannot enter a SET NX lock; ours re-enters with the same token, and only the outermost call frees the key', async () => {
       const [outer, inner] = [new ScriptLock(redis, key, MINUTE), new ScriptLock(redis, key, MINUTE)];
       expect(await outer.tryLock()).toBe(true);
       expect(await inner.tryLock()).toBe(false);
@@ -166,7 +166,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(await fixture.isFree('order')).toBe(true);
     });
 
-    test('a count in a Redis hash counts a command twice that is sent again after a lost reply; ours is one hold, and one release frees the key', async () => {
+    test('a counter in a Redis hash counts a resent command twice; ours has one hold, which one release frees', async () => {
       const counting = new CountingLock(redis, key, 'process:thread');
       await counting.tryLock();
       await counting.tryLock(); // the same command once more: its reply was lost
@@ -183,7 +183,7 @@ describeWithRedisServer('The claims of the articles', () => {
       await fixture.expectNothingLeft();
     });
 
-    test('an owner that is a thread lets two requests of one Node process in at once; ours follows the call, so they exclude each other', async () => {
+    test('a thread as the owner lets in two concurrent requests of one Node process; ours follows the async call, so they exclude each other', async () => {
       const [request, another] = [1, 2].map(() => new CountingLock(redis, key, `${process.pid}:1`));
       expect(await request?.tryLock()).toBe(true);
       expect(await another?.tryLock()).toBe(true);
@@ -202,7 +202,7 @@ describeWithRedisServer('The claims of the articles', () => {
   });
 
   describe('waiting', () => {
-    test('a fixed pause asks and asks; ours is told, and has asked once or twice until then', async () => {
+    test('a fixed retry interval polls constantly; ours is notified, and sends only one or two attempts', async () => {
       const holder = await fixture.client().acquire('order', { ttl: MINUTE });
       const client = fixture.client();
       // From now on the client can be told.
@@ -272,7 +272,7 @@ describeWithRedisServer('The claims of the articles', () => {
   });
 
   describe('the watchdog', () => {
-    test('the lease is renewed at a third of it: it never falls far below two thirds, and there are three renewals a lease', async () => {
+    test('the lease is renewed three times per lease, and never falls far below two thirds', async () => {
       const log = await fixture.commandLog();
       const ttl = 2_400;
       const lock = await fixture.client().acquire('order', { ttl });
@@ -306,7 +306,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(await log.calls('renew', fixture.redisKey('order'))).toHaveLength(before.length);
     });
 
-    test("a renewal that does not ask for the owner lengthens another's lock; ours ends when another owns the key: lost, signal aborted, no more renewals, the other's key untouched", async () => {
+    test("a renewal that doesn't check the owner extends another holder's lock; ours reports the loss, aborts the signal, stops renewing and leaves the key alone", async () => {
       const [slow, other] = [new BlindLock(redis, key, MINUTE), new ScriptLock(redis, key, 1_000)];
       expect(await other.tryLock()).toBe(true);
       await slow.renew();
@@ -321,7 +321,7 @@ describeWithRedisServer('The claims of the articles', () => {
       });
     });
 
-    test('renewals end when the key was deleted: lost, signal aborted, no more renewals, and the key is not made again', async () => {
+    test("when the key is deleted, the watchdog reports the loss, aborts the signal, stops renewing and doesn't recreate the key", async () => {
       await endsWhen(async () => {
         await redis.del(fixture.redisKey('order'));
         return async () => expect(await fixture.isFree('order')).toBe(true);
@@ -389,20 +389,20 @@ describeWithRedisServer('The claims of the articles', () => {
       return { orders: orders.length, duplicates, confirmed: answers.filter(Boolean).length };
     }
 
-    test('order once: a lock in the process keeps one order a user on one node', async () => {
+    test('order once: an in-process lock allows one order per user on a single node', async () => {
       const nodes = await startNodes(1);
       const sale = await everybodyOrders(nodes, async (node, user, work) => node.process.run(user, work));
       expect(sale).toEqual({ orders: 20, duplicates: 0, confirmed: 20 });
     });
 
-    test('order once: a lock in the process fails on two nodes, each of which has its own', async () => {
+    test('order once: an in-process lock fails on two nodes, because each node has its own', async () => {
       const nodes = await startNodes(2);
       const sale = await everybodyOrders(nodes, async (node, user, work) => node.process.run(user, work));
       expect(sale.duplicates).toBeGreaterThan(0);
       expect(sale.orders).toBe(20 + sale.duplicates);
     });
 
-    test('order once: ours excludes both nodes, and there is one order a user', async () => {
+    test('order once: our lock excludes across both nodes, so each user gets one order', async () => {
       const nodes = await startNodes(2);
       const sale = await everybodyOrders(nodes, async (node, user, work) =>
         node.locks.run(lockKey`order:${user}`, work),
@@ -411,7 +411,7 @@ describeWithRedisServer('The claims of the articles', () => {
       await fixture.expectNothingLeft();
     });
 
-    test('stock: with a lock in each process it falls below zero; with ours it ends at zero, however many buy', async () => {
+    test('stock: in-process locks let it fall below zero; with our lock it ends at zero, however many users buy', async () => {
       const nodes = await startNodes(3);
       const [first] = nodes;
       const products = range(20);
@@ -442,7 +442,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(await stocks()).toEqual(products.map(() => 0));
     });
 
-    test('stock: one product, 90 buyers on three nodes → as many are sold as there are', async () => {
+    test('stock: 90 buyers of one product on three nodes buy exactly the stock', async () => {
       const nodes = await startNodes(3);
       await nodes[0]?.shop.putIn('hot', 25);
       const purchases = nodes.flatMap((node) =>
@@ -453,7 +453,7 @@ describeWithRedisServer('The claims of the articles', () => {
       await fixture.expectNothingLeft();
     });
 
-    test('stock: the lock of a user, as the articles use it, does not guard the stock of all; a condition in the write does', async () => {
+    test("stock: the articles' lock per user doesn't protect the shared stock; a condition in the write does", async () => {
       const [{ shop, locks }] = (await startNodes(1)) as [Node];
       const everybodyBuys = async (buy: () => Promise<boolean>): Promise<number> => {
         const users = range(40).map(async (user) => locks.run(lockKey`order:${user}`, buy));
@@ -467,7 +467,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(await shop.stock('voucher')).toBe(0);
     });
 
-    test('scheduled task: of three nodes whose clocks agree one runs it, and the others skip it without an error', async () => {
+    test('scheduled task: one of three nodes with synchronized clocks runs it, and the others skip it without an error', async () => {
       const nodes = await startNodes(3);
       const othersHaveAnswered = deferred();
       let answered = 0;
@@ -485,7 +485,7 @@ describeWithRedisServer('The claims of the articles', () => {
       ]);
     });
 
-    test('scheduled task: a node whose clock is late runs a short task again under a plain lock; minHold keeps it out', async () => {
+    test('scheduled task: under a plain lock, a node with a slow clock repeats a short task; minHold prevents that', async () => {
       const [early, late] = [new ScriptLock(redis, key, MINUTE), new ScriptLock(redis, key, MINUTE)];
       expect(await early.tryLock()).toBe(true);
       await early.unlock(); // the task took a few ms
@@ -499,7 +499,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(await task(onTime)).toEqual({ ran: false, reason: 'busy' });
     });
 
-    test('scheduled task: the next tick runs when minHold is over, by the clock of Redis', async () => {
+    test('scheduled task: the next tick runs once minHold has ended by the Redis clock', async () => {
       const [onTime, behind] = await startNodes(2);
       const options = { minHold: 400 };
       const first = await onTime?.locks.tryRun('scheduler:report', ({ fencingToken }) => fencingToken, options);
@@ -513,7 +513,7 @@ describeWithRedisServer('The claims of the articles', () => {
     });
   });
 
-  test('a holder that was paused beyond its lease writes over its successor; the fencing token rejects it in the write itself', async () => {
+  test("a holder that was paused past its lease overwrites its successor's data, unless the write checks the fencing token", async () => {
     const shop = new Shop(redis, `shop:${fixture.prefix}`);
     const [paused, next] = [fixture.client(), fixture.client()];
     const old = await paused.acquire('page', { ttl: 50, renew: false });

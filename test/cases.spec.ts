@@ -20,7 +20,7 @@ function numbersIn(texts: readonly string[]): number[] {
   return [...new Set(texts.map(Number))].sort((one, other) => one - other);
 }
 
-it('docs/how-it-is-tested.md has the cases that are tested, and no others', () => {
+it('docs/how-it-is-tested.md lists exactly the cases that are tested', () => {
   const rows = [...readPage('docs/how-it-is-tested.md').matchAll(/^\| (?<number>\d+) +\|/gmu)];
   expect(numbersIn(rows.map(({ groups }) => groups?.['number'] ?? ''))).toEqual(tested());
   expect(rows.length).toBe(tested().length);

@@ -34,7 +34,7 @@ function quoted(message: string): string[] {
   return parts.map((part) => part.trim()).filter((part) => /\w/u.test(part));
 }
 
-test.each(PLACES)('every message to look up under $title is one that the library has', ({ title, inChinese }) => {
+test.each(PLACES)('every message listed under $title exists in the library', ({ title, inChinese }) => {
   const all = messages('docs/errors.md', title);
   expect(all.length).toBeGreaterThan(10);
   expect(all.flatMap(quoted).filter((text) => !source.includes(text))).toEqual([]);

@@ -29,16 +29,16 @@ const names = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, 
 
 const rowsOf = (title: string): string[][] => tableRows(reference.get(title) ?? '');
 
-describe('The reference of the protocol', () => {
+describe('The protocol reference', () => {
   const groups = ['Locks', 'Locks with shares', 'Results, fences and traces', 'Inspection', 'On a Redlock node'];
   const rows = groups.flatMap(rowsOf);
 
-  test('has every script, once', () => {
+  test('lists every script once', () => {
     expect(rows.flatMap(([script]) => names(script)).sort()).toEqual(Object.keys(scripts).sort());
   });
 
   test.each(Object.entries(scripts))(
-    'has the keys and arguments of %s',
+    'lists the keys and arguments of %s',
     (name, { keys, repeats, args, optional = [] }) => {
       const [, keysCell, argsCell] = rows.find(([script]) => names(script)[0] === name) ?? [];
       expect(names(keysCell)).toEqual(keys);
@@ -58,13 +58,13 @@ describe('The reference of the protocol', () => {
     ).toEqual([...new Set(used)].sort());
   });
 
-  test('has the numbers of the code', () => {
+  test('has the same constants as the code', () => {
     const numbers = rowsOf('Numbers').map(([, value = '']) => Number(value.replace(/ ms$/, '').replaceAll(',', '')));
     const known = [GRANT_CONFIRM_MS, GRANT_LEASE_MS, POLL_CAP_MS, QUEUE_MS, RESERVED_TOKENS, RESERVED_SHARE_TOKENS];
     expect(numbers).toEqual([...known, WRITER.limit]);
   });
 
-  test('writes keys as the code does', () => {
+  test('spells keys as the code does', () => {
     const examples = rowsOf('Names').map((row) => row.map((cell) => names(cell)[0] ?? ''));
     expect(examples).toEqual(examples.map(([key = '']) => [key, physicalKey('lock', key)]));
     const lock = physicalKey('lock', 'order:7');
@@ -72,14 +72,14 @@ describe('The reference of the protocol', () => {
   });
 });
 
-describe('The page on the protocol', () => {
+describe('The protocol page', () => {
   const page = readPage('docs/protocol.md');
 
-  test('is about the version that the code speaks', () => {
+  test('describes the version that the code implements', () => {
     expect(page).toContain(`This is version ${PROTOCOL_VERSION} of the protocol.`);
   });
 
-  test('has every key that a script names', () => {
+  test('lists every key that a script uses', () => {
     const rows = tableRows(sections(page).get('In Redis') ?? '').map(([key, part]) => [names(part)[0], names(key)[0]]);
     const documented = new Map(rows as [string, string][]);
     // These are keys of yours, and one that never exists.
@@ -90,13 +90,13 @@ describe('The page on the protocol', () => {
   });
 });
 
-test('The page on other servers has every feature', () => {
+test('The page on other servers lists every feature', () => {
   const page = sections(readPage('docs/dashboard-and-cli.md'));
   const documented = tableRows(page.get('Features') ?? '').map(([feature]) => names(feature)[0]);
   expect(documented).toEqual(FEATURES.map(({ name }) => name));
 });
 
-describeWithRedisServer('The session on the page on the protocol', () => {
+describeWithRedisServer('The example session on the protocol page', () => {
   const fixture = LockFixture.use();
 
   /** An answer as redis-cli shows it. */
@@ -109,7 +109,7 @@ describeWithRedisServer('The session on the page on the protocol', () => {
   const timeless = (text: string): string =>
     text.replace(/\d{16}/g, '<token>').replace(/(?<=\(integer\) )\d{5}/g, '<ms>');
 
-  test('works as it says', async () => {
+  test('works as described', async () => {
     const blocks = codeBlocks('', readPage('docs/protocol.md')).filter(({ code }) => code.includes('--eval'));
     const text = blocks.map(({ code }) => code).join('');
     const heard: string[] = [];

@@ -14,7 +14,7 @@ function runnable(page: string): CodeBlock[] {
 }
 
 describeWithRedisServer('code blocks that are run', () => {
-  it('end without an error', async () => {
+  it('finish without an error', async () => {
     const servers = await Promise.all([startRedis(), startRedis(), startRedis()]);
     try {
       const blocks = [...originals, failing].flatMap(runnable);

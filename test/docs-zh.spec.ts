@@ -45,7 +45,7 @@ function figures(page: string): string[] {
 describe.each(translated)('%s in Chinese', (page) => {
   const chinese = translationOf(page);
 
-  it('is there, and each leads to the other', () => {
+  it('exists, and the two pages link to each other', () => {
     expect(pages).toContain(chinese);
     const toChinese = page === 'README.md' ? 'README.zh.md' : page.replace('docs/', 'zh/');
     const toEnglish = page === 'README.md' ? 'README.md' : page.replace('docs/', '../');
@@ -53,7 +53,7 @@ describe.each(translated)('%s in Chinese', (page) => {
     expect(links(readPage(chinese))[0]).toBe(toEnglish);
   });
 
-  it('has the same code, and the same pictures with other words', () => {
+  it('has the same code, and the same pictures with translated text', () => {
     const blocks = (of: string): object[] =>
       codeBlocks('', readPage(of)).map(({ language, code, prelude }) => ({
         language,
@@ -75,7 +75,7 @@ describe.each(translated)('%s in Chinese', (page) => {
     expect(figures(chinese)).toEqual(figures(page));
   });
 
-  it('leads to pages in Chinese where they are', () => {
+  it('links to the Chinese pages where they exist', () => {
     const [, ...targets] = links(readPage(chinese)).map((target) =>
       posix.normalize(posix.join(posix.dirname(chinese), target.replace(/#.*/u, ''))),
     );
@@ -84,7 +84,7 @@ describe.each(translated)('%s in Chinese', (page) => {
 });
 
 describe('the pages in Chinese', () => {
-  it('are those of pages in English', () => {
+  it('each have an English original', () => {
     const chinese = pages.filter((page) => page.includes('zh'));
     expect(chinese).toEqual(
       translated.map(translationOf).sort((one, other) => pages.indexOf(one) - pages.indexOf(other)),

@@ -44,19 +44,19 @@ describe('code blocks', () => {
   const blocks = [...originals, ...guides, broken].flatMap((page) => codeBlocks(page, read(page)));
   const problems = typeCheck(blocks.filter(({ language }) => language === 'ts'));
 
-  it('are TypeScript that compiles, or marked as something else', () => {
+  it('are TypeScript that compiles, or are marked as another language', () => {
     expect(problems.filter(({ at }) => !at.startsWith(broken))).toEqual([]);
     const languages = new Set(blocks.map(({ language }) => language));
     expect([...languages].sort()).toEqual(['mermaid', 'sh', 'text', 'ts', 'yaml']);
   });
 
-  it.each(['README.md', 'docs/decorators.md'])('were found in %s', (page) => {
+  it.each(['README.md', 'docs/decorators.md'])('are found in %s', (page) => {
     const found = blocks.filter((block) => block.page === page && block.language === 'ts');
     expect(found).toHaveLength(read(page).match(/```(?:[jt]sx?|javascript|typescript)\b/g)?.length ?? 0);
     expect(found.length).toBeGreaterThan(1);
   });
 
-  it('that are wrong are found, each at its line', () => {
+  it('with errors are reported, each at its line', () => {
     const lineOf = (text: string): string => `${broken}:${read(broken).split('\n').indexOf(text) + 1}`;
     expect(problems.filter(({ at }) => at.startsWith(broken))).toEqual([
       {
@@ -95,7 +95,7 @@ describe('the comparison in README.md', () => {
 });
 
 describe('the tables of options and errors', () => {
-  it('have every default as the code has it', () => {
+  it('list the same defaults as the code', () => {
     const rows = tableRows(section('docs/options.md', 'Options')).map(([option, value]) => [
       plain(option),
       plain(value),
@@ -103,7 +103,7 @@ describe('the tables of options and errors', () => {
     expect(Object.fromEntries(rows)).toEqual(Object.fromEntries(defaults(DEFAULTS)));
   });
 
-  it('have every error with its code and its HTTP status', () => {
+  it('list every error with its code and its HTTP status', () => {
     const rows = tableRows(section('docs/errors.md', 'Errors')).map(([name, code, , http]): [string, unknown] => [
       plain(name),
       { code: plain(code), statuses: http?.match(/\d{3}/g)?.map(Number) },
@@ -118,17 +118,15 @@ describe('the tables of options and errors', () => {
 });
 
 describe('docs/lock-service.md', () => {
-  it('has every event with its fields', () => {
+  it('lists every event with its fields', () => {
     const rows = tableRows(section('docs/lock-service.md', 'Events'));
     const fields = rows.map(([name, , cell = '']) => [plain(name), words(cell.split(':')[0])]);
     expect(Object.fromEntries(fields)).toEqual(EVENT_FIELDS);
   });
 });
 
-describe('the page on npm', () => {});
-
 describe('links, commands and licences', () => {
-  it.each(pages)('every link in %s that stays in the repository leads somewhere', (page) => {
+  it.each(pages)('every link in %s that points into the repository resolves', (page) => {
     const dead = links(read(page)).filter((target) => {
       if (/^https?:/.test(target)) return false;
       const [path = '', anchor] = target.split('#');
@@ -146,14 +144,14 @@ describe('links, commands and licences', () => {
     expect(named.filter((name) => name === undefined || !(name in scripts))).toEqual([]);
   });
 
-  it('README.md leads to every page of the manual', () => {
+  it('README.md links to every page of the manual', () => {
     const listed = links(section('README.md', 'Documentation'));
     expect(originals.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
   });
 });
 
 describeWithRedisServer('the user that docs/deployment.md creates in Redis', () => {
-  it('may do everything that a lock needs', async () => {
+  it('has every permission that a lock needs', async () => {
     const page = 'docs/deployment.md';
     const command = codeBlocks(page, read(page)).find(({ code }) => code.startsWith('ACL SETUSER'));
     const [name = '', ...args] = command?.code.trim().split(' ') ?? [];

@@ -9,7 +9,7 @@ import { compile, generatedFiles, temporaryFolder, toJs } from './docs/run.js';
 import { describeWithRedisServer, newRedis } from './support/redis.js';
 import { waitFor } from './support/wait-for.js';
 
-describeWithRedisServer('what a newcomer builds', () => {
+describeWithRedisServer('the app that a newcomer builds', () => {
   let server: Awaited<ReturnType<typeof startRedis>>;
   let redis: Redis;
   const disposers: (() => Promise<unknown>)[] = [];
@@ -67,7 +67,7 @@ describeWithRedisServer('what a newcomer builds', () => {
     };
   }
 
-  test('with README.md: two nodes, and one order is paid once at a time', async () => {
+  test('from README.md runs on two nodes, and never pays one order concurrently', async () => {
     const main = await build('README.md');
     const [one, other] = await Promise.all([start(main), start(main)]);
     const first = one.pay(7);
@@ -81,13 +81,13 @@ describeWithRedisServer('what a newcomer builds', () => {
     await Promise.all([one.stop(), other.stop()]);
   });
 
-  test('getting started goes on from there: other files take the place of the same ones', async () => {
+  test('from the getting-started page uses the same commands and file names as the README', async () => {
     const [first, next] = await Promise.all(['README.md', 'docs/getting-started.md'].map(readPageApp));
     expect(next?.lines).toEqual(first?.lines);
     expect(next?.files.map(([path]) => path)).toEqual(first?.files.map(([path]) => path));
   });
 
-  test('with docs/getting-started.md: two nodes, one order is paid once at a time, one node writes the report', async () => {
+  test('from docs/getting-started.md runs on two nodes, never pays one order concurrently, and writes the report on one node', async () => {
     const main = await build('docs/getting-started.md');
     const [one, other] = await Promise.all([start(main), start(main)]);
     expect(one.log()).toContain(`OrdersController.pay: @Locked "order:<id>" { wait: '2s' }`);

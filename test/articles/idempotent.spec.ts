@@ -63,7 +63,7 @@ describeWithRedisServer('Idempotent calls, as the articles describe them', () =>
   const pay = async (node: LockClient): Promise<Receipt> =>
     node.idempotent('payment:7', async () => provider.charge('7'), { keep: '24h' });
 
-  test('look whether it was done, and do it: both look first, and it is charged twice; ours once', async () => {
+  test('check, then act: both calls pass the check and charge twice; ours charges once', async () => {
     const bothHaveLooked = deferred();
     let looked = 0;
     await deliverTwice(async () => {
@@ -81,14 +81,14 @@ describeWithRedisServer('Idempotent calls, as the articles describe them', () =>
     expect(await provider.charges()).toBe(3);
   });
 
-  test('a lock alone: they do not overlap, and it is charged twice; ours looks again under the lock', async () => {
+  test('a lock alone serializes the calls but charges twice; ours checks again under the lock', async () => {
     await deliverTwice(async (node) => node.run('order:7', async () => provider.charge('7')));
     expect(await provider.charges()).toBe(2);
     await deliverTwice(pay);
     expect(await provider.charges()).toBe(3);
   });
 
-  test('SET NX, then the work: the second one is turned away with no answer, and after a failure for ever', async () => {
+  test('SET NX, then the work: the second call is rejected without a result, and forever if the first one fails', async () => {
     provider.failures = 1;
     const mark = async (): Promise<Receipt | undefined> =>
       (await redis.set(done, '1', 'EX', 86_400, 'NX')) ? provider.charge('7') : undefined;
@@ -101,7 +101,7 @@ describeWithRedisServer('Idempotent calls, as the articles describe them', () =>
     expect(await deliverTwice(pay)).toEqual([1, 1].map((charge) => ({ order: '7', charge })));
   });
 
-  test('the second delivery comes while the first one works, and waits for its receipt', async () => {
+  test('a second delivery that arrives while the first is running waits for its receipt', async () => {
     const gate = deferred();
     provider.gate = gate.promise;
     const both = deliverTwice(pay);
@@ -110,7 +110,7 @@ describeWithRedisServer('Idempotent calls, as the articles describe them', () =>
     expect(await both).toEqual([1, 1].map((charge) => ({ order: '7', charge })));
   });
 
-  test('the lease ends while the work is paused: the answer of the late one is not kept; the provider must reject it', async () => {
+  test('if the lease expires while the work is paused, the late result is not stored, and the provider must reject the charge', async () => {
     const [paused, next] = nodes;
     const [begun, gate] = [deferred(), deferred()];
     const late = paused.idempotent(
@@ -131,7 +131,7 @@ describeWithRedisServer('Idempotent calls, as the articles describe them', () =>
     expect(await pay(paused)).toEqual({ order: '7', charge: 1 });
   });
 
-  test('the node dies between the charge and keeping its answer: charged twice, unless the provider is told the key', async () => {
+  test('a node that dies between charging and storing the result charges twice, unless the provider receives the key', async () => {
     const dies = async (charge: () => Promise<Receipt>): Promise<void> => {
       const dying = nodes[0].idempotent(
         'payment:7',

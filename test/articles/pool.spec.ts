@@ -45,7 +45,7 @@ describeWithRedisServer('Pools, as the articles describe them', () => {
     nodes[1].semaphore('pool', { permits }),
   ];
 
-  test('a limit in each process: two nodes use twice as many; ours counts all nodes', async () => {
+  test('a limit per process lets two nodes use twice as many; ours counts across all nodes', async () => {
     const gate = deferred();
     const perProcess = nodes.flatMap(() => Array.from({ length: 5 }, async () => pool.use(async () => gate.promise)));
     expect(pool.most).toBe(10);
@@ -61,7 +61,7 @@ describeWithRedisServer('Pools, as the articles describe them', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('GET, compare, INCR: all look before one of them counts, and too many get in; ours looks and takes in one step', async () => {
+  test('GET, compare, INCR lets too many in, because all read before any increments; ours checks and takes in one step', async () => {
     const allHaveLooked = deferred();
     let looked = 0;
     const naive = async (): Promise<boolean> => {
@@ -80,7 +80,7 @@ describeWithRedisServer('Pools, as the articles describe them', () => {
     expect(got.filter((lock) => lock !== null)).toHaveLength(2);
   });
 
-  test('a counter: the permit of a process that dies is gone for ever; ours comes back when its lease ends, and alone', async () => {
+  test("a counter loses a dead process's permit forever; ours gets back just that permit when its lease expires", async () => {
     await redis.set(used, 2); // both permits are taken, and then one process is killed
     await redis.decr(used); // the other one gives back its own
     expect(Number(await redis.get(used))).toBe(1);
@@ -96,7 +96,7 @@ describeWithRedisServer('Pools, as the articles describe them', () => {
     await next.release();
   });
 
-  test('a lease on the counter as a whole: the first holder that is slow lets everybody in again; ours has a lease for each', async () => {
+  test('one lease for the whole counter lets everyone in once a holder is slow; ours has a lease per holder', async () => {
     await redis.set(used, 2, 'PX', 100);
     await waitFor(async () => (await redis.exists(used)) === 0);
     expect(await redis.incr(used)).toBe(1); // although two are still at work
@@ -109,7 +109,7 @@ describeWithRedisServer('Pools, as the articles describe them', () => {
     expect(await other.tryAcquire()).toBeNull();
   });
 
-  test('who asks again and again: whoever needs two at once never finds them; ours keeps its place, and the small ones wait', async () => {
+  test('polling starves a caller that needs two permits; ours keeps its place in the queue, and smaller requests wait', async () => {
     // One of two permits is always taken: the next small one comes before the last one goes.
     const bigNeverFits = async (): Promise<boolean> => Number(await redis.get(used)) === 0;
     await redis.incr(used);

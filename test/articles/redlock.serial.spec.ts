@@ -32,7 +32,7 @@ describeWithRedisServer('Redlock, as the articles describe it', () => {
     await servers.expectNothingLeft();
   }
 
-  test.each([0, 1, 2])('quorum: with %d of 5 nodes away it is obtained', async (count) => {
+  test.each([0, 1, 2])('quorum: acquires the lock with %d of 5 servers down', async (count) => {
     const client = await servers.connectedClient();
     await away(count, async () => {
       const lock = await client.acquire('order', { wait: 0 });
@@ -42,14 +42,14 @@ describeWithRedisServer('Redlock, as the articles describe it', () => {
     });
   });
 
-  test.each([3, 4])('quorum: with %d of 5 nodes away it is not, and nothing of it stays', async (count) => {
+  test.each([3, 4])('quorum: fails with %d of 5 servers down, and leaves nothing behind', async (count) => {
     const client = await servers.connectedClient({ commandTimeout: 300 });
     await away(count, async () => {
       expect(await rejection(client.acquire('order', { wait: 0 }))).toBeInstanceOf(LockUnavailableError);
     });
   });
 
-  test('quorum: who has two of five nodes does not have the lock, and who has three does', async () => {
+  test("quorum: three of five servers hold a lock, and two don't", async () => {
     const [one, other] = [await servers.connectedClient(), await servers.connectedClient()];
     const first = await one.acquire('order', { ttl: TTL });
     await waitFor(() => first.nodes === 5);
@@ -65,37 +65,34 @@ describeWithRedisServer('Redlock, as the articles describe it', () => {
     await servers.expectNothingLeft();
   });
 
-  test.each([0, 300, 900])(
-    'validity = ttl − elapsed − drift, when a majority has taken %d ms to answer',
-    async (ms) => {
-      const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
-      try {
-        const client = await servers.connectedClient({
-          nodes: proxies.map(({ url }) => url),
-          nodeTimeout: '5s',
-          commandTimeout: '10s',
-        });
-        // Two answer at once; the third one makes the majority.
-        for (const proxy of proxies.slice(2)) proxy.delay('answers', () => ms);
-        const before = performance.now();
-        const lock = await client.acquire('order', { ttl: TTL, renew: false, wait: 0 });
-        const elapsed = performance.now() - before;
-        const { remaining } = lock;
-        const looked = performance.now() - before;
-        expect(elapsed).toBeGreaterThanOrEqual(ms - 1);
-        // It counts from before the first command: the time of the answers is not left out.
-        expect(remaining).toBeLessThanOrEqual(TTL - ms - DRIFT + 1);
-        expect(remaining).toBeGreaterThanOrEqual(TTL - looked - DRIFT - 1);
-        for (const proxy of proxies) proxy.delay('answers', () => 0);
-        await lock.release();
-      } finally {
-        for (const proxy of proxies) proxy.close();
-      }
-      await servers.expectNothingLeft();
-    },
-  );
+  test.each([0, 300, 900])('validity = ttl − elapsed − drift, when the majority takes %d ms to reply', async (ms) => {
+    const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
+    try {
+      const client = await servers.connectedClient({
+        nodes: proxies.map(({ url }) => url),
+        nodeTimeout: '5s',
+        commandTimeout: '10s',
+      });
+      // Two answer at once; the third one makes the majority.
+      for (const proxy of proxies.slice(2)) proxy.delay('answers', () => ms);
+      const before = performance.now();
+      const lock = await client.acquire('order', { ttl: TTL, renew: false, wait: 0 });
+      const elapsed = performance.now() - before;
+      const { remaining } = lock;
+      const looked = performance.now() - before;
+      expect(elapsed).toBeGreaterThanOrEqual(ms - 1);
+      // It counts from before the first command: the time of the answers is not left out.
+      expect(remaining).toBeLessThanOrEqual(TTL - ms - DRIFT + 1);
+      expect(remaining).toBeGreaterThanOrEqual(TTL - looked - DRIFT - 1);
+      for (const proxy of proxies) proxy.delay('answers', () => 0);
+      await lock.release();
+    } finally {
+      for (const proxy of proxies) proxy.close();
+    }
+    await servers.expectNothingLeft();
+  });
 
-  test('release on all nodes: also on those that were not needed, that answered late, or that refused', async () => {
+  test("releases on all servers, including those that weren't needed, replied late or refused", async () => {
     const client = await servers.connectedClient();
     const lock = await client.acquire('order', { ttl: TTL });
     await waitFor(() => lock.nodes === 5);

@@ -74,7 +74,7 @@ describeWithRedisServer('The migration guide', () => {
     });
   });
 
-  test("the cooldown outlives its client like redlock's lease, and a fixed lease doesn't", async () => {
+  test("the cooldown outlives its client, as redlock's lease does, but a fixed lease doesn't", async () => {
     const redlock = new Redlock([fixture.userClient({})]);
     await redlock.acquire(['theirs'], 3_600_000);
     await redlock.quit();

@@ -8,7 +8,7 @@ describeWithMariadb('The example app', () => {
   const { node } = useNodes(1);
   const databaseUrl = (): string => node(0).app.get(AppConfig).DATABASE_URL;
 
-  test('shows its locks on this machine, and with a password to who knows it', async () => {
+  test('shows the dashboard to local requests, or requires the password if one is set', async () => {
     const open = async ({ app }: TestApp, password?: string): Promise<Response> => {
       const basic = Buffer.from(`admin:${password}`).toString('base64');
       const headers = password ? { authorization: `Basic ${basic}` } : undefined;

@@ -10,7 +10,7 @@ describeWithMariadb('The catalogue', () => {
     items: [1, 2, 3].map((id) => ({ id, name: `Edition ${number}`, cents: number })),
   });
 
-  test('is read as a whole on all nodes, while one of them replaces it again and again', async () => {
+  test('is read consistently on all nodes while one node keeps replacing it', async () => {
     const [, ...readers] = nodes;
     expect(await node(0).put('/catalogue', edition(1))).toMatchObject({ status: 204 });
     const seen: ReturnType<typeof edition>[] = [];
@@ -27,12 +27,12 @@ describeWithMariadb('The catalogue', () => {
     expect((await node(1).get('/catalogue')).body).toEqual(edition(30));
   });
 
-  test('is read by many at the same time', async () => {
+  test('allows concurrent readers', async () => {
     const { read } = node(0).app.get(LockService).readWrite('catalogue');
     expect(await read.run(() => node(1).get('/catalogue'))).toMatchObject({ status: 200 });
   });
 
-  test('may be empty, and has each product once', async () => {
+  test('may be empty, and rejects duplicate products', async () => {
     expect(await node(0).put('/catalogue', { items: [] })).toMatchObject({ status: 204 });
     expect((await node(0).get('/catalogue')).body).toEqual({ items: [] });
     const [item] = edition(1).items;

@@ -19,7 +19,7 @@ describe('compose.yaml', () => {
   const text = read('compose.yaml');
   const { services } = parse(text, { merge: true }) as { services: Record<string, Service> };
 
-  test('starts the two servers at the addresses that it names, and three nodes only if asked to', () => {
+  test('starts the two servers at the documented addresses, and the three nodes only on request', () => {
     const [, redis, mariadb] =
       /REDIS_URL=redis:\/\/(\S+) DATABASE_URL=mysql:\/\/root@(\S+)\/flash_sale/.exec(text) ?? [];
     const started = Object.entries(services).map(([name, { ports, profiles }]) => [name, ports, profiles]);
@@ -30,7 +30,7 @@ describe('compose.yaml', () => {
     ]);
   });
 
-  test('gives the nodes a configuration that they accept, with servers that it starts', () => {
+  test('gives the nodes a valid configuration that points to its own servers', () => {
     const { build, environment = {} } = services['node-1'] ?? {};
     expect(here(build?.dockerfile ?? '?')).toBe(true);
     const { ADMIN_PASSWORD, ...fixed } = environment;
@@ -46,14 +46,14 @@ describe('compose.yaml', () => {
 describe('The Dockerfile', () => {
   const dockerfile = read('apps/flash-sale/Dockerfile');
 
-  test('copies and starts what is here', () => {
+  test('copies and starts only files that exist', () => {
     const copies = [...dockerfile.matchAll(/^COPY (?:--from=\w+ )?(.+) \S+$/gm)];
     const [, started] = /^CMD \["node", "(.+)"\]$/m.exec(dockerfile) ?? [];
     const paths = [...copies.flatMap(([, from]) => `${from}`.split(' ')), `${started}`];
     expect(paths.filter((path) => !here(path.replace(/^\/app\//, '')))).toEqual([]);
   });
 
-  test('leaves out nothing of the app but its sources', () => {
+  test('copies every part of the app except its sources', () => {
     const sources = ['Dockerfile', 'node_modules', 'src', 'test', 'tsconfig.json', 'tsconfig.page.json'];
     const needed = readdirSync(new URL('apps/flash-sale', root)).filter((name) => !sources.includes(name));
     expect(needed).toEqual(expect.arrayContaining(['dist', 'package.json']));

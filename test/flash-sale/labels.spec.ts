@@ -6,7 +6,7 @@ import { useNodes } from './support/use-nodes.js';
 describeWithMariadb('POST /labels/:orderId', () => {
   const { nodes, node } = useNodes(3);
 
-  test('asks the carrier three times at once, and no more, from all nodes together', async () => {
+  test('sends the carrier at most three concurrent requests across all nodes', async () => {
     let asking = 0;
     const atOnce: number[] = [];
     for (const { app } of nodes) {

@@ -47,14 +47,14 @@ describeWithMariadb('A node', () => {
 
   const health = async (url: string, check: string): Promise<number> => (await fetch(`${url}/health/${check}`)).status;
 
-  test('does not start with a wrong configuration, and says what is wrong', async () => {
+  test('refuses to start with an invalid configuration, and names the problem', async () => {
     const node = start({ PORT: 'http' });
     await node.printed(/Wrong configuration: PORT must be a number from 0 to 65535/);
     await waitFor(() => node.ending === 'code 1');
     expect(node.output).not.toContain('Listening');
   });
 
-  test('describes its routes, with what they take and answer, over IPv4 and IPv6', async () => {
+  test('describes its routes with their requests and responses, over IPv4 and IPv6', async () => {
     const { url } = await startListening();
     const hasIpv6 = Object.values(networkInterfaces())
       .flat()
@@ -74,7 +74,7 @@ describeWithMariadb('A node', () => {
     expect(components).toMatchObject({ schemas: { PaymentCallbackDto: { required: ['id', 'orderId', 'cents'] } } });
   });
 
-  test('is not ready without Redis, but alive', async () => {
+  test('is alive but not ready without Redis', async () => {
     const { url } = await startListening();
     expect([await health(url, 'ready'), await health(url, 'live')]).toEqual([200, 200]);
     redis.pause();
@@ -87,7 +87,7 @@ describeWithMariadb('A node', () => {
     await waitFor(async () => (await health(url, 'ready')) === 200);
   });
 
-  test('answers the request that it is working on when it is told to end, and leaves no lock behind', async () => {
+  test('finishes the request in progress at shutdown, and leaves no lock behind', async () => {
     const { node, url } = await startListening();
     const locks = createLockClient({ connection: redis.url, prefix: 'flash-sale:lock' });
     try {
@@ -108,7 +108,7 @@ describeWithMariadb('A node', () => {
     }
   });
 
-  test('ends when it is told to, although Redis hangs', async () => {
+  test('shuts down even if Redis hangs', async () => {
     const { node } = await startListening();
     redis.pause();
     try {

@@ -13,7 +13,7 @@ describeWithMariadb('POST /orders/:id/process', () => {
 
   const newOrder = async (): Promise<string> => String((await app.buy(await app.newVoucher(), '', 7)).body.orderId);
 
-  test('completes an order once, whichever nodes are asked, and how often', async () => {
+  test('completes an order once, however many requests reach whichever nodes', async () => {
     const id = await newOrder();
     const [first, ...others] = await Promise.all(
       [...nodes, ...nodes].map((each) => each.post(`/orders/${id}/process`)),
@@ -22,14 +22,14 @@ describeWithMariadb('POST /orders/:id/process', () => {
     for (const other of others) expect(other).toMatchObject({ status: 200, body: first?.body });
   });
 
-  test('a holder with a smaller fencing token writes nothing', async () => {
+  test("writes nothing if the holder's fencing token is stale", async () => {
     const id = await newOrder();
     await app.orders.update({ id }, { fence: newerToken });
     expect(await app.post(`/orders/${id}/process`)).toMatchObject({ status: 409 });
     expect(await app.orders.findOneBy({ id })).toMatchObject({ status: 'pending', fence: newerToken });
   });
 
-  test('no such order, no such id', async () => {
+  test('responds with 404 for an unknown order, and 400 for an invalid id', async () => {
     expect(await app.post('/orders/99999/process')).toMatchObject({ status: 404, message: 'No such order' });
     expect(await app.post('/orders/ABC/process')).toMatchObject({ status: 400 });
   });

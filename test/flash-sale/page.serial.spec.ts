@@ -20,7 +20,7 @@ import { describeWithMariadb, newRedis } from '../support/redis.js';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-describeWithMariadb('The page of the sale', () => {
+describeWithMariadb("The sale's page", () => {
   const cleanup = new Cleanup();
   let redis: RedisServer;
   let database: Database;
@@ -78,7 +78,7 @@ describeWithMariadb('The page of the sale', () => {
       expect(await page.locator('#books path.sum').getAttribute('d')).toMatch(/^M[\d.]+,12L[^M]+$/);
     });
 
-    test('the line of the books breaks when they do, and only then', async () => {
+    test("draws the books' line as broken only when the books don't balance", async () => {
       const voucherId = await newSale({ nodes, database }, 10);
       const page = await open();
       const broken = page.locator('#books path.broken');
@@ -96,7 +96,7 @@ describeWithMariadb('The page of the sale', () => {
       await page.getByText('⚠ Oversold: 2 orders, but the initial stock was 1').waitFor();
     });
 
-    test('kills a node, shows that it is gone, and when it is back; the page of that node comes back by itself', async () => {
+    test("kills a node, shows it as gone and then as back, and reconnects that node's own page", async () => {
       const [page, ofNode2] = [await open(), await open({}, [nodes.urls[1] ?? ''])];
       await page.getByRole('button', { name: 'Kill node-2' }).click();
       await ofNode2.getByText('No connection: trying again …').waitFor();
@@ -109,7 +109,7 @@ describeWithMariadb('The page of the sale', () => {
       expect(await browser.takeProblems()).toContainEqual(expect.stringContaining('page/live'));
     });
 
-    test('goes on when Redis was restarted', async () => {
+    test('keeps working after Redis restarts', async () => {
       const voucherId = await newSale({ nodes, database }, 20);
       const page = await open();
       await storyOf(page).getByText('The gate lets buyers').waitFor();
@@ -128,7 +128,7 @@ describeWithMariadb('The page of the sale', () => {
       expect(await rowOf(page, 'node-2').getByText('gone').count()).toBe(0);
     });
 
-    test('has no buttons when nobody listens to them, and says how to get them', async () => {
+    test('hides the buttons without the demo, and explains how to get them', async () => {
       const node = await startNode('lonely', env);
       cleanup.add(() => node.stop());
       const page = await open({}, [node.url]);
@@ -138,15 +138,18 @@ describeWithMariadb('The page of the sale', () => {
       await browser.takeProblems();
     });
 
-    test.each(['light', 'dark'] as const)('has names and contrast, in %s colours', async (colorScheme) => {
-      const page = await open({ colorScheme });
-      await rowOf(page, 'node-2').waitFor();
-      await page.evaluate(AXE);
-      const { violations } = await page.evaluate<AxeResults>(
-        `axe.run({ resultTypes: ['violations'], preload: false })`,
-      );
-      expect(violations.flatMap(({ id, nodes: found }) => found.map(({ html }) => `${id} in ${html}`))).toEqual([]);
-    });
+    test.each(['light', 'dark'] as const)(
+      'has accessible names and enough contrast in %s colours',
+      async (colorScheme) => {
+        const page = await open({ colorScheme });
+        await rowOf(page, 'node-2').waitFor();
+        await page.evaluate(AXE);
+        const { violations } = await page.evaluate<AxeResults>(
+          `axe.run({ resultTypes: ['violations'], preload: false })`,
+        );
+        expect(violations.flatMap(({ id, nodes: found }) => found.map(({ html }) => `${id} in ${html}`))).toEqual([]);
+      },
+    );
 
     test('fits on a small phone', async () => {
       const page = await open({ viewport: { width: 320, height: 640 }, isMobile: true, hasTouch: true });
@@ -172,8 +175,8 @@ describeWithMariadb('The page of the sale', () => {
   test.each([
     ['another site', { 'sec-fetch-site': 'cross-site' }],
     ['a neighbour', { 'sec-fetch-site': 'same-site' }],
-    ['somebody who does not say where he is', {}],
-  ])('does nothing that %s asks for', async (_, headers) => {
+    ['a client without Sec-Fetch-Site', {}],
+  ])('rejects an action requested by %s', async (_, headers) => {
     const body = JSON.stringify({ wish: 'kill', detail: 'node-1' });
     const request = { method: 'POST', body, headers: { 'content-type': 'application/json', ...headers } };
     expect((await fetch(`${nodes.urls[0]}/page/wishes`, request)).status).toBe(403);

@@ -11,7 +11,7 @@ describeWithMariadb('POST /payments/callback', () => {
     nodes.map(({ app }) => app.get<Repository<Payment>>(getRepositoryToken(Payment)));
   const callback = (id: string) => ({ id, orderId: '1-7-1765900000000000', cents: 990 });
 
-  test('books a payment once, however often and wherever the provider calls, and gives every call the same answer', async () => {
+  test('books a payment once, however often the provider calls whichever node, and returns the same response each time', async () => {
     const inserts = payments().map((repository) => jest.spyOn(repository, 'insert'));
     const calls = [...nodes, ...nodes, ...nodes].map((node) => node.post('/payments/callback', callback('evt_1')));
     const [first, ...others] = await Promise.all(calls);
@@ -20,7 +20,7 @@ describeWithMariadb('POST /payments/callback', () => {
     expect(inserts.flatMap(({ mock }) => mock.calls)).toHaveLength(1);
   });
 
-  test('books it once also when Redis has forgotten the answer', async () => {
+  test('books a payment once even if Redis has lost the result', async () => {
     const { redis, prefix } = node(0);
     const { body } = await node(0).post('/payments/callback', callback('evt_2'));
     expect(await redis.del(await redis.keys(`${prefix}:lock:*evt_2*`))).toBeGreaterThan(0);
@@ -28,7 +28,7 @@ describeWithMariadb('POST /payments/callback', () => {
     expect(await payments()[0]?.countBy({ id: 'evt_2' })).toBe(1);
   });
 
-  test('refuses what is no payment', async () => {
+  test('rejects an invalid payment', async () => {
     for (const wrong of [{ id: 'a b' }, { orderId: '' }, { cents: 0 }, { cents: 9.9 }]) {
       const answer = await node(0).post('/payments/callback', { ...callback('evt_3'), ...wrong });
       expect(answer).toMatchObject({ status: 400 });

@@ -7,10 +7,10 @@ import { describeWithMariadb } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { QueuedSale } from './support/queued-sale.js';
 
-describeWithMariadb('Redis fails while the queued route sells', () => {
+describeWithMariadb('The queued route, when Redis fails,', () => {
   const sale = QueuedSale.use();
 
-  test('it takes no writes → try again; a final status is known all the same', async () => {
+  test('asks the user to retry while Redis refuses writes, but still returns a final status', async () => {
     const voucherId = await sale.newVoucher();
     const { orderId } = (await sale.buy(voucherId, 7)).body;
     await sale.settled(orderId);
@@ -29,7 +29,7 @@ describeWithMariadb('Redis fails while the queued route sells', () => {
     }
   });
 
-  test('it hangs when somebody has just connected → it is asked again which one it is', async () => {
+  test('requests the run id again if Redis hangs right after connecting', async () => {
     const proxy = await Network.to(sale.redis.port);
     let hangs = false;
     proxy.rewrite('run_id:', () => {
@@ -49,7 +49,7 @@ describeWithMariadb('Redis fails while the queued route sells', () => {
     }
   });
 
-  test('it restarts with its data → nothing is sold before the gate was compared with the database', async () => {
+  test('sells nothing after a restart with data until the gate has been checked against the database', async () => {
     const voucherId = await sale.newVoucher({ stock: 3 });
     const { orderId } = (await sale.buy(voucherId, 7)).body;
     await sale.settled(orderId);
@@ -60,7 +60,7 @@ describeWithMariadb('Redis fails while the queued route sells', () => {
     expect(await sale.books(voucherId)).toMatchObject({ stock: 1, gateStock: 1 });
   });
 
-  test('it has forgotten everything → the gate is closed until it is made again from the database', async () => {
+  test('keeps the gate closed after a data loss until it is rebuilt from the database', async () => {
     const voucherId = await sale.newVoucher({ stock: 2 });
     const { orderId } = (await sale.buy(voucherId, 7)).body;
     await sale.settled(orderId);

@@ -16,7 +16,7 @@ const NEVER = -1;
 describeWithMariadb('the queued route', () => {
   const sale = QueuedSale.use();
 
-  test('an order is accepted at once, and persisted by a worker with the fencing token of its lock', async () => {
+  test("accepts an order immediately, and persists it in a worker with the lock's fencing token", async () => {
     const voucherId = await sale.newVoucher();
     const { status, body } = await sale.buy(voucherId, 7);
     expect({ status, body }).toEqual({ status: 202, body: { orderId: expect.stringMatching(/^[\d-]+$/) } });
@@ -35,7 +35,7 @@ describeWithMariadb('the queued route', () => {
     });
   });
 
-  test('20 clicks of one user on two nodes at once make one order, and all hear of it', async () => {
+  test('creates one order for 20 concurrent clicks of a user on two nodes, and returns its id to each', async () => {
     const voucherId = await sale.newVoucher();
     const answers = await Promise.all(
       Array.from({ length: 20 }, (_, click) => sale.buy(voucherId, 7, click % 2 ? sale.app : sale.other)),
@@ -48,7 +48,7 @@ describeWithMariadb('the queued route', () => {
     );
   });
 
-  test('40 users and 5 in stock make 5 orders', async () => {
+  test('creates 5 orders for 40 users and a stock of 5', async () => {
     const voucherId = await sale.newVoucher({ stock: 5 });
     const answers = await Promise.all(
       Array.from({ length: 40 }, (_, user) => sale.buy(voucherId, user + 1, user % 2 ? sale.app : sale.other)),
@@ -60,7 +60,7 @@ describeWithMariadb('the queued route', () => {
     expect(await sale.books(voucherId)).toMatchObject({ stock: 0, orders: 5, reserved: 0, gateStock: 0 });
   });
 
-  test('the gate answers while the database hangs, and the orders are persisted afterwards', async () => {
+  test('responds while the database hangs, and persists the orders afterwards', async () => {
     const late = await sale.newVoucher({ begin: -2, end: -0.5 });
     const early = await sale.newVoucher({ begin: 1, end: 2 });
     const voucherId = await sale.newVoucher({ stock: 1 });
@@ -76,19 +76,19 @@ describeWithMariadb('the queued route', () => {
     await waitFor(async () => (await sale.books(voucherId)).orders === 1);
   });
 
-  test('a sale that never was, and one that nobody remembers', async () => {
+  test('rejects an unknown voucher, and a sale that ended long ago', async () => {
     expect(await sale.buy(99_999, 7)).toMatchObject({ status: 404, message: 'No such voucher' });
     const old = await sale.app.newVoucher({ begin: -72, end: -48 });
     expect(await sale.buy(old, 7)).toMatchObject({ status: 400, message: 'The sale is over' });
   });
 
-  test('an order that nobody knows', async () => {
+  test('responds with 404 for an unknown order, and 400 for an invalid id', async () => {
     expect(await sale.app.get('/voucher-order/1-7-1')).toMatchObject({ status: 404, message: 'No such order' });
     expect(await sale.app.get('/voucher-order/ABC')).toMatchObject({ status: 400 });
     expect(await sale.follow('1-7-1')).toMatch(/^event: error\n.*^data: No such order$/ms);
   });
 
-  test('a stream tells the status until it is final', async () => {
+  test('streams the status until it is final', async () => {
     const voucherId = await sale.newVoucher();
     const { body } = await sale.buy(voucherId, 7);
     const events = [...(await sale.follow(body.orderId)).matchAll(/^data: (.+)$/gm)].map(([, data = '']) =>
@@ -97,8 +97,8 @@ describeWithMariadb('the queued route', () => {
     expect(events.at(-1)).toEqual({ orderId: body.orderId, status: 'persisted' });
   });
 
-  describe('what goes wrong on the way', () => {
-    test('an order that the gate does not know of is taken off its stock', async () => {
+  describe('after a fault', () => {
+    test("deducts an order from another route from the gate's stock", async () => {
       const voucherId = await sale.newVoucher();
       expect((await sale.app.buy(voucherId, '', 7)).status).toBe(201);
       await waitFor(async () => (await sale.books(voucherId)).gateStock === 9);
@@ -106,7 +106,7 @@ describeWithMariadb('the queued route', () => {
       expect(await sale.settled(orderId)).toMatchObject({ status: 'refused', reason: 'User has already purchased' });
     });
 
-    test('orders whose locks a dead worker has left behind keep nobody else waiting', async () => {
+    test('processes other orders while some wait for the locks of a dead worker', async () => {
       const voucherId = await sale.newVoucher({ stock: 100 });
       const users = Array.from({ length: 80 }, (_, index) => index + 1);
       const locks = sale.app.app.get(LockService);
@@ -120,7 +120,7 @@ describeWithMariadb('the queued route', () => {
       await waitFor(async () => (await sale.books(voucherId)).orders === 81);
     });
 
-    test('a reservation that is moved twice, and a job that runs twice, make one order', async () => {
+    test('creates one order if a reservation is relayed twice or its job runs twice', async () => {
       const voucherId = await sale.newVoucher();
       const { orderId } = (await sale.buy(voucherId, 7)).body;
       const id = String(orderId);
@@ -132,7 +132,7 @@ describeWithMariadb('the queued route', () => {
       expect(await sale.books(voucherId)).toMatchObject({ stock: 9, orders: 1, reserved: 0 });
     });
 
-    test('an order that the database refuses gives back nothing that it did not have', async () => {
+    test('returns no extra stock when the database refuses an order', async () => {
       const voucherId = await sale.newVoucher({ stock: 2 });
       // The gate doesn't know of it, and the stock doesn't tell.
       await sale.app.orders.insert({ userId: 7, voucherId });
@@ -143,7 +143,7 @@ describeWithMariadb('the queued route', () => {
       expect(await sale.buy(voucherId, 7)).toMatchObject({ status: 400, message: 'User has already purchased' });
     });
 
-    test('a job that fails for good: stock and user come back, and a worker that wakes up late changes nothing', async () => {
+    test('returns the stock and lets the user buy again when a job fails for good, even if its worker wakes up late', async () => {
       const voucherId = await sale.newVoucher({ stock: 1 });
       const fail = `SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'disk on fire'`;
       await sale.app.orders.query(
@@ -168,7 +168,7 @@ describeWithMariadb('the queued route', () => {
       expect(await sale.settled(again.body.orderId)).toMatchObject({ status: 'persisted' });
     });
 
-    test('a sale that is called off, and one whose voucher is deleted, sell nothing more and leave nothing for ever', async () => {
+    test('stops selling and leaves no permanent keys when a sale is cancelled or its voucher is deleted', async () => {
       const [calledOff, deleted] = [await sale.newVoucher(), await sale.newVoucher()];
       const worker = sale.app.app.get(OrderWorker).worker;
       await worker.pause();
@@ -187,7 +187,7 @@ describeWithMariadb('the queued route', () => {
       expect(expiries.filter((seconds) => seconds === NEVER)).toEqual([]);
     });
 
-    test('a reconciler that wakes up late opens no gate', async () => {
+    test('opens no gate for a reconciler with a stale token', async () => {
       const voucherId = await sale.newVoucher({ stock: 1 });
       const gate = sale.app.app.get(Gate);
       const voucher = await sale.app.vouchers.findOneByOrFail({ id: voucherId });

@@ -7,7 +7,7 @@ import { useNodes } from './support/use-nodes.js';
 describeWithMariadb('GET /rates', () => {
   const { nodes } = useNodes(3);
 
-  test('has what the leader has asked for, on all nodes, and another one leads when it shuts down', async () => {
+  test("returns the leader's rate on all nodes, and another node takes over when the leader shuts down", async () => {
     const asked = nodes.map(({ app }) => jest.spyOn(app.get(CentralBank), 'dollarsForEuro'));
     const leader = await waitFor(() => nodes.find((_, i) => (asked[i]?.mock.calls.length ?? 0) > 1));
     expect(asked.filter(({ mock }) => mock.calls.length > 0)).toHaveLength(1);

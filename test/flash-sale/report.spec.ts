@@ -12,7 +12,7 @@ const OWN_PAGE = { 'sec-fetch-site': 'same-origin' };
 describeWithMariadb('The report', () => {
   const { nodes, node } = useNodes(2);
 
-  test('has the count of one node on all of them, and a newer one every second', async () => {
+  test('is written by one node, readable on all, and refreshed every second', async () => {
     await node(0).buy(await node(0).newVoucher(), '', 7);
     for (const each of nodes) {
       const { body } = await waitFor(async () => {
@@ -24,7 +24,7 @@ describeWithMariadb('The report', () => {
     }
   });
 
-  test('the job is left out while another node has it', async () => {
+  test('is skipped while another node holds its lock', async () => {
     const { firings } = node(0).app.get(StatsService);
     await node(1)
       .app.get(LockService)
@@ -32,7 +32,7 @@ describeWithMariadb('The report', () => {
     expect(await waitFor(() => nodes.some((each) => each.app.get(StatsService).firings.at(-1)?.ran))).toBe(true);
   });
 
-  test('a tick whose query fails is tried again', async () => {
+  test('is retried for the same tick if its query fails', async () => {
     const firings = () => nodes.flatMap((each) => each.app.get(StatsService).firings);
     const count = jest.fn(async () => 1).mockRejectedValueOnce(new Error('The database is away'));
     const spies = nodes.map(({ orders }) => jest.spyOn(orders, 'countBy').mockImplementation(count));
@@ -41,7 +41,7 @@ describeWithMariadb('The report', () => {
     expect(firings()).toContainEqual(expect.objectContaining({ tick: retry.tick, attempt: 1, done: false }));
   });
 
-  test('POST /report runs the job on that node, but never beside another run', async () => {
+  test('runs on the node that receives POST /report, but never beside another run', async () => {
     const post = async () => node(0).post('/report', undefined, OWN_PAGE);
     expect(await node(1).app.get(LockService).run('scheduler:pending-orders', post)).toMatchObject({ status: 409 });
     const written = await waitFor(async () => {
@@ -51,7 +51,7 @@ describeWithMariadb('The report', () => {
     expect(written).toMatchObject({ status: 201, body: { pendingOrders: expect.any(Number), node: 'node-0' } });
   });
 
-  test('POST /report is for the admin, on a page of the app', async () => {
+  test("accepts POST /report only from the admin, on one of the app's pages", async () => {
     expect((await node(0).post('/report', undefined, { 'sec-fetch-site': 'cross-site' })).status).toBe(403);
     const { DATABASE_URL } = node(0).app.get(AppConfig);
     const guarded = await TestApp.start(DATABASE_URL, undefined, { ADMIN_PASSWORD: 'secret' });

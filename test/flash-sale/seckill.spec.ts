@@ -15,7 +15,7 @@ describeWithMariadb('the flash sale', () => {
   afterEach(() => void jest.restoreAllMocks());
 
   describe.each(routes)('POST /voucher-order/seckill/:voucherId%s', (route) => {
-    test('a user gets one order, and no second one', async () => {
+    test('gives a user one order, and refuses a second', async () => {
       const voucherId = await app.newVoucher();
       const { status, body } = await app.buy(voucherId, route, 7);
       expect({ status, body }).toEqual({ status: 201, body: { orderId: expect.any(String), status: 'success' } });
@@ -26,7 +26,7 @@ describeWithMariadb('the flash sale', () => {
       expect(await app.stockOf(voucherId)).toBe(9);
     });
 
-    test('20 clicks of one user at once make one order', async () => {
+    test('creates one order for 20 concurrent clicks of a user', async () => {
       const voucherId = await app.newVoucher();
       // How many clicks get their turn within the route's `wait` depends on the machine. The others retry, as a 429 asks.
       const click = async () =>
@@ -40,7 +40,7 @@ describeWithMariadb('the flash sale', () => {
       expect(app.app.get(StatsService).indexHits).toBe(0);
     });
 
-    test('20 users and 5 in stock make 5 orders', async () => {
+    test('creates 5 orders for 20 users and a stock of 5', async () => {
       const voucherId = await app.newVoucher({ stock: 5 });
       const answers = await Promise.all(Array.from({ length: 20 }, (_, user) => app.buy(voucherId, route, user + 1)));
       expect(answers.filter(({ status }) => status === 201)).toHaveLength(5);
@@ -48,7 +48,7 @@ describeWithMariadb('the flash sale', () => {
       expect(await app.stockOf(voucherId)).toBe(0);
     });
 
-    test('nothing is sold before the sale, after it, and of a voucher that does not exist', async () => {
+    test('sells nothing before or after the sale, or for an unknown voucher', async () => {
       const early = await app.newVoucher({ begin: 1, end: 2 });
       const late = await app.newVoucher({ begin: -2, end: -1 });
       expect(await app.buy(early, route, 7)).toMatchObject({ status: 400, message: 'The sale has not begun' });
@@ -57,7 +57,7 @@ describeWithMariadb('the flash sale', () => {
     });
 
     test.each([undefined, 'abc', '0', '07', '-1', '1.5', '1e3', '9007199254740993'])(
-      'user %s answers 400',
+      'responds with 400 for the user id %s',
       async (user) => {
         expect(await app.buy(1, route, user)).toMatchObject({
           status: 400,
@@ -66,14 +66,14 @@ describeWithMariadb('the flash sale', () => {
       },
     );
 
-    test('a voucher id that is not in its canonical form answers 400', async () => {
+    test('responds with 400 for a voucher id that is not in canonical form', async () => {
       const message = 'voucherId must be a positive integer';
       expect(await app.buy('abc', route, 7)).toMatchObject({ status: 400, message });
       expect(await app.buy('07', route, 7)).toMatchObject({ status: 400, message });
     });
   });
 
-  test('who does not get the lock in time is told that the system is busy', async () => {
+  test("responds with 429 if the request doesn't get the lock in time", async () => {
     const voucherId = await app.newVoucher();
     const answers = await node(1)
       .app.get(LockService)
@@ -85,7 +85,7 @@ describeWithMariadb('the flash sale', () => {
     }
   });
 
-  test('what gets past every lock is refused by the unique index, and counted', async () => {
+  test('rejects a duplicate that gets past the lock with the unique index, and counts it', async () => {
     const voucherId = await app.newVoucher();
     await app.buy(voucherId, '', 7);
     jest.spyOn(app.orders, 'existsBy').mockResolvedValueOnce(false);
@@ -94,7 +94,7 @@ describeWithMariadb('the flash sale', () => {
     expect(await app.stockOf(voucherId)).toBe(9);
   });
 
-  test('the last one is sold once, also to users who both saw it', async () => {
+  test('sells the last voucher once, even if two users both saw it in stock', async () => {
     const voucherId = await app.newVoucher({ stock: 1 });
     const seen = await app.vouchers.findOneBy({ id: voucherId });
     await app.buy(voucherId, '', 7);
@@ -103,7 +103,7 @@ describeWithMariadb('the flash sale', () => {
     expect(await app.stockOf(voucherId)).toBe(0);
   });
 
-  test('what nobody expected is rolled back, logged, and answers 500', async () => {
+  test('rolls back, logs and responds with 500 after an unexpected error', async () => {
     const voucherId = await app.newVoucher();
     const fail = "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'disk on fire'";
     await app.orders.query(`CREATE TRIGGER broken BEFORE INSERT ON voucher_order FOR EACH ROW ${fail}`);

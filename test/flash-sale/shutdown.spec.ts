@@ -8,7 +8,7 @@ import { QueuedSale } from './support/queued-sale.js';
 describeWithMariadb('A node that shuts down', () => {
   const sale = QueuedSale.use();
 
-  test('keeps its locks, its database and its Redis for the last request and the last job', async () => {
+  test('keeps its locks, database and Redis available for the last request and the last job', async () => {
     const voucherId = await sale.newVoucher();
     await sale.app.app.get(OrderWorker).worker.pause();
     const node = sale.other.app;

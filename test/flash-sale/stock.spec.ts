@@ -19,7 +19,7 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
     return answer.status === 429 ? deduct(at) : answer;
   }
 
-  test('50 deductions at once, on two nodes, from a stock of 30 take 30, and never go below zero', async () => {
+  test('accepts 30 of 50 concurrent deductions on two nodes from a stock of 30, and never goes below zero', async () => {
     await app.redis.set(product(1), 30);
     const answers = await Promise.all(Array.from({ length: 50 }, (_, i) => deduct(node(i % 2))));
     const left = answers.flatMap(({ status, body }) => (status === 200 ? [Number(body.stock)] : []));
@@ -29,7 +29,7 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
     expect(await app.redis.get(product(1))).toBe('0');
   });
 
-  test('a product that is not there has no stock', async () => {
+  test('treats an unknown product as out of stock', async () => {
     expect(await app.post('/stock/2/deduct', { quantity: 1 })).toMatchObject({
       status: 400,
       message: 'Insufficient stock',
@@ -40,7 +40,7 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
   test.each([
     ['8073787', 3, '{<prefix>:product:3}:fence'],
     ['8f68022', 4, '<prefix>:{product:4}:fence'],
-  ])('a holder raises the fence of %s, and writes nothing if its token is smaller', async (_release, id, key) => {
+  ])('raises the fence of %s, and writes nothing with a stale token', async (_release, id, key) => {
     const fence = key.replace('<prefix>', app.prefix);
     const status = async (): Promise<number> => (await app.post(`/stock/${id}/deduct`, { quantity: 1 })).status;
     await app.redis.mset(product(id), 30, fence, 1);
@@ -53,7 +53,7 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
   });
 
   test.each([{}, { quantity: 0 }, { quantity: -1 }, { quantity: 1.5 }, { quantity: '1' }, { quantity: 1, price: 0 }])(
-    '%j answers 400',
+    'responds with 400 for %j',
     async (body) => {
       expect(await app.post('/stock/1/deduct', body)).toMatchObject({ status: 400, body: { error: 'Bad Request' } });
     },

@@ -69,7 +69,7 @@ describeWithMariadb('Upgrading the example app', () => {
       await expect(database.buyAsOldNode(7)).rejects.toMatchObject({ code: 'ER_DUP_ENTRY' });
     });
 
-    test('name a foreign key to the orders before they touch the tables', async () => {
+    test('report a foreign key to the orders before they change any table', async () => {
       const database = await newDatabase(`${DATABASE_8073787}
         CREATE TABLE shipment (orderId INT, FOREIGN KEY (orderId) REFERENCES voucher_order (id))`);
       const before = await database.tables();
@@ -77,7 +77,7 @@ describeWithMariadb('Upgrading the example app', () => {
       expect(await database.tables()).toMatchObject(before);
     });
 
-    test('name the privileges that 8073787 needs before they touch its tables, and need none elsewhere', async () => {
+    test('report the privileges that a database of 8073787 needs before they change it, and need none for other databases', async () => {
       const [old, empty] = [await newDatabase(DATABASE_8073787), await newDatabase()];
       await old.query(
         `CREATE USER shop@'127.0.0.1'; GRANT SELECT, INSERT, UPDATE, CREATE, ALTER ON *.* TO shop@'127.0.0.1'`,
@@ -214,7 +214,7 @@ describeWithMariadb('Upgrading the example app', () => {
       ['gzip over the limit', 400, '/stock/1/deduct', { headers: encoded('gzip'), body: gzipSync(one.padEnd(2e6)) }],
       ['UTF-16LE', 200, '/stock/1/deduct', { headers: utf16, body: Buffer.from(one, 'utf16le') }],
       ['UTF-16BE', 200, '/stock/1/deduct', { headers: utf16, body: Buffer.from(one, 'utf16le').swap16() }],
-    ])('answer %s with %d', async (_name, status, path, request) => {
+    ])('respond to %s with %d', async (_name, status, path, request) => {
       await app.redis.set(`${app.prefix}:product:1`, 1);
       const response = await fetch((await app.app.getUrl()) + path, { method: 'POST', ...request });
       const { error } = (await response.json()) as { error?: string };

@@ -157,7 +157,7 @@ describeWithServers("Today's example app beside", () => {
       expect(await redis.get('flash-sale:product:99')).toBe('9');
     });
 
-    test('both go on selling, and each processes the orders of the other', async () => {
+    test("keeps selling together with the release, and each processes the other's orders", async () => {
       await addVoucher(2, now);
       for (const [user, seller, other] of [
         [1, old, now],
@@ -181,7 +181,7 @@ describeWithServers("Today's example app beside", () => {
             ['/queued', 4],
           ]
         : [['', 3]],
-    )('clicks on seckill/:id%s of both give one order a user', async (route, voucher) => {
+    )('creates one order per user when clicks on seckill/:id%s reach both versions', async (route, voucher) => {
       await addVoucher(voucher, now);
       const users = Array.from({ length: 20 }, (_, index) => index + 1);
       for (const user of users) {
@@ -208,7 +208,7 @@ describeWithServers("Today's example app beside", () => {
     });
 
     test(
-      'once alone, persists what was reserved and uses every Redis key and channel that the release used',
+      "persists the release's reservations after it stops, and uses every Redis key and channel that it used",
       async () => {
         await now.stop();
         // While the lock of this buyer is taken, the old worker can't persist the order.

@@ -55,7 +55,7 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
         expect(await Promise.all(grown)).toEqual(KEYS.map(() => true));
       });
 
-      test('tokens grow past hand-overs while the counter is ahead of the clock', async () => {
+      test('tokens keep growing after hand-overs while the counter is ahead of the clock', async () => {
         const token = (locks: LockClient): Promise<number> => locks.run('key', (lock) => lock.fencingToken);
         const ahead = (await token(first.locks)) + 3_600_000_000;
         for (const redis of servers) {
@@ -117,7 +117,7 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
       }
 
       if (second.checkout === today || isSince(release, '8f68022')) {
-        test.each(conflicts)('%s can be listed, inspected and taken away', async (_, held, wanted) => {
+        test.each(conflicts)('%s can be listed, inspected and force-released', async (_, held, wanted) => {
           const key = '{user:7}:cart';
           const lock = await first.locks.acquire(key, held);
           const holders = [{ token: lock.fencingToken, pid: process.pid }];
@@ -130,7 +130,7 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
       }
 
       if (isSince(release, '8f68022')) {
-        test('a holder and a waiter hear that they were forced out', async () => {
+        test('a holder and a waiter are notified of a forced release', async () => {
           const lock = await first.locks.acquire('key');
           const own = await second.locks.acquire('other');
           const waiting = first.locks.acquire('other').catch((error: unknown) => error);

@@ -90,7 +90,7 @@ describeWithRedisServer('Nest apps:', () => {
       runs: [{ at: expect.any(Number), host: expect.any(String), pid: process.pid, failed: false }],
     };
 
-    test('the dashboard hears what a running process has done', async () => {
+    test('the dashboard receives the activity of a running process', async () => {
       const [watcher, worker] = [await startShop(second), await startShop(first)];
       await worker.post('/task');
       expect(await finishedTask(watcher)).toMatchObject(task);

@@ -6,7 +6,7 @@ import { waitFor } from '../support/wait-for.js';
 import { isSince } from './support/describe-releases.js';
 import { describeBothWays, type Version } from './support/versions.js';
 
-describeWithRedisServer('What is built on locks:', () => {
+describeWithRedisServer('Features built on locks:', () => {
   describeBothWays('one Redis', ({ release, first, second, servers, queued }) => {
     test('templates give the same keys', () => {
       const values = [7, -1.5, 2n ** 70n, true, 'a:b', '{a}', '100%', 'a\\b', 'A b', '订单', '<id>'];
@@ -15,7 +15,7 @@ describeWithRedisServer('What is built on locks:', () => {
       expect(keysOf(second)).toEqual(keysOf(first));
     });
 
-    test('a tick runs once, although the first run is over', async () => {
+    test('a tick runs once, even if the first run has finished', async () => {
       const job = { cronTime: new CronTime(new Date()) };
       expect(await first.locks.guard('report', () => 'ran').call(job)).toBe('ran');
       expect(await second.locks.guard('report', () => 'ran').call(job)).toBeUndefined();
@@ -44,12 +44,12 @@ describeWithRedisServer('What is built on locks:', () => {
       expect(await today.locks.listTasks()).toMatchObject([{ name: 'often', nextTick: expect.any(Number) }]);
     });
 
-    test('an interval runs once a period', async () => {
+    test('an interval runs once per period', async () => {
       expect(await first.locks.guard('report', () => 'ran', { every: '1m' })()).toBe('ran');
       expect(await second.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
     });
 
-    test('an election has one leader, and the other version follows it', async () => {
+    test('an election has one leader, and the other version succeeds it', async () => {
       const leader = first.locks.elect('leader', { onElected: () => {} });
       const { fencingToken } = await waitFor(() => leader.leadership);
       const candidate = second.locks.elect('leader', { onElected: () => {} });
@@ -70,7 +70,7 @@ describeWithRedisServer('What is built on locks:', () => {
     test.each([
       ['tooLarge', 'x'.repeat(200)],
       ['notJson', 1n],
-    ])('a result that was %s still counts as done', async (reason, result) => {
+    ])('a call whose result was %s still counts as done', async (reason, result) => {
       await Promise.allSettled([first.locks.idempotent('payment', () => result, { maxBytes: 100 })]);
       await expect(second.locks.idempotent('payment', () => 'ran again')).rejects.toMatchObject({ reason });
     });

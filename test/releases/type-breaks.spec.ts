@@ -36,6 +36,6 @@ test.each<[string, string, string[]]>([
   ['function f<O extends { a?: 1 }>(o: O): void', 'function f<O extends { b?: 1 }>(o: O): void', ['f(o).a is gone']],
   ['function f(a: 1): { a: 1 }', 'function f(b: 1 | 2, c?: 1): { a: 1; b: 1 }', []],
   ['class A { private a; next: A }', 'class A { private b; next: A; more(): void }', []],
-])('%s, then %s → %j', (old, now, breaks) => {
+])('changing %s to %s reports %j', (old, now, breaks) => {
   expect(breaksBetween(old, now)).toEqual(breaks);
 });

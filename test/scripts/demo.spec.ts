@@ -7,7 +7,7 @@ const firing = (at: number, ran: boolean) => ({ at, ran });
 const node = (...firings: { at: number; ran: boolean }[]) => ({ indexHits: 0, firings });
 
 describe('countTicks', () => {
-  test('counts the seconds in which two nodes fired, and the runs in them by node', () => {
+  test('counts the seconds in which two nodes fired, and their runs per node', () => {
     const first = node(firing(10_004, true), firing(11_002, false), firing(12_001, true));
     const second = node(firing(10_050, false), firing(11_001, true));
     expect(countTicks([first, second], 10, 12)).toEqual({
@@ -16,13 +16,13 @@ describe('countTicks', () => {
     });
   });
 
-  test('a second with two runs does not make up for one without any', () => {
+  test("doesn't let a second with two runs make up for a second with none", () => {
     const first = node(firing(10_004, true), firing(11_002, false));
     const second = node(firing(10_900, true), firing(10_005, false), firing(11_001, false));
     expect(countTicks([first, second], 10, 11)).toMatchObject({ result: { ticks: 2, runs: 2 }, wrongTicks: 2 });
   });
 
-  test('a timer that fires 1 ms early belongs to the second that it was meant for', () => {
+  test('assigns a timer that fires 1 ms early to its intended second', () => {
     expect(countTicks([node(firing(9_999, true)), node(firing(10_001, false))], 10, 10)).toMatchObject({
       result: { ticks: 1, runs: 1 },
     });
@@ -49,7 +49,7 @@ describe('brokenClaims', () => {
     killedRun: { killed: 'node-1', finishedBy: 'node-2', attempt: 2, ms: 10_400, ttl: 10_000 },
   };
 
-  test('none, when all is as it should be', () => {
+  test('reports nothing for a good run', () => {
     expect(brokenClaims(good, 0)).toEqual([]);
   });
 
@@ -70,12 +70,12 @@ describe('brokenClaims', () => {
       /simple sells exactly 100/,
     ],
     [
-      'the index had to step in',
+      'a duplicate that only the index stopped',
       { protected: { ...good.protected, locked: { ...sale, indexHits: 1 } } },
       /never has to step in/,
     ],
     [
-      'an answer that is none of the three',
+      'an unexpected HTTP status',
       { protected: { ...good.protected, locked: { ...sale, answers: { 500: 1 } } } },
       /answers/,
     ],
@@ -90,19 +90,19 @@ describe('brokenClaims', () => {
       /queued sells exactly 100/,
     ],
     ['a gate that is no faster', { speed: { ...good.speed, queued: speed } }, /more requests a second/],
-    ['a run too many', { cron: { ticks: 22, runs: 23, byNode: [8, 8, 7] } }, /runs = ticks/],
+    ['one run too many', { cron: { ticks: 22, runs: 23, byNode: [8, 8, 7] } }, /runs = ticks/],
     ['too few ticks', { cron: { ticks: 19, runs: 19, byNode: [8, 8, 3] } }, /at least 20 ticks/],
-    ['a takeover before the lease was over', { takeover: { ms: 1_400, ttl: 3_000 } }, /not before/],
+    ['a takeover before the lease expired', { takeover: { ms: 1_400, ttl: 3_000 } }, /not before/],
     ['a takeover that took too long', { takeover: { ms: 4_001, ttl: 3_000 } }, /at most 1 s later/],
     ['a killed run that was not counted', { killedRun: { ...good.killedRun, attempt: 1 } }, /second attempt/],
     ['a killed run that waited too long', { killedRun: { ...good.killedRun, ms: 20_001 } }, /10 s after its lease/],
-  ])('%s: is named', (_, change, claim) => {
+  ])('reports %s', (_, change, claim) => {
     expect(brokenClaims({ ...good, ...change }, 0)).toEqual([expect.stringMatching(claim)]);
   });
 });
 
 describe('Cleanup', () => {
-  test('does the newest task first, each once, and takes no new ones', async () => {
+  test('runs each task once, newest first, and then accepts no new ones', async () => {
     const done: number[] = [];
     const cleanup = new Cleanup();
     cleanup.add(() => done.push(1));

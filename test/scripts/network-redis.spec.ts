@@ -26,12 +26,12 @@ describeWithRedis('The network between clients and Redis', () => {
     direct.disconnect();
   });
 
-  test('passes everything on until it is told otherwise', async () => {
+  test('forwards everything by default', async () => {
     expect(await client.get(key)).toBe('before');
     expect(proxy.count()).toBe(1);
   });
 
-  test('holdReplies keeps the answer, not the command', async () => {
+  test('holdReplies delays the reply, but not the command', async () => {
     proxy.hold('answers', 'messages');
     let answered = false;
     const reply = client.set(key, 'held').finally(() => (answered = true));
@@ -41,7 +41,7 @@ describeWithRedis('The network between clients and Redis', () => {
     expect(await reply).toBe('OK');
   });
 
-  test('hold keeps one kind of traffic, and release sends it on in its order', async () => {
+  test('hold buffers one kind of traffic, and release forwards it in order', async () => {
     proxy.hold('commands');
     const writes = [client.set(key, 'one'), client.append(key, ' two')];
     await direct.set(key, 'untouched');
@@ -59,7 +59,7 @@ describeWithRedis('The network between clients and Redis', () => {
     expect(await reply).toBe('OK');
   });
 
-  test('what a subscriber is sent are messages, not answers', async () => {
+  test('treats data sent to a subscriber as messages, not replies', async () => {
     const messages: string[] = [];
     const subscriber = newRedis(proxy.url);
     subscriber.on('message', (_, message) => messages.push(message));
@@ -75,7 +75,7 @@ describeWithRedis('The network between clients and Redis', () => {
     subscriber.disconnect();
   });
 
-  test('delay makes one kind of traffic late, and nothing overtakes', async () => {
+  test('delay slows one kind of traffic, and keeps the order', async () => {
     const delays = [120, 0];
     proxy.delay('answers', () => delays.shift() ?? 0);
     const started = performance.now();
@@ -88,7 +88,7 @@ describeWithRedis('The network between clients and Redis', () => {
     expect(performance.now() - started).toBeGreaterThan(115);
   });
 
-  test('passed counts what was sent on', async () => {
+  test('passed counts what was forwarded', async () => {
     const before = proxy.passed('commands');
     await client.get(key);
     await client.get(key);
@@ -101,19 +101,19 @@ describeWithRedis('The network between clients and Redis', () => {
     await held;
   });
 
-  test('dropAnswer loses the answer together with the connection', async () => {
+  test('dropAnswer drops the reply together with the connection', async () => {
     proxy.dropAnswer();
     await expect(client.set(key, 'lost')).rejects.toThrow('Connection is closed');
     expect(await direct.get(key)).toBe('lost');
   });
 
-  test('cut breaks the connections that are there', async () => {
+  test('cut breaks the open connections', async () => {
     proxy.cut();
     await waitFor(() => client.status === 'end');
     expect(proxy.count()).toBe(0);
   });
 
-  test('refuse keeps old connections and takes no new ones until accept', async () => {
+  test('refuse keeps open connections, and rejects new ones until accept', async () => {
     proxy.refuse();
     expect(await client.get(key)).toBe('before');
     const refused = newRedis(proxy.url, { lazyConnect: true, retryStrategy: null });

@@ -35,11 +35,11 @@ describe('The network between clients and a server', () => {
     return chunk.toString();
   }
 
-  test('passes everything on', async () => {
+  test('forwards everything', async () => {
     expect(await echo(await client(), 'hello')).toBe('hello');
   });
 
-  test('is cut for a while: connections break, new ones too', async () => {
+  test('breaks both open and new connections while it is cut', async () => {
     const socket = await client();
     await echo(socket, 'hello');
     const closed = once(socket, 'close');
@@ -53,7 +53,7 @@ describe('The network between clients and a server', () => {
   test.each<[string, (ms: number) => Promise<void>]>([
     ['hangs', (ms) => network.hang(ms)],
     ['is slow', (ms) => network.slowDown(ms, ms)],
-  ])('%s for a while, and everything arrives afterwards in its order', async (_, begin) => {
+  ])('%s for a while, and then delivers everything in order', async (_, begin) => {
     const socket = await client();
     await echo(socket, 'hello');
     const late = begin(200);
@@ -74,7 +74,7 @@ describe('The network between clients and a server', () => {
     return socket;
   }
 
-  test('what a client sent before it left arrives after a hang', async () => {
+  test('delivers after a hang what a client sent before it disconnected', async () => {
     const accepted = once(server, 'connection') as Promise<[Socket]>;
     const socket = await client();
     const [upstream] = await accepted;
@@ -85,7 +85,7 @@ describe('The network between clients and a server', () => {
     await over;
   });
 
-  test('a client that leaves takes its connection to the server with it', async () => {
+  test('closes the connection to the server when the client disconnects', async () => {
     const accepted = once(server, 'connection') as Promise<[Socket]>;
     const socket = await client();
     const [upstream] = await accepted;

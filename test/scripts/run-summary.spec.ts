@@ -6,7 +6,7 @@ describe('The summary of a test run', () => {
   const good = { success: true, numPassedTests: 7, numFailedTests: 0, numRuntimeErrorTestSuites: 0, testResults: [] };
   const named = (fullName: string, status: string): object => ({ fullName, status });
 
-  test('counts the tests, names those that failed, and says why others did not run: by their name, or that of their group', () => {
+  test('counts the tests, names the failed ones, and takes the reason for a skip from the title or its group', () => {
     const tests = [
       named('a lock', 'passed'),
       named('MariaDB (did not run: no mariadbd) keeps a token', 'pending'),
@@ -27,14 +27,14 @@ describe('The summary of a test run', () => {
     ]);
   });
 
-  test('a spec that could not be loaded has failed, and is named', () => {
+  test('names a spec that could not be loaded as failed', () => {
     const spec = { testFilePath: 'lost.spec.ts', testExecError: new Error('no such module'), testResults: [] };
     const testResults = [spec] as unknown as AggregatedResult['testResults'];
     const bad = { ...good, success: false, numFailedTests: 1, numRuntimeErrorTestSuites: 1, testResults };
     expect(summaryOf(bad).text).toBe('FAILED lost.spec.ts\n7 passed, 2 failed');
   });
 
-  test('a run that ended badly has failed, whatever its tests say', () => {
+  test('fails a run that ended abnormally, even if its tests passed', () => {
     expect(summaryOf(good).text).toBe('7 passed, 0 failed');
     expect(summaryOf({ ...good, success: false }).text).toBe('7 passed, 1 failed');
   });

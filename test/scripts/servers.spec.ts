@@ -29,7 +29,7 @@ describeWithRedisServer('startRedis', () => {
     redis.disconnect();
   });
 
-  test('a paused server answers when it is resumed', async () => {
+  test('starts a server that replies after it is paused and resumed', async () => {
     await using server = await startRedis();
     server.pause();
     await expect(ping(server.url, 100)).rejects.toThrow('timed out');
@@ -37,7 +37,7 @@ describeWithRedisServer('startRedis', () => {
     expect(await ping(server.url, 10_000)).toBe('PONG');
   });
 
-  test('kill and restart: the same port and folder, an empty memory', async () => {
+  test('restarts a killed server on the same port and folder, with no data', async () => {
     await using server = await startRedis();
     const { port, directory, pid } = server;
     const redis = newRedis(server.url);
@@ -54,7 +54,7 @@ describeWithRedisServer('startRedis', () => {
     after.disconnect();
   });
 
-  test('stop leaves nothing, also of a paused or a killed server, also when called twice', async () => {
+  test('leaves nothing behind after stop, even for a paused or killed server or a second call', async () => {
     const servers = await Promise.all([startRedis(), startRedis(), startRedis()]);
     servers[1]?.pause();
     await servers[2]?.kill();
@@ -67,7 +67,7 @@ describeWithRedisServer('startRedis', () => {
     }
   });
 
-  test('a server that does not come up says why and leaves nothing', async () => {
+  test('explains why a server did not start, and leaves nothing behind', async () => {
     await expect(startRedis({ args: ['--no-such-option', 'x'] })).rejects.toThrow(
       /redis-server ended.*no-such-option/s,
     );
@@ -75,7 +75,7 @@ describeWithRedisServer('startRedis', () => {
     await expect(startRedis({ port: server.port })).rejects.toThrow(/already in use/);
   });
 
-  test('nothing is left when the process that started it is killed', async () => {
+  test('leaves nothing behind when the parent process is killed', async () => {
     const servers = new URL('../../scripts/lib/servers.mjs', import.meta.url).href;
     const script = `
       const { startRedis } = await import(${JSON.stringify(servers)});
@@ -90,7 +90,7 @@ describeWithRedisServer('startRedis', () => {
 });
 
 describeWithMariadb('startMariadb', () => {
-  test('starts a server with the empty database, and leaves nothing', async () => {
+  test('starts a server with an empty database, and leaves nothing behind', async () => {
     const server = await startMariadb();
     try {
       const connection = await createConnection(server.url);

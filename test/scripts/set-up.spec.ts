@@ -49,7 +49,7 @@ async function portOf(name: string): Promise<number> {
   return waitFor(() => (existsSync(file) && Number(readFileSync(file, 'utf8'))) || undefined, { timeoutMs: 60_000 });
 }
 
-test('a set-up waits for another one; if that is killed, all that it started ends and the next one begins', async () => {
+test('a setup waits for another setup; if that one is killed, its child processes end and the waiting setup starts', async () => {
   const first = startSetUp('first');
   const port = await portOf('first');
   expect(await accepts(port)).toBe(true);

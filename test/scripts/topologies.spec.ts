@@ -37,7 +37,7 @@ function info(server: RedisServer, section: string): Promise<string> {
 }
 
 describeWithRedisServer('startNodes', () => {
-  test('starts servers that know nothing of each other', async () => {
+  test('starts independent servers', async () => {
     const nodes = await startNodes(3, { args: ['--maxclients', '50'] });
     const before = snapshot(nodes);
     try {
@@ -52,7 +52,7 @@ describeWithRedisServer('startNodes', () => {
     expectGone(before);
   });
 
-  test('leaves nothing when they do not come up', async () => {
+  test('leaves nothing behind when the servers fail to start', async () => {
     await expect(startNodes(2, { args: ['--no-such-option', 'x'] })).rejects.toThrow('no-such-option');
   });
 });
@@ -80,7 +80,7 @@ describeWithRedisServer('startSentinelGroup', () => {
     redis.disconnect();
   });
 
-  test('leaves nothing after stop', async () => {
+  test('leaves nothing behind after stop', async () => {
     const group = await startSentinelGroup({ replicas: 1, sentinels: 1 });
     const before = snapshot([...group.nodes, ...group.sentinels]);
     expect(before).toHaveLength(3);
@@ -92,7 +92,7 @@ describeWithRedisServer('startSentinelGroup', () => {
 });
 
 function clusterTests(program?: string): void {
-  test('all slots are served, a slot can be moved, a replica takes over, and stop leaves nothing', async () => {
+  test('serves all slots, moves a slot, fails over to a replica, and leaves nothing behind after stop', async () => {
     const cluster = await startCluster({ program });
     const before = snapshot(cluster.nodes);
     const client = new Cluster(cluster.seeds);
@@ -129,7 +129,7 @@ function clusterTests(program?: string): void {
 describeWithRedisServer('startCluster', () => {
   clusterTests();
 
-  test('in the middle of a move: ASK for what is not there, and the rest where it was', async () => {
+  test('replies with ASK for missing keys during a slot move, and serves the others from the old master', async () => {
     await using cluster = await startCluster({ masters: 2, replicasPerMaster: 0 });
     const [first, second] = cluster.nodes as [RedisServer, RedisServer];
     const [old, missing] = ['{a}old', '{a}missing'];
@@ -148,7 +148,7 @@ describeWithRedisServer('startCluster', () => {
     expect(await ask(to, (redis) => redis.get(old))).toBe('value');
   });
 
-  test('a master that is killed is replaced by its replica', async () => {
+  test('replaces a killed master with its replica', async () => {
     await using cluster = await startCluster();
     const master = await cluster.masterOf(0);
     const replica = await cluster.replicaOf(master);
@@ -161,23 +161,23 @@ describeWithRedisServer('startCluster', () => {
 describeWithValkey('startCluster with Valkey', () => clusterTests(findValkeyServer()));
 
 describeWithValkey('startRedis with Valkey', () => {
-  test('starts another program', async () => {
+  test('starts the other server program', async () => {
     await using server = await startRedis({ program: findValkeyServer() });
     expect(await info(server, 'server')).toContain('server_name:valkey');
   });
 });
 
-describeWithFaketime('startRedis with a clock that is off', () => {
+describeWithFaketime('startRedis with a clock offset', () => {
   test.each([
     ['+30s', 30],
     ['-1h', -3600],
-  ])('by %s', async (clockOffset, seconds) => {
+  ])('shifts the clock by %s', async (clockOffset, seconds) => {
     await using server = await startRedis({ clockOffset });
     const [now] = await ask(server, (redis) => redis.time());
     expect(Math.abs(Number(now) - seconds - Date.now() / 1000)).toBeLessThan(5);
   });
 
-  test('only its wall clock: what is to live for a while lives that long, also after a restart', async () => {
+  test('shifts only the wall clock, so that keys expire after their ttl, even after a restart', async () => {
     await using server = await startRedis({ clockOffset: '+30s' });
     const { pid } = server;
     expect(() => process.kill(pid ?? NaN, 0)).not.toThrow();

@@ -2,14 +2,14 @@ import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import type { RedisServer } from '../../scripts/lib/servers.mjs';
 
-/** The rights that docs/deployment.md lists for a user of Redis, for another prefix than `lock`. */
+/** The Redis user's permissions from docs/deployment.md, adapted to another prefix than `lock`. */
 export function documentedRights(prefix: string): string[] {
   const page = readFileSync(new URL('../../docs/deployment.md', import.meta.url), 'utf8');
   const [, rights = ''] = /ACL SETUSER locks on >password (.*)/.exec(page) ?? [];
   return rights.replaceAll('lock:*', `${prefix}:*`).split(' ');
 }
 
-/** Makes a user with the password `secret` on some servers. */
+/** Creates a user with the password `secret` on each server. */
 export async function makeUser(
   servers: readonly RedisServer[],
   name: string,
@@ -25,7 +25,7 @@ export async function makeUser(
   );
 }
 
-/** What was refused to whom, on some servers. */
+/** The commands that the servers' ACLs have refused, and for which user. */
 export async function refusals(servers: readonly RedisServer[]): Promise<unknown[]> {
   const logs = await Promise.all(
     servers.map(async ({ url }) => {

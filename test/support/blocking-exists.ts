@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 
-/** How many of these keys exist, asked while this process's event loop is blocked, so that it sends nothing more. */
+/** Counts the keys that exist while blocking this process's event loop, so that the process sends nothing more. */
 export function existWhileBlocked(port: number, keys: readonly string[]): number {
   const ask = `const socket = net.connect(${port}, '127.0.0.1');
     socket.write(process.argv[1]);

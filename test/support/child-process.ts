@@ -10,9 +10,9 @@ export interface Said {
   readonly [detail: string]: unknown;
 }
 
-/** A process of its own that uses the built package: a script that says what it does. */
+/** A child process that runs a script against the built package, and prints its events. */
 export class ChildProcess {
-  /** Everything that it said, in its order. */
+  /** Every event that the process has printed, in order. */
   readonly events: Said[] = [];
   errors = '';
   private readonly exited: Promise<unknown[]>;
@@ -23,9 +23,9 @@ export class ChildProcess {
     this.exited = once(child, 'close');
   }
 
-  /** @param extraEnv what its environment has beside ours */
+  /** @param extraEnv variables to add to this process's environment */
   static start(script: URL, config: object, extraEnv: NodeJS.ProcessEnv = {}): ChildProcess {
-    // Nothing of Jest's own flags, such as its module loader.
+    // The child must not inherit Jest's flags, such as its module loader.
     const env = { ...process.env, NODE_OPTIONS: '', ...extraEnv };
     return new ChildProcess(
       spawn(process.execPath, [fileURLToPath(script), JSON.stringify(config)], {
@@ -35,7 +35,7 @@ export class ChildProcess {
     );
   }
 
-  /** Waits until it has said this. */
+  /** Waits until the process has printed this event. */
   async said(event: string): Promise<Said> {
     const said = (): Said | undefined => this.events.find((each) => each.event === event);
     const ended = (): boolean => this.child.exitCode !== null || this.child.signalCode !== null;
@@ -49,7 +49,7 @@ export class ChildProcess {
     return this.child.pid;
   }
 
-  /** Tells it a line. */
+  /** Writes a line to the process's stdin. */
   tell(line: string): void {
     this.child.stdin.write(`${line}\n`);
   }
@@ -58,7 +58,7 @@ export class ChildProcess {
     this.child.kill(signal);
   }
 
-  /** Waits for its end. */
+  /** Waits for the process to exit. */
   async exit(): Promise<{ code: number | null; signal: string | null }> {
     const [code, signal] = await this.exited;
     return { code: code as number | null, signal: signal as string | null };

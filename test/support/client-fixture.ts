@@ -3,15 +3,15 @@ import { createLockClient, type LockClient, type LockClientOptions } from 'nestj
 import { startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
 import { uniquePrefix } from './redis.js';
 
-/** Clients under a prefix that no other test uses; they end with their test. */
+/** Creates clients under a unique prefix, and closes them after each test. */
 export class ClientFixture {
   prefix = '';
-  /** What the clients of this test warned of. */
+  /** The warnings that this test's clients have logged. */
   readonly warnings: string[] = [];
   protected readonly clients: LockClient[] = [];
   private readonly closers: (() => unknown)[] = [];
 
-  /** @param defaults what a client gets unless it is told otherwise; asked when it is made */
+  /** @param defaults returns the default options, each time a client is created */
   protected constructor(private readonly defaults: () => Partial<LockClientOptions>) {
     beforeEach(() => {
       this.prefix = uniquePrefix();
@@ -27,7 +27,7 @@ export class ClientFixture {
     const client = createLockClient({
       prefix: this.prefix,
       shutdown: { drain: 0 },
-      // On a busy machine any wait may be slow, and tests look at what is logged.
+      // On a busy machine any wait may be slow, and tests assert on the log.
       slowWait: Infinity,
       logger: { warn: (message) => this.warnings.push(message) },
       ...this.defaults(),
@@ -37,14 +37,14 @@ export class ClientFixture {
     return client;
   }
 
-  /** A Redis of this test alone, started with these arguments. */
+  /** Starts a private Redis for this test, with these arguments. */
   async ownRedis(...args: string[]): Promise<RedisServer> {
     const server = await startRedis({ args });
     this.closeLater(async () => server.stop());
     return server;
   }
 
-  /** Runs after the test when its clients have ended, before what was given earlier. */
+  /** Registers a cleanup that runs after the test's clients have closed. The newest cleanup runs first. */
   closeLater(close: () => unknown): void {
     this.closers.push(close);
   }
@@ -54,7 +54,7 @@ export class ClientFixture {
     return `${this.prefix}:{${key}}`;
   }
 
-  /** Ends what there is of this test. */
+  /** Closes everything that this test has opened. */
   async clear(): Promise<void> {
     const endings = this.clients.splice(0).map(async (client) => client.close());
     const failures = (await Promise.allSettled(endings)).flatMap((ending) =>

@@ -15,7 +15,7 @@ export class ClusterFixture extends ClientFixture {
     super(() => ({ connection: { cluster: this.cluster.seeds }, commandTimeout: PATIENT }));
     beforeAll(async () => {
       this.cluster = await startCluster(options);
-      // It forms quickly with a short timeout, but then a node that a busy machine delays would count as failed.
+      // A short timeout forms the Cluster quickly, but would later mark a server as failed on a busy machine.
       await Promise.all(
         this.cluster.nodes.map(async (node) =>
           until(
@@ -36,7 +36,7 @@ export class ClusterFixture extends ClientFixture {
     return slotOf(physicalKey(this.prefix, key));
   }
 
-  /** Everything of this test, on every master. */
+  /** This test's keys on all masters. */
   async redisKeys(): Promise<string[]> {
     const found = await Promise.all(
       this.cluster.nodes.map(async ({ url }) => {

@@ -16,13 +16,13 @@ import { waitFor } from './wait-for.js';
 
 export type ScriptName = 'acquire' | 'inspect' | 'keepAnswer' | 'readAnswer' | 'release' | 'renew';
 
-/** What a client told Redis. */
+/** A command that a client sent to Redis. */
 export interface Command {
   /** By the clock of the server, in ms. */
   readonly at: number;
   /** The address of the client. */
   readonly source: string | undefined;
-  /** The whole command, fit to be sent again. */
+  /** The whole command, in a form that can be sent again. */
   readonly command: readonly string[];
 }
 
@@ -44,10 +44,13 @@ const names = new Map<string, ScriptName>([
   [shareRenewScript.sha, 'renew'],
 ]);
 
-/** `+1339518083.107412 [0 127.0.0.1:60866] "evalsha" "…"`; what a script does in its turn has `lua` for an address. */
+/** `+1339518083.107412 [0 127.0.0.1:60866] "evalsha" "…"`. A command from inside a script has the address `lua`. */
 const MONITORED = /^\+(?<time>[\d.]+) \[(?<db>\d+) (?<source>\S+)\] (?<command>".*")$/;
 
-/** What a Redis was told to do, in its order, by MONITOR. Its own socket: ioredis' monitor breaks while others are busy. */
+/**
+ * Records a server's commands in order, with MONITOR. It uses a raw socket, because ioredis's monitor breaks while
+ * other clients are busy.
+ */
 export class CommandLog {
   private readonly commands: Command[] = [];
   private echoes = 0;
@@ -74,7 +77,7 @@ export class CommandLog {
     return log;
   }
 
-  /** The scripts that were called until now, or one of them, for one key of Redis. */
+  /** The script calls so far, optionally only those of one script or one Redis key. */
   async calls(only?: ScriptName, redisKey?: string): Promise<ScriptCall[]> {
     const asked = redisKey === undefined ? (await this.all()).flatMap(unbatched) : await this.ofKey(redisKey);
     return asked.flatMap((each) => {
@@ -85,7 +88,7 @@ export class CommandLog {
     });
   }
 
-  /** What was said until now to a script whose first key is this one. */
+  /** The script calls so far whose first key is `redisKey`. */
   async ofKey(redisKey: string): Promise<Command[]> {
     return (await this.all()).flatMap(unbatched).filter(({ command }) => command[3] === redisKey);
   }
@@ -103,12 +106,12 @@ export class CommandLog {
     return (await this.calls(script)).length;
   }
 
-  /** The names of all commands until now, in lower case. */
+  /** The names of all commands so far, in lower case. */
   async names(): Promise<(string | undefined)[]> {
     return (await this.all()).map(({ command }) => command[0]?.toLowerCase());
   }
 
-  /** What came over the connection that a client has now. */
+  /** The commands sent over the client's current connection. */
   async sentBy(redis: Redis): Promise<(readonly string[])[]> {
     const { localPort } = redis.stream;
     return (await this.all()).filter(({ source }) => source === `127.0.0.1:${localPort}`).map(({ command }) => command);
@@ -118,7 +121,7 @@ export class CommandLog {
     this.socket.destroy();
   }
 
-  /** Everything that Redis was told until now. */
+  /** Every command so far. */
   private async all(): Promise<readonly Command[]> {
     await waitFor(async () => {
       const echo = `log-${++this.echoes}`;

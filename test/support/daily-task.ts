@@ -14,7 +14,9 @@ export interface DailyTask {
   work: () => unknown;
 }
 
-/** Gives a client a task whose ticks are about 12 hours away in both directions, so that it only runs when a test says so. */
+/**
+ * Registers a task whose previous and next ticks are about 12 hours away, so that it runs only when a test starts it.
+ */
 export function dailyTask(
   fixture: { closeLater(close: () => unknown): void },
   locks: Pick<LockClient, 'guard'>,

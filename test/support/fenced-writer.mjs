@@ -1,5 +1,5 @@
-// A process that takes the lock "order" with a short lease, and writes under it when a line comes in, whatever has become
-// of the lock by then. It is meant to be stopped in between.
+// A process that takes the lock "order" with a short lease, and writes under it when it reads a line, even if the lock
+// is lost by then. Tests stop the process between the two steps.
 import { createLockClient, fencedSet, fencingHeaders } from 'nestjs-redis-lock';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { Redis } from 'ioredis';

@@ -15,24 +15,24 @@ import {
   type RenewReply,
 } from 'nestjs-redis-lock';
 
-/** With the timers that a test may have faked. */
+/** Uses the global timers, which a test may have faked. */
 export const sleep = async (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** What can go wrong between one client and its store, each for the next few commands or messages. */
+/** Faults between one client and its store. Each number counts the next commands or messages that are affected. */
 export interface Faults {
-  /** Carried out, and the answer is an error. */
+  /** Commands that run, but whose reply is replaced by an error. */
   lostAnswers: number;
-  /** Not carried out, and the answer is an error that does not say so. */
+  /** Commands that don't run, and fail with an error that doesn't reveal that. */
   lostCommands: number;
   /** Grants that never arrive. */
   lostGrants: number;
-  /** Answers that come late. */
+  /** Replies that arrive late. */
   lateAnswers: number;
   /** Commands that reach the store late, so that others overtake them. */
   lateCommands: number;
-  /** Grants that come late. */
+  /** Grants that arrive late. */
   lateGrants: number;
-  /** How late, in ms. */
+  /** The delay, in ms. */
   byMs: number;
 }
 
@@ -46,15 +46,15 @@ const NO_FAULTS: Faults = {
   byMs: 0,
 };
 
-/** What is between a client and its store: it can be at fault, and it knows what was asked last. */
+/** Sits between a client and its store, injects faults, and remembers the last acquire. */
 export class Link implements LockStore {
   readonly faults: Faults = { ...NO_FAULTS };
-  /** The newest acquire, with its answer. */
+  /** The reply to the latest acquire. */
   lastAcquire: Promise<AcquireReply> | undefined;
 
   constructor(private readonly inner: LockStore) {}
 
-  /** Nothing goes wrong from now on. */
+  /** Clears all faults. */
   repair(): void {
     Object.assign(this.faults, NO_FAULTS);
   }

@@ -19,7 +19,7 @@ import { Warnings } from '../../libs/redis-lock/src/shared/warnings.js';
 /** A private Redis for the tests of one `describe`, and clients of it. */
 export class LockFixture extends ClientFixture {
   server!: RedisServer;
-  /** A plain client of that Redis, to look at what is in it and to meddle with it. */
+  /** A plain client of that Redis, for inspecting and changing its data. */
   redis!: Redis;
 
   protected constructor() {
@@ -46,7 +46,7 @@ export class LockFixture extends ClientFixture {
     return proxy;
   }
 
-  /** A proxy, and a client behind it that is connected and has nothing under way. */
+  /** A proxy, and a connected client behind it with no command in flight. */
   async clientBehindProxy(
     options: Partial<LockClientOptions> = {},
     laterPort?: number,
@@ -57,7 +57,7 @@ export class LockFixture extends ClientFixture {
     return { proxy, client };
   }
 
-  /** A client of the user: closed after the test. */
+  /** An ioredis client such as a user would pass in. It is closed after the test. */
   userClient(options: RedisOptions = {}, url = this.server.url): Redis {
     const redis = newRedis(url, options);
     redis.on('error', () => {});
@@ -65,26 +65,26 @@ export class LockFixture extends ClientFixture {
     return redis;
   }
 
-  /** A process that runs a script; killed after the test if it still runs then. */
+  /** Runs a script in a child process, which is killed after the test if it is still running. */
   process(script: URL, config: object, env?: NodeJS.ProcessEnv): ChildProcess {
     const process = ChildProcess.start(script, { url: this.server.url, prefix: this.prefix, ...config }, env);
     this.closeLater(() => process.kill('SIGKILL'));
     return process;
   }
 
-  /** Writes down every command that the private Redis carries out from now on. */
+  /** Records every command that the private Redis runs from now on. */
   async commandLog(): Promise<CommandLog> {
     const log = await CommandLog.start(this.redis);
     this.closeLater(() => log.stop());
     return log;
   }
 
-  /** Who holds a key, `<member>/<token>` each; empty when it is free. */
+  /** The holders of a key, each as `<member>/<token>`. It is empty if the key is free. */
   async holds(key: string): Promise<string[]> {
     return (await this.fields(key)).filter((field) => field !== '@until');
   }
 
-  /** Everything that stands in the hash of a lock: also that it is a grant that is not confirmed (`@until`). */
+  /** All fields of a lock's hash, including `@until`, which marks an unconfirmed grant. */
   async fields(key: string): Promise<string[]> {
     return this.redis.hkeys(this.redisKey(key));
   }
@@ -93,22 +93,22 @@ export class LockFixture extends ClientFixture {
     return (await this.redis.exists(this.redisKey(key))) === 0;
   }
 
-  /** What is left of a lease in Redis, in ms. */
+  /** The remaining lease in Redis, in ms. */
   async lease(key: string): Promise<number> {
     return this.redis.pttl(this.redisKey(key));
   }
 
-  /** The highest token that was given out stands there. */
+  /** The key that stores the highest token issued. */
   get fence(): string {
     return `${this.prefix}:fence`;
   }
 
-  /** Everything of this test that is in Redis. */
+  /** This test's keys in Redis. */
   async redisKeys(): Promise<string[]> {
     return (await this.redis.keys(`${this.prefix}*`)).sort();
   }
 
-  /** Makes somebody else the owner of a key, whoever holds it now: what a failover or a human can do. */
+  /** Replaces the current holder of a key with another owner, as a failover or an operator can. */
   async giveToSomebodyElse(key: string): Promise<Record<string, string>> {
     const theirs = { 'somebody-else#1/9000000000000000': '9000000000000' };
     await this.redis
@@ -120,7 +120,7 @@ export class LockFixture extends ClientFixture {
     return theirs;
   }
 
-  /** Waits until a lease was extended so many times: each time, what is left of it goes up. */
+  /** Waits until a lease was renewed this many times, which shows as a rise in its remaining time. */
   async untilRenewed(key: string, times: number): Promise<void> {
     let last = await this.lease(key);
     for (let seen = 0; seen < times;) {
@@ -137,14 +137,14 @@ export class LockFixture extends ClientFixture {
     }
   }
 
-  /** Contract 5: nothing is left but the fence counter and the records of tasks, neither in Redis nor in the clients. */
+  /** Asserts that Redis and the clients keep nothing but the fence counter and the task records. */
   async expectNothingLeft(): Promise<void> {
     const left = async (): Promise<string[]> => [
       ...(await this.redisKeys()).filter((key) => key !== this.fence && !isTaskRecord(key)),
       ...this.clients.flatMap(keptBy),
     ];
     let last = await left();
-    // What does not go away in time is shown by the expectation. A command that is on its way counts, by its time limit.
+    // The assertion below shows whatever remains. A command in flight counts too, through its timeout.
     await waitFor(async () => (last = await left()).length === 0).catch(() => undefined);
     expect(last).toEqual([]);
   }
@@ -156,8 +156,8 @@ export class LockFixture extends ClientFixture {
 }
 
 /**
- * What a client still keeps in its maps, sets and chains, wherever they are: the one look behind the public face, because
- * nothing public shows a leak. The store is somebody else's, and listeners of events belong to the test.
+ * Finds what a client still keeps in any of its maps, sets and chains. This reads private members, because nothing
+ * public shows a leak. It skips the store, which is shared, and event listeners, which belong to the test.
  */
 function keptBy(client: LockClient): string[] {
   const collections: string[] = [];
@@ -170,14 +170,15 @@ function keptBy(client: LockClient): string[] {
     if (value instanceof Monitor) return;
     // So do the sites that have had their one warning (overlap-warnings.spec.ts).
     if (value instanceof Warnings) return;
-    // Its timers end by themselves within a second (deadlines.spec.ts); what counts is whether anything waits for them.
+    // Its timers end by themselves within a second (deadlines.spec.ts), so only their waiters count.
     if (value instanceof Deadlines) look([...(Reflect.get(value, 'lists') as Map<number, object>).values()], path);
     else if (value instanceof Map || value instanceof Set || value instanceof LinkedList)
       collections.push(`${path}: ${value.size}`);
     else for (const [name, member] of Object.entries(value)) look(member, `${path}.${name}`);
   };
   look(Reflect.get(client, 'engine'), 'engine');
-  // Local queues, holds, watched leases, callers, what is given back: if none is found, this looks in the wrong place.
+  // A client has local queues, holds, watched leases, callers and pending releases. Finding fewer collections means
+  // that this search is looking in the wrong place.
   if (collections.length < 5) throw new Error(`Only ${collections.join(', ')} found`);
   return collections.filter((collection) => !collection.endsWith(': 0'));
 }

@@ -10,7 +10,7 @@ import {
 import { letPass } from './no-time.js';
 import { ScriptedLink } from './scripted-link.js';
 
-/** Clients of one store in memory, under Jest's fake timers: nothing happens but what a test lets happen. */
+/** Clients of one memory store under Jest's fake timers, so that time passes only when a test advances it. */
 export class MemoryFixture {
   store = new MemoryLockStore();
   readonly warnings: string[] = [];
@@ -31,7 +31,7 @@ export class MemoryFixture {
     return fixture;
   }
 
-  /** A client, and what is between it and the store. */
+  /** A client, and its link to the store. */
   client(options: Partial<LockClientOptions> = {}): { client: LockClient; link: ScriptedLink } {
     const link = new ScriptedLink(this.store);
     const client = createLockClient({
@@ -44,7 +44,7 @@ export class MemoryFixture {
     return { client, link };
   }
 
-  /** Callers that wait for one key, one for each options; what they get, in its order. */
+  /** Queues one caller for the key per options object, and collects their locks in order. */
   queue(client: LockClient, key: string, callers: readonly LockOptions[]): LockHandle[] {
     const got: LockHandle[] = [];
     for (const options of callers) {
@@ -56,12 +56,12 @@ export class MemoryFixture {
     return got;
   }
 
-  /** Somebody else has the lock. */
+  /** Takes the lock with another client. */
   async heldElsewhere(key: string): Promise<LockHandle> {
     return this.client().client.acquire(key, { ttl: '1h' });
   }
 
-  /** A caller that waits for somebody else, and whose inbox is open. */
+  /** Starts a caller that waits for another client's lock, with its inbox open. */
   async waiting(key: string): Promise<{ theirs: LockHandle; link: ScriptedLink; caller: { value?: LockHandle } }> {
     const theirs = await this.heldElsewhere(key);
     const { client, link } = this.client();
@@ -70,23 +70,23 @@ export class MemoryFixture {
     return { theirs, link, caller };
   }
 
-  /** Lets time pass, and everything happen that is due until then. */
+  /** Advances the fake timers, and runs everything that becomes due. */
   async pass(ms: number): Promise<void> {
     await jest.advanceTimersByTimeAsync(ms);
   }
 
-  /** Nobody holds or waits for a key. */
+  /** Asserts that the key has no holder and no waiter. */
   async expectFree(key = 'order'): Promise<void> {
     expect(await this.store.inspect(key)).toEqual({ status: 'free' });
   }
 }
 
-/** The same options so many times. */
+/** Repeats the same options `count` times. */
 export function times(count: number, options: LockOptions = {}): LockOptions[] {
   return Array.from({ length: count }, () => options);
 }
 
-/** How a promise ended, as soon as it has. */
+/** Returns an object that receives the promise's value or error once it settles. */
 export function outcomeOf<T>(promise: Promise<T>): { value?: T; error?: unknown } {
   const outcome: { value?: T; error?: unknown } = {};
   promise.then(

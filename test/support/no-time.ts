@@ -1,6 +1,6 @@
 import { jest } from '@jest/globals';
 
-/** Under Jest's fake timers: lets as much time pass as a promise needs, and gives its outcome. */
+/** Advances Jest's fake timers until the promise settles, and returns its outcome. */
 export async function letPass<T>(promise: Promise<T>): Promise<T> {
   let settled = false;
   const over = (): void => void (settled = true);
@@ -9,7 +9,7 @@ export async function letPass<T>(promise: Promise<T>): Promise<T> {
   return promise;
 }
 
-/** Runs what waits for timers of this process alone, without waiting for them. */
+/** Runs work that waits only for this process's timers, under fake timers so that no real time passes. */
 export async function inNoTime<T>(work: () => Promise<T>): Promise<T> {
   jest.useFakeTimers();
   try {

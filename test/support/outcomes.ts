@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { LockClient, LockEvents, LockHandle } from 'nestjs-redis-lock';
 
-/** What a promise is rejected with; a promise that is fulfilled fails the test. */
+/** Returns the promise's rejection reason, and fails the test if the promise is fulfilled. */
 export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
     (value) => {
@@ -11,7 +11,7 @@ export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-/** What a function throws; one that does not throw fails the test. */
+/** Returns what the function throws, and fails the test if it doesn't throw. */
 export function thrownBy(work: () => unknown): unknown {
   try {
     work();
@@ -21,14 +21,14 @@ export function thrownBy(work: () => unknown): unknown {
   throw new Error('Expected it to throw, but it did not');
 }
 
-/** Runs something and measures it. */
+/** Runs the work and measures its duration. */
 export async function timed<T>(work: () => Promise<T>): Promise<{ result: T; ms: number }> {
   const started = performance.now();
   const result = await work();
   return { result, ms: performance.now() - started };
 }
 
-/** When a lock's signal aborts, and with what. */
+/** Waits for a lock's signal to abort, and returns the time and the reason. */
 export async function aborted({ signal }: LockHandle): Promise<{ at: number; reason: unknown }> {
   if (!signal.aborted) await once(signal, 'abort');
   return { at: performance.now(), reason: signal.reason as unknown };

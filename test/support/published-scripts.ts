@@ -6,7 +6,7 @@ export interface PublishedScript {
   readonly file: string;
   readonly sha1: string;
   readonly keys: readonly string[];
-  /** It takes the keys of several locks. */
+  /** Whether the script takes the keys of several locks. */
   readonly repeats?: true;
   readonly args: readonly string[];
   /** Arguments that may follow, all or none. */
@@ -14,7 +14,7 @@ export interface PublishedScript {
   readonly description: string;
 }
 
-/** The scripts as files, as they are built, with the version of their protocol. */
+/** The built script files, and their protocol version. */
 export function publishedScripts(): { readonly protocol: number; readonly scripts: Record<string, PublishedScript> } {
   const path = createRequire(import.meta.url).resolve('nestjs-redis-lock/lua/index.json');
   return JSON.parse(readFileSync(path, 'utf8')) as ReturnType<typeof publishedScripts>;

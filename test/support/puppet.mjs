@@ -1,7 +1,11 @@
-// A process that takes locks as it is told, and says what becomes of each. It keeps a lock until a line says
-// `release <key>`. Further lines: `block <ms>` keeps its event loop busy, `callbacks` says how many it has run.
-// `client` has more options of its client. `wait` may ask for several `callers` of one key; with `late` it asks at the line `ask`. At SIGTERM it closes its
-// client, and ends by itself. With `password` it logs in as `app`, and the line `password <text>` changes that.
+// A process that takes the locks in its configuration, and prints an event for each outcome. It reads these lines:
+// - `release <key>` releases a lock, which it holds until then.
+// - `block <ms>` blocks its event loop.
+// - `callbacks` prints how many callbacks it has run.
+// - `ask` starts a `wait` that is marked `late`.
+// - `password <text>` changes its password.
+// In the configuration, `client` has further client options, `wait` may start several `callers` for one key, and
+// `password` makes it log in as `app`. On SIGTERM it closes its client and exits by itself.
 import { createHook, executionAsyncResource } from 'node:async_hooks';
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
@@ -81,7 +85,7 @@ input.on('line', (line) => {
   if (what === 'callbacks') say('callbacks', { count: callbacks });
   if (what === 'block') {
     say('blocking');
-    // A loop would keep a whole core busy, which others need meanwhile.
+    // A busy loop would occupy a core that other processes need.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(argument));
     say('awake');
   }

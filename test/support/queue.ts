@@ -18,8 +18,8 @@ export async function untilQueued(fixture: LockFixture, key: string, count: numb
 }
 
 /**
- * The channels that grants of this test go to, as long as somebody listens. Those of whoever holds a lock now are left out:
- * a holder listens as well once it has held it for a second.
+ * This test's grant channels that have a subscriber. It leaves out those of current holders, because a holder also
+ * subscribes once it has held its lock for a second.
  */
 export async function inboxes({ redis, prefix }: Pick<LockFixture, 'redis' | 'prefix'>): Promise<string[]> {
   const locks = await redis.keys(`${prefix}:{*}`);
@@ -39,12 +39,12 @@ export async function untilListening(fixture: LockFixture, count: number): Promi
   );
 }
 
-/** The inbox of the member that waits. */
+/** The inbox of a waiting member. */
 export function inboxOf(fixture: LockFixture, member: string): string {
   return `${fixture.prefix}:inbox:${member.replace(/#.*$/, '')}`;
 }
 
-/** Lets clients wait once, so that their inboxes are open and nothing is under way. */
+/** Makes each client wait once, so that its inbox is open and no command is in flight. */
 export async function openInboxes(fixture: LockFixture, ...clients: LockClient[]): Promise<void> {
   const before = (await inboxes(fixture)).length;
   const holder = fixture.client();
@@ -57,13 +57,13 @@ export async function openInboxes(fixture: LockFixture, ...clients: LockClient[]
   await waitFor(async () => (await fixture.redis.keys(`${fixture.prefix}:{warm-up}*`)).length === 0);
 }
 
-/** How often Redis has run a command since the statistics were reset, whether a client or a script told it to. */
+/** How often Redis has run a command since the statistics were reset, including calls from scripts. */
 export async function callsOf(fixture: LockFixture, command: string): Promise<number> {
   const stats = await fixture.redis.info('commandstats');
   return Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(stats)?.[1] ?? 0);
 }
 
-/** The scenario itself: so much time goes by. */
+/** Sleeps. Use it only where passing time is the scenario itself. */
 export async function pass(ms: number): Promise<void> {
   const until = performance.now() + ms;
   await waitFor(() => performance.now() >= until, { timeoutMs: ms + 10_000 });

@@ -6,10 +6,10 @@ import type {
   ObservedClient,
 } from 'nestjs-redis-lock';
 
-/** Writes down what it hears, one text for each call. */
+/** Records each telemetry call as one line of text. */
 export class RecordedTelemetry implements LockTelemetry {
   readonly heard: string[] = [];
-  /** What callers that waited found out about the holder before them. */
+  /** What each waiter learned about the holder ahead of it. */
   readonly behind: Promise<string | undefined>[] = [];
   client!: ObservedClient;
   private holds = 0;

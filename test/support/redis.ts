@@ -22,12 +22,12 @@ export function uniquePrefix(): string {
   return `test-${randomBytes(6).toString('hex')}`;
 }
 
-/** The `commandTimeout` of tests that are not about it: on a busy machine a process may be stopped for longer than a second. */
+/** The `commandTimeout` for tests that aren't about timeouts. A busy machine may stall a process for over a second. */
 export const PATIENT = '10s';
 
-/** A plain client, to look at what is in Redis and to meddle with it. The test closes it. */
+/** A plain client, for inspecting and changing the data in Redis. The test must close it. */
 export function newRedis(url = sharedRedisUrl(), options: RedisOptions = {}): Redis {
-  // Of a server that has ended already, ioredis waits this long for the socket to end.
+  // If the server has already exited, ioredis waits this long for the socket to close.
   return new Redis(url, { disconnectTimeout: 50, ...options });
 }
 
@@ -54,7 +54,7 @@ export const describeWithMariadb = describeIf(findMariadb() !== undefined, 'mari
 /** A `describe` whose tests start a private PostgreSQL. */
 export const describeWithPostgres = describeIf(findPostgres() !== undefined, 'postgres');
 
-/** A `describe` whose tests start a private Prometheus, or ask its `promtool`. */
+/** A `describe` whose tests start a private Prometheus, or run its `promtool`. */
 export const describeWithPrometheus = describeIf(findPrometheus() !== undefined, 'prometheus');
 
 /** A `describe` whose tests start private Valkey servers. */

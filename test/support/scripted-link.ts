@@ -20,10 +20,12 @@ interface Replies {
   renew: RenewReply;
 }
 
-/** What becomes of a command: it may be carried out, and any answer may come of it. */
+/** Handles one command. It may run the command, and may return any reply. */
 type Script<Reply> = (carryOut: () => Promise<Reply>) => Promise<Reply> | Reply;
 
-/** A client's link to a store in memory on which the test says what happens, and which knows what was sent. */
+/**
+ * A client's link to a memory store. The test scripts what happens to each command, and the link records what was sent.
+ */
 export class ScriptedLink extends Link {
   readonly acquires: AcquireCommand[] = [];
   readonly releases: ReleaseCommand[] = [];
@@ -51,28 +53,28 @@ export class ScriptedLink extends Link {
     return this.store.handOff(command);
   }
 
-  /** Under which the client asked first. */
+  /** The member of the client's first acquire. */
   get member(): string {
     return this.acquires[0]?.member ?? '';
   }
 
-  /** Says what becomes of the next command of a kind that has no script yet. */
+  /** Scripts the next command of this kind that has no script yet. */
   next<Name extends keyof Replies>(name: Name, script: Script<Replies[Name]>): void {
     this.scripts[name].push(script);
   }
 
-  /** Tells the client of a grant, whatever the store knows of it. */
+  /** Delivers a grant to the client, whether or not the store made it. */
   inform(grant: Grant): void {
     this.listener?.granted(grant);
   }
 
-  /** The connection was broken, and there is a new one on which the inbox is open. */
+  /** Simulates a reconnect, after which the inbox is open again. */
   reconnect(): void {
     this.connections++;
     this.listener?.opened();
   }
 
-  /** The client may not be told of anything from now on. */
+  /** Simulates a server that forbids the client's subscription from now on. */
   forbid(): void {
     this.mayListen = false;
     this.listener?.refused();
@@ -80,7 +82,7 @@ export class ScriptedLink extends Link {
 
   override acquire(command: AcquireCommand): Promise<AcquireReply> {
     this.acquires.push(command);
-    // Once it has been sent, nobody is asked any more whether it is wanted.
+    // Once the command is sent, `stillWanted` is no longer called.
     if (command.stillWanted?.() === false) return super.acquire(command);
     return this.play('acquire', async () => super.acquire({ ...command, stillWanted: undefined }));
   }

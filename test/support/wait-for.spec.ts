@@ -2,13 +2,13 @@ import { describe, expect, test } from '@jest/globals';
 import { deferred, waitFor } from './wait-for.js';
 
 describe('waitFor', () => {
-  test('returns the first truthy answer', async () => {
+  test('returns the first truthy result', async () => {
     const answers = [undefined, null, false, 0, 1];
     expect(await waitFor(() => Promise.resolve(answers.shift()))).toBe(1);
     expect(answers).toEqual([]);
   });
 
-  test('rejects with what it waited for', async () => {
+  test('rejects with a description of what it waited for', async () => {
     await expect(waitFor(() => false, { timeoutMs: 20, what: 'the end of time' })).rejects.toThrow(
       'Still not so after 20 ms: the end of time',
     );

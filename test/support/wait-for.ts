@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface WaitOptions {
-  /** @default 30_000: a process takes 1 s to start, and ten times as long on a machine that is busy */
+  /** @default 30_000, since a process takes 1 s to start, and ten times as long on a busy machine */
   timeoutMs?: number;
-  /** What is waited for, for the error. */
+  /** Describes the condition in the timeout error. */
   what?: string;
 }
 
-/** Asks again and again until the answer is truthy, and returns it. Redis says no with 0. */
+/** Polls until the result is truthy, and returns it. Redis's reply 0 counts as false. */
 export async function waitFor<T>(
   condition: () => T | Promise<T>,
   { timeoutMs = 30_000, what = condition.toString() }: WaitOptions = {},

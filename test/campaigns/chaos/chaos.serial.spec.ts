@@ -22,7 +22,7 @@ async function chaos(...args: string[]): Promise<{ code: number; out: string; er
 }
 
 describe('npm run chaos', () => {
-  test('ends with 2 and says what is wrong when it cannot run', async () => {
+  test('exits with 2 and explains the problem when it cannot run', async () => {
     const { code, err } = await chaos('--topology', 'ring');
     expect(code).toBe(2);
     expect(err).toContain('--topology is "ring"');
@@ -30,9 +30,9 @@ describe('npm run chaos', () => {
   });
 });
 
-describeWithRedisServer('Some seconds of chaos', () => {
+describeWithRedisServer('A few seconds of chaos', () => {
   // With Sentinels and with Redlock, specs of their own let processes contend while servers fail.
-  test('on a single server and in a Cluster, nothing overlaps, is lost or left', async () => {
+  test('cause no overlap, lost update or leftover key, on a single server and in a Cluster', async () => {
     const topologies = ['single', 'cluster'];
     const args = ['--seed', String(CAMPAIGN_SEED), '--minutes', '0.12'];
     const all = await Promise.all(topologies.map(async (each) => chaos('--topology', each, ...args)));
@@ -42,7 +42,7 @@ describeWithRedisServer('Some seconds of chaos', () => {
     }
   }, 400_000);
 
-  test('find a library that lets others into a lock that is held', async () => {
+  test('detect a library that lets others into a held lock', async () => {
     const copy = await PatchedCopy.make([{ find: 'if owner == member then', put: 'if owner then' }]);
     const cleanup = new Cleanup();
     try {

@@ -3,7 +3,7 @@ import { readOptions } from '../../../scripts/chaos/options.mjs';
 import { UsageError } from '../../../scripts/lib/campaign/options.mjs';
 
 describe('The options of a chaos run', () => {
-  test('are read', () => {
+  test('are parsed', () => {
     const args = ['--topology', 'cluster', '--minutes', '0.5', '--seed', '42', '--json'];
     expect(readOptions(args)).toEqual({ ms: 30_000, topology: 'cluster', seed: 42, json: true });
   });
@@ -11,7 +11,7 @@ describe('The options of a chaos run', () => {
   test.each([
     [[], '--topology is missing, but must be single, sentinel, cluster, redlock'],
     [['--topology', 'ring'], '--topology is "ring"'],
-  ])('%j is refused', (args, message) => {
+  ])('reject %j', (args, message) => {
     const read = (): unknown => readOptions(args);
     expect(read).toThrow(UsageError);
     expect(read).toThrow(message);

@@ -44,7 +44,7 @@ describe('The report of a chaos run', () => {
     expect(isGood(figures)).toBe(true);
   });
 
-  test('a short run needs fewer contended acquisitions', () => {
+  test('requires fewer contended acquisitions of a short run', () => {
     const short = { ...good, ms: 6_000, asked: 6_000 };
     expect(isGood(figuresOf({ ...short, holds: holds(201) }))).toBe(true);
     expect(figure({ ...short, holds: holds(200) }, 'contended acquisitions')?.good).toBe(false);
@@ -60,26 +60,26 @@ describe('The report of a chaos run', () => {
     ['lost updates behind the fence', { counters: { order: 1 } }],
     ['keys left over', { leftovers: ['chaos:{order}'] }],
     ['unhandled rejections', { crashes: ['Error: nobody caught it'] }],
-  ])('%s can be bad', (name, change) => {
+  ])('fails on a bad value for "%s"', (name, change) => {
     const run = { ...good, ...change };
     expect(figure(run, name)?.good).toBe(false);
     expect(isGood(figuresOf(run))).toBe(false);
     expect(textOf(figuresOf(run))).toContain(`✗ ${name}`);
   });
 
-  test('does not take those for contended who may be inside together', () => {
+  test('does not count holders that may share the lock as contended', () => {
     const readers = holds(1_001, { until: 20_000, permits: 1, limit: 1_000_000 });
     expect(figure({ ...good, holds: readers }, 'contended acquisitions')?.value).toBe(0);
     const writers = holds(1_001, { permits: 1_000_000, limit: 1_000_000 });
     expect(figure({ ...good, holds: writers }, 'contended acquisitions')?.value).toBe(1_000);
   });
 
-  test('says what is wrong before the figures', () => {
+  test('lists the problems before the figures', () => {
     const text = textOf(figuresOf({ ...good, crashes: ['Error: nobody caught it'] }));
     expect(text).toMatch(/^unhandled rejections: Error: nobody caught it\n/);
   });
 
-  test('tells the longest time in which nobody began to hold a lock', () => {
+  test('shows the longest time without an acquisition', () => {
     const later = holds(1_001).map((hold) => ({ ...hold, from: hold.from + 5_000, until: hold.until + 5_000 }));
     const run = { ...good, holds: [...holds(1), ...later] };
     expect(figure(run, 'longest time nobody could lock')?.value).toBe('5000 ms');

@@ -4,12 +4,12 @@ import { oneOf, readCampaign, UsageError } from '../../../scripts/lib/campaign/o
 const read = (...args: string[]): unknown => readCampaign(args, { colour: { default: 'red' }, size: {} });
 
 describe('The options of a campaign', () => {
-  test('are read, with those of its own', () => {
+  test("are parsed, including the campaign's own options", () => {
     const options = { ms: 30_000, seed: 42, json: true, colour: 'blue', size: '7' };
     expect(read('--minutes', '0.5', '--seed', '42', '--json', '--colour', 'blue', '--size', '7')).toEqual(options);
   });
 
-  test('have a minute and any seed by default', () => {
+  test('default to one minute and a random seed', () => {
     const { seed, ...others } = readCampaign([], { colour: { default: 'red' }, size: {} });
     expect(others).toEqual({ ms: 60_000, json: false, colour: 'red' });
     expect(Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32).toBe(true);
@@ -24,12 +24,12 @@ describe('The options of a campaign', () => {
     [['--seed=-1'], '--seed is "-1"'],
     [['--hours', '1'], '--hours'],
     [['single'], 'single'],
-  ])('%j is refused', (args, message) => {
+  ])('reject %j', (args, message) => {
     expect(() => read(...args)).toThrow(UsageError);
     expect(() => read(...args)).toThrow(message);
   });
 
-  test('may have to be one of several words', () => {
+  test('can be limited to a list of choices', () => {
     expect(oneOf('colour', 'red', ['red', 'blue'])).toBe('red');
     expect(() => oneOf('colour', 'green', ['red', 'blue'])).toThrow('--colour is "green", but must be red, blue');
     expect(() => oneOf('colour', undefined, ['red', 'blue'])).toThrow('--colour is missing, but must be red, blue');

@@ -9,13 +9,13 @@ function first(count: number, seed: number): Step[] {
 }
 
 describe('The plan of a campaign', () => {
-  test('is the same for the same seed, and another one for another', () => {
+  test('is the same for the same seed, and differs for another seed', () => {
     expect(first(50, 7)).toEqual(first(50, 7));
     expect(first(50, 7)).not.toEqual(first(50, 8));
     expect(first(50, 0)).not.toEqual(first(50, 2 ** 32 - 1));
   });
 
-  test('has every kind once before any comes again, in another order each time', () => {
+  test('uses every kind of fault once before it repeats any, in a new order each round', () => {
     const rounds = Array.from({ length: 20 }, (_, round) =>
       first(100, 42)
         .slice(round * 5, round * 5 + 5)
@@ -25,7 +25,7 @@ describe('The plan of a campaign', () => {
     expect(new Set(rounds.map((round) => round.join())).size).toBeGreaterThan(10);
   });
 
-  test('has numbers from 0 to 1, and pauses that leave several faults in five seconds', () => {
+  test('has numbers from 0 to 1, and pauses short enough for several faults in five seconds', () => {
     const steps = first(2_000, 42);
     for (const { pick, share, pauseMs } of steps) {
       expect(pick >= 0 && pick < 1 && share >= 0 && share < 1).toBe(true);

@@ -9,21 +9,21 @@ function hold(who: string, token: number, from: number, until: number, more: Par
 const kinds = (violations: readonly Violation[]): string[] => violations.map(({ kind }) => kind);
 
 describe('checkHistory', () => {
-  test('finds nothing in holds that follow one another', () => {
+  test('accepts holds that follow one another', () => {
     expect(checkHistory([])).toEqual([]);
     expect(checkHistory([hold('a', 1, 0, 10), hold('b', 2, 10, 20), hold('a', 30, 25, 30)])).toEqual([]);
   });
 
-  test('the order in which holds were written down does not matter', () => {
+  test('ignores the order in which holds were recorded', () => {
     expect(checkHistory([hold('b', 2, 10, 20), hold('a', 1, 0, 10)])).toEqual([]);
   });
 
-  test('two keys may be held at once, and each has tokens of its own', () => {
+  test('accepts two keys that are held at once, each with its own tokens', () => {
     const other = hold('b', 1, 5, 8, { key: 'another' });
     expect(checkHistory([hold('a', 7, 0, 10), other])).toEqual([]);
   });
 
-  test('who had lost the lock before it began holds nothing', () => {
+  test('ignores a holder that lost the lock before it started', () => {
     expect(checkHistory([hold('a', 2, 0, 10), hold('b', 1, 5, 5)])).toEqual([]);
   });
 
@@ -38,7 +38,7 @@ describe('checkHistory', () => {
     ]);
   });
 
-  test('finds a hold inside of a long one, behind another one that is inside', () => {
+  test('finds a second hold that is nested in a long one', () => {
     const violations = checkHistory([hold('a', 1, 0, 100), hold('b', 2, 10, 20), hold('c', 3, 30, 40)]);
     expect(kinds(violations)).toEqual(['overlap', 'overlap']);
   });
@@ -49,12 +49,12 @@ describe('checkHistory', () => {
     expect(violations[0]?.what).toContain('held by c under 4 (20.000 to 30.000) began after "order" held by b under 6');
   });
 
-  test('finds a token that was given twice', () => {
+  test('finds a token that was issued twice', () => {
     expect(kinds(checkHistory([hold('a', 5, 0, 10), hold('b', 5, 10, 20)]))).toEqual(['order']);
   });
 });
 
-describe('checkHistory of shares', () => {
+describe('checkHistory with shared locks', () => {
   const READERS = 1_000;
   const reader = (who: string, token: number, from: number, until: number): HoldRecord =>
     hold(who, token, from, until, { permits: 1, limit: READERS });
@@ -63,12 +63,12 @@ describe('checkHistory of shares', () => {
   const permits = (who: string, token: number, from: number, count: number): HoldRecord =>
     hold(who, token, from, from + 10, { permits: count, limit: 3 });
 
-  test('finds nothing in readers together, in any order of their tokens, and a writer alone', () => {
+  test('accepts overlapping readers in any token order, and a writer alone', () => {
     const readers = [reader('a', 2, 0, 10), reader('b', 1, 1, 9), reader('c', 3, 9, 20)];
     expect(checkHistory([...readers, writer('d', 4, 20, 30), reader('e', 5, 30, 31)])).toEqual([]);
   });
 
-  test('finds a writer beside anybody', () => {
+  test('finds a writer that overlaps any other holder', () => {
     expect(kinds(checkHistory([reader('a', 1, 0, 10), writer('b', 2, 9, 20)]))).toEqual(['overlap']);
     expect(kinds(checkHistory([writer('a', 1, 0, 10), reader('b', 2, 9, 20)]))).toEqual(['overlap']);
     expect(kinds(checkHistory([writer('a', 1, 0, 10), writer('b', 2, 9, 20)]))).toEqual(['overlap']);
@@ -76,12 +76,12 @@ describe('checkHistory of shares', () => {
     expect(kinds(checkHistory(between))).toEqual(['overlap']);
   });
 
-  test('finds a writer with a smaller token than a reader before it, and the other way round', () => {
+  test('finds a writer with a smaller token than an earlier reader, and vice versa', () => {
     expect(kinds(checkHistory([reader('a', 2, 0, 10), writer('b', 1, 10, 20)]))).toEqual(['order']);
     expect(kinds(checkHistory([writer('a', 2, 0, 10), reader('b', 1, 10, 20)]))).toEqual(['order']);
   });
 
-  test('finds more permits than there are', () => {
+  test('finds more permits in use than the semaphore has', () => {
     expect(checkHistory([permits('a', 1, 0, 2), permits('b', 2, 5, 1)])).toEqual([]);
     expect(kinds(checkHistory([permits('a', 1, 0, 2), permits('b', 2, 5, 2)]))).toEqual(['overlap']);
     expect(kinds(checkHistory([1, 2, 3, 4].map((token) => permits('a', token, token, 1))))).toEqual(['overlap']);
@@ -91,13 +91,13 @@ describe('checkHistory of shares', () => {
 describe('checkHistory with a counter', () => {
   const first = hold('a', 1, 0, 10, { read: 0, write: 'accepted' });
 
-  test('finds nothing where every accepted write counted', () => {
+  test('accepts a history in which every accepted write was counted', () => {
     const second = hold('b', 2, 10, 20, { read: 1, write: 'accepted' });
     const late = hold('c', 3, 20, 20, { read: 2, write: 'rejected' });
     expect(checkHistory([first, second, late], { order: 2 })).toEqual([]);
   });
 
-  test('finds two accepted writes that began from one value', () => {
+  test('finds two accepted writes that started from the same value', () => {
     const second = hold('b', 2, 10, 20, { read: 0, write: 'accepted' });
     const third = hold('c', 3, 20, 30, { read: 1, write: 'accepted' });
     expect(checkHistory([first, second, third], { order: 3 })).toEqual([
@@ -115,7 +115,7 @@ describe('checkHistory with a counter', () => {
     expect(kinds(checkHistory([], { order: 1 }))).toEqual(['lost update']);
   });
 
-  test('the last write of a process that was killed may count or not', () => {
+  test('accepts the last write of a killed process whether or not it was counted', () => {
     const killed = hold('b', 2, 10, 20, { read: 1, write: 'unknown' });
     expect(checkHistory([first, killed], { order: 1 })).toEqual([]);
     expect(checkHistory([first, killed], { order: 2 })).toEqual([]);

@@ -78,17 +78,17 @@ describeWithRedisServer('The history of several processes has no violation', () 
     await crowd.progress(3, 50);
   }
 
-  test('undisturbed', async () => {
+  test('without faults', async () => {
     const outcome = await run({}, async (crowd) => crowd.progress(30, 300));
     expect(outcome).toEqual(FLAWLESS);
   });
 
-  test('one key, and everybody is fair', async () => {
+  test('with one key and only fair callers', async () => {
     const outcome = await run({ keys: ['one'], fair: 1 }, async (crowd) => crowd.progress(15, 150));
     expect(outcome).toEqual(FLAWLESS);
   });
 
-  test('every kind of lock, fair callers, several keys at once: processes that are stopped and killed, connections that break, late answers and messages', async () => {
+  test('with every kind of lock, fair callers and several keys, while processes stop and die, connections break, and replies and messages are late', async () => {
     const proxies = [await fixture.proxy(), await fixture.proxy()];
     const keys = ['one', 'other', 'pool', 'document'];
     const kinds = { pool: 'semaphore', document: 'read/write' } as const;

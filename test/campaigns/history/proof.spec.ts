@@ -25,7 +25,7 @@ const proofs: Proof[] = [
   { ...RULES.reservedTokens, scenario: scenarios.handOver, kind: 'order' },
 ];
 
-describeWithRedisServer('The history checker finds what a rule prevents', () => {
+describeWithRedisServer('The history checker detects a library that lacks this rule:', () => {
   const fixture = LockFixture.use();
   let intact: PatchedCopy;
 
@@ -55,7 +55,7 @@ describeWithRedisServer('The history checker finds what a rule prevents', () => 
     });
   });
 
-  test('a patch that does not fit any more is an error', async () => {
+  test('a patch that no longer matches throws an error', async () => {
     const patch = { find: 'no such text', put: '' };
     await expect(PatchedCopy.make([patch])).rejects.toThrow('has 0 times what is to be taken out: no such text');
     await expect(PatchedCopy.make([{ ...patch, find: 'lease' }])).rejects.toThrow(/has \d+ times/);

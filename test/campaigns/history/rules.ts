@@ -16,7 +16,7 @@ export const RULES = {
     },
   },
   onlyOwnersReleaseAlone: {
-    rule: 'a release ends only the hold of its owner, also when nobody waits',
+    rule: 'a release ends only the hold of its owner, even without waiters',
     patch: {
       find: 'if fields[1] == hold and not fields[2] then',
       put: 'if fields[1] and not fields[2] then',
@@ -44,21 +44,21 @@ export const RULES = {
     },
   },
   grantCountsFromHeld: {
-    rule: 'a grant counts from the newest question that was answered not yours',
+    rule: 'the lease of a grant counts from the latest attempt that was refused',
     patch: {
       find: 'Lease.ofGrant(this.key, member.name, token, lastHeldAttempt?.sentAt ?? at, at, this.share)',
       put: 'Lease.ofGrant(this.key, member.name, token, at, at, this.share)',
     },
   },
   staleGrant: {
-    rule: 'a grant is stale if its token is not above all that any answer showed',
+    rule: 'a grant is stale if its token is not above every token that a reply has shown',
     patch: {
       find: "if (this.state !== 'waiting' || token <= this.highestToken)",
       put: "if (this.state !== 'waiting')",
     },
   },
   answerBehindGrant: {
-    rule: 'an answer that comes behind a grant does not give it back',
+    rule: 'a reply that arrives after a grant does not release it',
     patch: {
       find: "this.state = 'confirming'; this.lease = lease;",
       put: "this.state = 'confirming';",

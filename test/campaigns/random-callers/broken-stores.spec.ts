@@ -43,7 +43,7 @@ const LIMIT_MS = 100_000;
 const RUNS = { numRuns: 400, endOnFailure: true, interruptAfterTimeLimit: LIMIT_MS };
 
 describe('The property of random callers', () => {
-  test.each([plain, shared])('holds for a store that keeps every rule', async ({ everything }) => {
+  test.each([plain, shared])('holds for a store that follows every rule', async ({ everything }) => {
     expect(
       await violation(
         locksProperty(() => new MemoryWorld(new Store()), everything),

@@ -11,8 +11,8 @@ import type { World } from './world.js';
 
 const logger = { warn: (): void => undefined };
 
-describe('What random callers have found', () => {
-  test('fair callers who wait behind minHold all get their turn', async () =>
+describe('Bugs that random callers found', () => {
+  test('fair callers that wait behind minHold are all served', async () =>
     inNoTime(async () => {
       const store = new MemoryLockStore();
       await using client = createLockClient({ store, logger });
@@ -24,7 +24,7 @@ describe('What random callers have found', () => {
       expect(await Promise.all(callers)).toEqual(['ran', 'ran', 'ran']);
     }));
 
-  test('a fair caller asks for itself when the one before it has gone while it asked', async () =>
+  test('a fair caller sends its own attempt if the caller ahead of it leaves with an attempt in flight', async () =>
     inNoTime(async () => {
       const store = new MemoryLockStore();
       const link = new Link(store);
@@ -42,7 +42,7 @@ describe('What random callers have found', () => {
       expect(await Promise.all([gone, next])).toEqual(['gone', 'ran']);
     }));
 
-  test('a grant that is being confirmed is not given back when the answer before it arrives', async () =>
+  test('a grant that is being confirmed is not released when an earlier reply arrives', async () =>
     inNoTime(async () => {
       const store = new MemoryLockStore();
       const link = new Link(store);
@@ -67,23 +67,20 @@ describe('What random callers have found', () => {
     }));
 
   test.each(['a', 'pool'] as const)(
-    'a grant that the administrator ends in memory costs nobody else a place: %s',
+    'force-releasing a grant in memory costs no other waiter its place: %s',
     async (key) => expect(await nextAfterEndedGrant(new MemoryWorld(), key)).toBe('granted#2'),
   );
 });
 
-describeWithRedis('What random callers have found, in Redis', () => {
-  test.each(['a', 'pool'] as const)(
-    'a grant that the administrator ends costs nobody else a place: %s',
-    async (key) => {
-      const redis = newRedis();
-      try {
-        expect(await nextAfterEndedGrant(new RedisWorld(sharedRedisUrl(), redis), key)).toBe('granted#2');
-      } finally {
-        redis.disconnect();
-      }
-    },
-  );
+describeWithRedis('Bugs that random callers found in Redis', () => {
+  test.each(['a', 'pool'] as const)('force-releasing a grant costs no other waiter its place: %s', async (key) => {
+    const redis = newRedis();
+    try {
+      expect(await nextAfterEndedGrant(new RedisWorld(sharedRedisUrl(), redis), key)).toBe('granted#2');
+    } finally {
+      redis.disconnect();
+    }
+  });
 });
 
 /** Who gets a lock after a grant that nobody has confirmed yet, if somebody asks once when it ends. */

@@ -10,7 +10,7 @@ describe('Random callers of the memory store', () => {
     ['plain locks', plain],
     ['semaphores and read/write locks', shared],
   ])(
-    'never have more of %s than there is, never wait for ever and leave nothing behind',
+    'never exceed the capacity of %s, never wait forever, and leave nothing behind',
     async (_, { everything }) => {
       expect(
         await inNoTime(async () =>

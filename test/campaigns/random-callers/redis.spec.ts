@@ -25,7 +25,7 @@ describeWithRedisServer('Random callers of the Redis store', () => {
     ['plain locks', plain],
     ['semaphores and read/write locks', shared],
   ])(
-    'never have more of %s than there is, never wait for ever and leave nothing behind',
+    'never exceed the capacity of %s, never wait forever, and leave nothing behind',
     async (_, { everything }) => {
       expect(
         await violation(

@@ -3,12 +3,12 @@ import { ask } from '../../../scripts/lib/topologies/ask.mjs';
 import { DurableRedis } from '../../../scripts/siege/durable-redis.mjs';
 import { describeWithRedisServer } from '../../support/redis.js';
 
-describeWithRedisServer('A Redis that keeps its data on the disk', () => {
+describeWithRedisServer('A Redis server that persists its data', () => {
   const reserve = (redis: DurableRedis, id: number): Promise<unknown> =>
     ask(redis.server, 'ZADD', 'reserved', id, `order-${id}`);
   const reserved = (redis: DurableRedis): Promise<unknown> => ask(redis.server, 'ZRANGE', 'reserved', 0, -1);
 
-  test('comes back with them, or without, and then it tells what it has forgotten', async () => {
+  test('restarts with its data, or without it and reports the lost orders', async () => {
     const redis = await DurableRedis.start('always', 'reserved');
     try {
       await reserve(redis, 1);

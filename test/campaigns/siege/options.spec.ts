@@ -2,16 +2,16 @@ import { describe, expect, test } from '@jest/globals';
 import { readOptions } from '../../../scripts/siege/options.mjs';
 
 describe('The options of a siege', () => {
-  test('are read', () => {
+  test('are parsed', () => {
     const args = ['--minutes', '0.5', '--seed', '42', '--fsync', 'everysec', '--break', 'gate', '--json'];
     expect(readOptions(args)).toEqual({ ms: 30_000, seed: 42, fsync: 'everysec', break: 'gate', json: true });
   });
 
-  test('take a number of rolling restarts', () => {
+  test('accept a number of rolling restarts', () => {
     expect(readOptions(['--restarts', '24', '--break', 'shutdown'])).toMatchObject({ restarts: 24, break: 'shutdown' });
   });
 
-  test('break nothing by default, and lose nothing', () => {
+  test('break no part of the app and lose no data by default', () => {
     expect(readOptions(['--seed', '1'])).toEqual({ ms: 60_000, seed: 1, fsync: 'always', json: false });
   });
 
@@ -21,7 +21,7 @@ describe('The options of a siege', () => {
     [['--restarts', '0'], '--restarts is "0", but must be a whole number from 1 to 9999'],
     [['--restarts', '2.5'], '--restarts is "2.5"'],
     [['--break', 'shutdown'], 'Add --restarts'],
-  ])('%j is refused', (args, message) => {
+  ])('reject %j', (args, message) => {
     expect(() => readOptions(args)).toThrow(message);
   });
 });

@@ -57,7 +57,7 @@ const refused = row(101, { status: 'refused', reason: 'Out of stock' });
 const withRefusal: Partial<Siege> = { promises: [...good.promises, promised(101)], orders: [...good.orders, refused] };
 
 describe('The report of a siege', () => {
-  test('is good when the books are', () => {
+  test('passes when the books balance', () => {
     expect(isGood(figuresOf(good))).toBe(true);
   });
 
@@ -94,7 +94,7 @@ describe('The report of a siege', () => {
     ['jobs that failed', { rollout: { ...rollout, failedJobs: ['1-1'] } }, '1-1'],
     ['accepted requests that got a 5xx', { rollout, serverErrors: [shutDown] }, shutDown],
     ['shutdowns that did not finish', { rollout: { ...rollout, forcedExits: ['node-1'] } }, 'node-1'],
-  ])('%s can be bad: %j', (name, change, detail) => {
+  ])('fails on a bad value for "%s": %j', (name, change, detail) => {
     expect(figure({ ...good, ...change }, name)).toMatchObject({ good: false, details: [detail] });
   });
 
@@ -102,11 +102,11 @@ describe('The report of a siege', () => {
     ['orders accepted', { promises: good.promises.slice(1) }],
     ['faults injected', { faults: { 'node killed': 5 } }],
     ['faults injected', { rollout: { ...rollout, restarts: 8 } }],
-  ])('%s can be too few', (name, change) => {
+  ])('fails if the count of "%s" is too low', (name, change) => {
     expect(figure({ ...good, ...change }, name)?.good).toBe(false);
   });
 
-  test('does not count requests that a closing server or a closed gate turned away', () => {
+  test('does not count requests that a closing server or a closed gate rejected', () => {
     const serverErrors = [
       '503 {"error":"Service Unavailable","message":"Service Unavailable","statusCode":503}',
       '503 {"message":"The sale is not open, please try again","error":"Service Unavailable","statusCode":503}',
@@ -114,20 +114,20 @@ describe('The report of a siege', () => {
     expect(isGood(figuresOf({ ...good, rollout, serverErrors }))).toBe(true);
   });
 
-  test('counts orders apart that Redis has forgotten with its data, and nothing else', () => {
+  test('counts separately only the orders that Redis lost with its data', () => {
     const siege = { ...good, orders: good.orders.slice(2), losses: [{ at: 6_000, orders: ['1-1'] }] };
     expect(figure(siege, 'orders that Redis forgot with its data')).toMatchObject({ value: 1, good: true });
     expect(figure(siege, 'accepted orders lost')?.details).toEqual(['1-2, by the queued route after 4.0 s']);
   });
 
   test.each<[string, Partial<Siege>]>([
-    ['users also came by the other route', { sales: [{ ...sale, isMixed: true }] }],
-    ['Redis had forgotten who had bought', { losses: [{ at: 6_000, orders: [] }] }],
-  ])('takes no refusal for a broken promise if %s', (_, change) => {
+    ['users also bought through the other route', { sales: [{ ...sale, isMixed: true }] }],
+    ['Redis had lost the list of buyers', { losses: [{ at: 6_000, orders: [] }] }],
+  ])('does not count a refusal as a broken promise if %s', (_, change) => {
     expect(figure({ ...good, ...withRefusal, ...change }, 'promises that were not kept')?.value).toBe(0);
   });
 
-  test('a user may be told that an order is unknown if Redis has forgotten it, although a worker persists it later', () => {
+  test('allows an order to be reported as unknown if Redis has lost it, although a worker persists it later', () => {
     const siege = { ...good, told: [{ orderId: '1-1', status: 'unknown' }], losses: [{ at: 6_000, orders: ['1-1'] }] };
     expect(isGood(figuresOf(siege))).toBe(true);
   });

@@ -43,7 +43,7 @@ async function siegeOfAll(): Promise<{ figures: Promise<Figure[]> }> {
 }
 
 describeWithMariadb('A short siege', () => {
-  test('finds out which part of the app is broken, and nothing if none is', async () => {
+  test('detects the broken part of the app, and passes an intact app', async () => {
     const whole = await siegeOfAll();
     // Faults that leave nothing behind that one would have to wait for.
     const only = ['jobs run twice', 'reservations moved twice', 'MariaDB far away'];
@@ -59,12 +59,12 @@ describeWithMariadb('A short siege', () => {
     expect(isGood(figures)).toBe(true);
   }, 400_000);
 
-  test('rolling restarts cost no job and no request', async () => {
+  test('loses no job and no request in rolling restarts', async () => {
     const figures = await siege({ restarts: 4 }, { nodes: 2 });
     expect(figures.filter(({ good }) => !good)).toEqual([]);
   }, 400_000);
 
-  test('rolling restarts cost both if nodes refuse locks too early', async () => {
+  test('loses jobs and requests in rolling restarts if nodes refuse locks too early', async () => {
     const text = textOf(await siege({ restarts: 4, break: 'shutdown' }, { nodes: 2, settlesWithinMs: 0 }));
     expect(text).toMatch(/^jobs that failed: .*shut/m);
     expect(text).toMatch(/^accepted requests that got a 5xx: 503 .*LOCK_SHUTDOWN/m);

@@ -5,8 +5,8 @@ import { inNoTime } from '../../support/no-time.js';
 
 const logger = { warn: (): void => undefined };
 
-describe('What the simulation has found', () => {
-  test('a grant that is told late does not end the lock of those who still read', async () =>
+describe('Bugs that the simulation found', () => {
+  test('a late grant message does not end the lock of the remaining readers', async () =>
     inNoTime(async () => {
       const store = new MemoryLockStore();
       const link = new Link(store);

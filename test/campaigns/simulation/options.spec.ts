@@ -4,7 +4,7 @@ import { readOptions } from '../../../scripts/simulate/options.mjs';
 import { planOf } from '../../../scripts/simulate/plan.mjs';
 
 describe('The options of a simulation', () => {
-  test('are read', () => {
+  test('are parsed', () => {
     const plan = JSON.stringify(planOf(1, 'single'));
     const args = ['--minutes', '0.5', '--seed', '42', '--seeds', '7', '--topology', 'redlock', '--plan', plan];
     expect(readOptions(args)).toEqual({ ms: 30_000, seed: 42, seeds: 7, topology: 'redlock', plan, json: false });
@@ -17,7 +17,7 @@ describe('The options of a simulation', () => {
     [['--ticks', '9', '--topology', 'redlock'], 'leave out --topology'],
     [['--plan', '{}'], '--plan must be a plan'],
     [['--plan', 'x'], '--plan must be a plan'],
-  ])('%j is refused', (args, message) => {
+  ])('reject %j', (args, message) => {
     const read = (): unknown => readOptions(args);
     expect(read).toThrow(UsageError);
     expect(read).toThrow(message);

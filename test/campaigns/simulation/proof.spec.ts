@@ -51,16 +51,16 @@ const proofs: Proof[] = [
     seed: 17,
   },
   {
-    rule: 'whoever waits asks again when it hears nothing',
+    rule: 'a waiter tries again if it receives no grant',
     patch: { find: 'this.owner.onQueued(Math.min(leaseEndsInMs, POLL_CAP_MS));', put: '' },
   },
   {
-    rule: 'a lock that was joined is free when the last one has left',
+    rule: 'a lock that was joined is free once its last member has left',
     patch: { find: "if left then return stayClosed('released') end", put: "redis.call('DEL', KEYS[lock])" },
   },
 ];
 
-describe('The simulation finds within 300 seeds what a rule prevents', () => {
+describe('Within 300 seeds, the simulation detects a library that lacks this rule:', () => {
   test.each(proofs)(
     '$rule',
     async ({ patch, topology = 'single', seed = 1 }) => {

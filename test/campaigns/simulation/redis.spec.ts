@@ -104,35 +104,38 @@ class Steps {
 }
 
 describeWithRedis('The simulated Redis', () => {
-  test.each(['plain', 'shared', 'redlock'] as const)('answers and keeps what Redis does: %s locks', async (kind) => {
-    const redis = newRedis();
-    const prefix = uniquePrefix();
-    try {
-      const simulated = new RedisServer(new Machine('simulated', { wallMs: Date.now() }));
-      const steps = new Steps(randomOf(7));
-      const began = performance.now();
-      for (let step = 0; step < STEPS; step++) {
-        const [script, ...args] = steps[kind]();
-        // Both have the same clock: what a script would ask for stands in it.
-        const us = START_US + step * 1_500_000;
-        const time = `{'${Math.floor(us / 1e6)}', '${us % 1e6}'}`;
-        const lua = script.lua.replaceAll("redis.call('TIME')", time);
-        const keys = script.keys.map((key) => (key === 'fence' ? `${prefix}:fence` : `${prefix}:{k}:${key}`));
-        const words = args.map(String);
-        const now = performance.now() - began;
-        const ours = attempt(() => simulated.run('eval', [lua, keys.length, ...keys, ...words], now, NOBODY));
-        const real = await redis.eval(lua, keys.length, ...keys, ...words).catch(kindOfError);
-        const data = await dataIn(redis, prefix);
-        const where = `step ${step}: ${script.name} ${words.join(' ')}`;
-        expect({ where, answer: timedAs(ours, real) }).toEqual({ where, answer: real });
-        expect({ where, data: timedAs(dataOf(simulated), data) }).toEqual({ where, data });
-        steps.learn(real);
+  test.each(['plain', 'shared', 'redlock'] as const)(
+    'returns the same replies and stores the same data as Redis: %s locks',
+    async (kind) => {
+      const redis = newRedis();
+      const prefix = uniquePrefix();
+      try {
+        const simulated = new RedisServer(new Machine('simulated', { wallMs: Date.now() }));
+        const steps = new Steps(randomOf(7));
+        const began = performance.now();
+        for (let step = 0; step < STEPS; step++) {
+          const [script, ...args] = steps[kind]();
+          // Both have the same clock: what a script would ask for stands in it.
+          const us = START_US + step * 1_500_000;
+          const time = `{'${Math.floor(us / 1e6)}', '${us % 1e6}'}`;
+          const lua = script.lua.replaceAll("redis.call('TIME')", time);
+          const keys = script.keys.map((key) => (key === 'fence' ? `${prefix}:fence` : `${prefix}:{k}:${key}`));
+          const words = args.map(String);
+          const now = performance.now() - began;
+          const ours = attempt(() => simulated.run('eval', [lua, keys.length, ...keys, ...words], now, NOBODY));
+          const real = await redis.eval(lua, keys.length, ...keys, ...words).catch(kindOfError);
+          const data = await dataIn(redis, prefix);
+          const where = `step ${step}: ${script.name} ${words.join(' ')}`;
+          expect({ where, answer: timedAs(ours, real) }).toEqual({ where, answer: real });
+          expect({ where, data: timedAs(dataOf(simulated), data) }).toEqual({ where, data });
+          steps.learn(real);
+        }
+      } finally {
+        await redis.del(await redis.keys(`${prefix}:*`));
+        redis.disconnect();
       }
-    } finally {
-      await redis.del(await redis.keys(`${prefix}:*`));
-      redis.disconnect();
-    }
-  });
+    },
+  );
 });
 
 const NOBODY = { hear: (): void => undefined };

@@ -5,7 +5,7 @@ import { CAMPAIGN_SEED } from '../../support/seed.js';
 import { simulate, simulateSeeds } from './simulate.js';
 
 describe('npm run simulate', () => {
-  test('400 seeds break no rule', async () => {
+  test('finds no broken rule in 400 seeds', async () => {
     const halves = await Promise.all([0, 200].map(async (from) => simulateSeeds(CAMPAIGN_SEED + from, 200, '--json')));
     for (const { code, out, err, figures } of halves) {
       if (code !== 0) throw new Error(`It ended with ${code}.\n${out}\n${err}`);
@@ -14,7 +14,7 @@ describe('npm run simulate', () => {
     }
   }, 600_000);
 
-  test('the same seed has the same history', async () => {
+  test('produces the same history for the same seed', async () => {
     const [one, other] = await Promise.all([simulateSeeds(5, 16, '--json'), simulateSeeds(5, 16, '--json')]);
     expect(one.figures['seeds']?.value).toBe(16);
     expect(one.figures['history']).toEqual(other.figures['history']);
@@ -22,7 +22,7 @@ describe('npm run simulate', () => {
     expect(figures['history']).not.toEqual(one.figures['history']);
   }, 120_000);
 
-  test('a broken rule is told as a short story, which can be told again', async () => {
+  test('prints a broken rule as a short story that can be replayed', async () => {
     const copy = await PatchedCopy.make([RULES.onlyOwnersRelease.patch]);
     const { folder } = copy;
     const { code, out } = await simulateSeeds(60, 300, '--topology', 'single', '--library', folder);

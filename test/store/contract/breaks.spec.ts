@@ -240,8 +240,8 @@ const brokenAdmin: Broken[] = [
   [admin.LeavesKeysClosed, /was handed off/],
 ];
 
-describe('The contract can fail', () => {
-  test('every check fails on one of the stores', async () => {
+describe('The store contract', () => {
+  test('has, for every check, a broken store that fails it', async () => {
     const patterns = [
       brokenPromises,
       brokenLocks,
@@ -261,12 +261,12 @@ describe('The contract can fail', () => {
     expect(names.filter((name) => !patterns.some(([, check]) => check.test(name)))).toEqual([]);
   });
 
-  test('a store that keeps every rule passes', async () => {
+  test('passes a store that follows every rule', async () => {
     expect(await failedChecks(Store)).toEqual([]);
   });
 
   describe.each([
-    ['what it is said to have', brokenPromises],
+    ['declared capabilities', brokenPromises],
     ['locks', brokenLocks],
     ['leases', brokenLeases],
     ['queues', brokenQueues],
@@ -277,8 +277,8 @@ describe('The contract can fail', () => {
     ['fences', brokenFences],
     ['health', brokenHealth],
     ['answers', brokenAnswers],
-    ['who holds what', brokenAdmin],
-    ['who hears whom', brokenPeers],
+    ['administration', brokenAdmin],
+    ['peers', brokenPeers],
   ])('%s', (_, broken) => {
     test.each(broken.map(([Type, check]) => ({ store: Type.name, Type, check })))(
       '$store: $check',

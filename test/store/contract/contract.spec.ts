@@ -7,9 +7,9 @@ import { inNoTime } from '../../support/no-time.js';
 import { redisStore } from './redis-store.js';
 import { opened, testStoreContract } from './run-contract.js';
 
-describe('The store in memory', () => {
+describe('The memory store', () => {
   test.each(storeContract(async () => opened(new MemoryLockStore()), { lacks: [] }))(
-    'keeps the contract: $name',
+    'meets the contract: $name',
     async ({ run }) => {
       await expect(inNoTime(run)).resolves.toBeUndefined();
     },
@@ -17,7 +17,7 @@ describe('The store in memory', () => {
 });
 
 describeWithRedis('The Redis store with ioredis 5', () => {
-  test('it is ioredis 5', () => {
+  test('runs on ioredis 5', () => {
     expect(createRequire(import.meta.url)('ioredis/package.json').version).toMatch(/^5\./);
   });
 

@@ -36,11 +36,11 @@ async function questionsOf(name: string, Type: NewStore, lacks: readonly StorePa
   return asked;
 }
 
-describe('What a store lacks', () => {
+describe('A capability that a store lacks', () => {
   const complete = checksOf(Store, []);
 
   test.each(PARTIAL_STORES.map(([Type, lacks]) => ({ Type, lacks, store: Type.name })))(
-    '$store lacks $lacks: what applies is asked in full, and passes',
+    '$store lacks $lacks, and passes every applicable check in full',
     async ({ Type, lacks }) => {
       const [comparison, ...applying] = checksOf(Type, lacks).filter(({ skip }) => !skip);
       await expect(inNoTime(async () => comparison?.run())).resolves.toBeUndefined();
@@ -50,7 +50,7 @@ describe('What a store lacks', () => {
     },
   );
 
-  test('is skipped, with the reason, and counted', () => {
+  test('is skipped with the reason, and counted', () => {
     expect(complete.filter(({ skip }) => skip)).toEqual([]);
     for (const [Type, lacks] of PARTIAL_STORES) {
       const checks = checksOf(Type, lacks);
@@ -61,7 +61,7 @@ describe('What a store lacks', () => {
     expect(new Set(skipped.map(({ skip }) => skip))).toEqual(new Set(['this store has no shares']));
   });
 
-  test('a check that is to be skipped does not pass when it is run all the same', async () => {
+  test('fails its check if the skipped check is run anyway', async () => {
     const skipped = checksOf(Store, ['admin', 'answers', 'fences', 'joins', 'queue', 'shares']).filter(
       ({ skip }) => skip,
     );
@@ -70,7 +70,7 @@ describe('What a store lacks', () => {
   });
 
   test.each(PARTIAL_STORES.slice(1).map(([Type, lacks]) => ({ Type, lacks, store: Type.name })))(
-    '$store must say so',
+    'must be declared by $store',
     async ({ Type, lacks }) => {
       const [first] = checksOf(Type, []);
       const right = `['${lacks.join()}']`;
@@ -80,19 +80,19 @@ describe('What a store lacks', () => {
     },
   );
 
-  test('a store without a queue must refuse callers who ask for a fair order', async () => {
+  test('must make a store without a queue refuse fair callers', async () => {
     const [first] = checksOf(ClaimsToBeFair, ['queue']);
     await expect(inNoTime(async () => first?.run())).rejects.toThrow("no fair order: give it `unsupported: ['fair']`");
   });
 
-  test('eachCommand sends every command that a store has', async () => {
+  test('is probed by eachCommand, which sends every command of a store', async () => {
     const asked: string[] = [];
     await inNoTime(async () => Promise.all(eachCommand(checksOf(Store, [], asked)).map(async ({ run }) => run())));
     const commands = Object.getOwnPropertyNames(PassThroughLockStore.prototype);
     expect(commands.filter((name) => name !== 'constructor' && !asked.includes(name))).toEqual([]);
   });
 
-  test('a store that has what it is said to lack is found out', async () => {
+  test('fails the contract if the store has it after all', async () => {
     const [first] = checksOf(Store, ['shares', 'joins']);
     await expect(inNoTime(async () => first?.run())).rejects.toThrow(
       "The store lacks [], but was declared to lack ['joins', 'shares']: write storeContract(open, { lacks: " +
@@ -137,7 +137,7 @@ describe('Without the option `lacks`', () => {
     expect(await failures(Type)).toEqual([]);
   });
 
-  test('what a store has is still checked', async () => {
+  test('the capabilities that a store has are still checked', async () => {
     expect(await failures(GrantsToEverybody)).toContain('frees the key when nobody in the queue listens');
   });
 

@@ -51,7 +51,7 @@ export function opened(store: LockStore): StoreUnderTest {
  * test waits for its own.
  */
 export function testStoreContract(checks: readonly StoreCheck[]): void {
-  describe('keeps the contract', () => {
+  describe('meets the contract', () => {
     const outcomes = new Map<StoreCheck, Deferred<void>>();
 
     beforeAll(() => {

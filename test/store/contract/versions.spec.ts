@@ -14,7 +14,7 @@ describeWithRedisServer(`The Redis store on ${version}`, () => {
   });
   afterAll(async () => server.stop());
 
-  test('the server is of that version', async () => {
+  test('runs on a server of that version', async () => {
     const redis = newRedis(server.url);
     const info = await redis.info('server').finally(() => redis.disconnect());
     expect(info).toContain(`${version.replace('-server=', '_version:')}.`);

@@ -33,7 +33,7 @@ describeWithRedisServer('A hosted Redis', () => {
   const tokenOf = (client: LockClient, key: string): Promise<number> => client.run(key, (lock) => lock.fencingToken);
 
   test.each(['a non local key in a cluster node', 'keys that do not hash to the same slot'])(
-    'a running client notices sharding from a script that accessed %s',
+    'is detected as sharded by a running client whose script accessed %s',
     async (what) => {
       const profile: Profile = { crossSlot: `ERR Script attempted to access ${what}` };
       const client = fixture.client({ connection: (await rent(profile)).connection });
@@ -51,7 +51,7 @@ describeWithRedisServer('A hosted Redis', () => {
       for (const key of KEYS) expect(await client.run(key, () => direct.isLocked(key))).toBe(true);
     });
 
-    test('tells a waiter that never asks again of its grant', async () => {
+    test("delivers a grant to a waiter that doesn't poll", async () => {
       const service = await rent(profile);
       const [holder, waiter] = [storeOf(service), storeOf(service)];
       const [open, grant] = [deferred<void>(), deferred<Grant>()];
@@ -74,7 +74,7 @@ describeWithRedisServer('A hosted Redis', () => {
     expect(await fixture.redisKeys()).toHaveLength(KEYS.length);
   });
 
-  test('whose proxy and shards read tags differently refuses only keys with a tag, and says why', async () => {
+  test('whose proxy and shards parse tags differently refuses only keys with a tag, and explains why', async () => {
     const { connection } = await rent({ slotOf: (key) => slotOf(key, true) * 16_384 + slotOf(key) });
     const client = fixture.client({ connection });
     await expect(client.acquire('order:{7}')).rejects.toThrow('remove the braces from the key');
@@ -94,7 +94,7 @@ describeWithRedisServer('A hosted Redis', () => {
     ]);
   });
 
-  test('is probed again if it could not answer at first', async () => {
+  test('is probed again if the first probe got no reply', async () => {
     const service = await rent({ ...SERVERLESS, notInScripts: { EXISTS: 'ERR internal error' } });
     const client = fixture.client({ connection: service.connection });
     await waitFor(() => fixture.warnings.length > 0);
@@ -104,7 +104,7 @@ describeWithRedisServer('A hosted Redis', () => {
     expect(await waitFor(() => fixture.warnings[1])).toContain('does not let scripts publish');
   });
 
-  test('warns that a quorum is a guess if INFO counts no replicas', async () => {
+  test('warns that a quorum is a guess if INFO reports no replicas', async () => {
     const { connection } = await rent(SERVERLESS);
     const client = fixture.client({ connection, replicas: { ack: 'quorum', timeout: 10 } });
     await expect(client.acquire('order', { wait: 0 })).rejects.toMatchObject({ acknowledged: 0 });
@@ -112,7 +112,7 @@ describeWithRedisServer('A hosted Redis', () => {
   });
 
   describe('that is sharded while clients are connected', () => {
-    test('gives growing tokens to old and new clients, although the counter was ahead of the clock', async () => {
+    test('issues growing tokens to old and new clients, although the counter was ahead of the clock', async () => {
       const service = await rent({});
       await fixture.redis.set(fixture.fence, (Date.now() + 3_600_000) * 1_000);
       const early = fixture.client({ connection: service.connection });
@@ -145,7 +145,7 @@ describeWithRedisServer('A hosted Redis', () => {
     });
   });
 
-  describe('that can give no lock is down, and names the cause:', () => {
+  describe('that cannot grant any lock is reported as down, with the cause:', () => {
     test.each<[string, Profile]>([
       ['such as TIME', { notInScripts: { TIME: 'ERR This Redis command is not allowed from script' } }],
       ['hash keys by their {tags}', { slotOf: (key) => slotOf(key.replace('{', '')) }],

@@ -37,7 +37,7 @@ describeWithRedisServer('Credentials', () => {
     },
   );
 
-  test('that Redis refuses are asked for at most once a second', async () => {
+  test('that Redis refuses are requested at most once a second', async () => {
     const asked: number[] = [];
     const client = fixture.client({
       connection: at(),
@@ -95,7 +95,7 @@ describeWithRedisServer('Credentials', () => {
     });
   });
 
-  test('a getter of the password that throws shows no secret', async () => {
+  test("are not revealed when the password's getter throws", async () => {
     await rotatePassword([fixture.server], 'first');
     let text = '"first"';
     const get = (): unknown => JSON.parse(text);
@@ -111,7 +111,7 @@ describeWithRedisServer('Credentials', () => {
     expect(fixture.warnings.join()).not.toContain('hunter2');
   });
 
-  test('are asked for again soon if the last ones have expired', async () => {
+  test('are requested again soon if the last ones have expired', async () => {
     await rotatePassword([fixture.server], 'first');
     let calls = 0;
     const credentials = () => {
@@ -123,7 +123,7 @@ describeWithRedisServer('Credentials', () => {
     expect(await waitFor(() => calls > before + 1)).toBe(true);
   });
 
-  test('that Redis refuses at a renewal are reported once, and the connection goes on', async () => {
+  test('that Redis refuses at a renewal are reported once, and the connection stays open', async () => {
     await rotatePassword([fixture.server], 'first');
     let calls = 0;
     const client = fixture.client({
@@ -140,7 +140,7 @@ describeWithRedisServer('Credentials', () => {
     ['must return { password }', () => 'hunter2'],
     ['milliseconds since 1970', () => ({ password: 'hunter2', expiresAt: Date.now() / 1_000 })],
     ['WRONGPASS', () => ({ username: 'app', password: 'hunter2' })],
-  ])('a caller hears "%s" and no secret, until the function works', async (reason, wrong) => {
+  ])('that cannot be fetched give callers "%s" and no secret, until the function works', async (reason, wrong) => {
     await rotatePassword([fixture.server], 'first');
     let current = wrong;
     const client = fixture.client({ commandTimeout: 300, credentials: () => current() as never });
@@ -153,7 +153,7 @@ describeWithRedisServer('Credentials', () => {
   });
 
   test.each(['a server', 'a Cluster', 'a server without AUTH'])(
-    'a fixed password that %s refuses is in no error',
+    'with a fixed password that %s refuses appear in no error',
     async (kind) => {
       const server = await fixture.ownRedis(...(kind.endsWith('AUTH') ? ['--rename-command', 'AUTH', 'other'] : []));
       const url = `redis://app:hunter2@127.0.0.1:${server.port}`;
@@ -180,7 +180,7 @@ describeWithRedisServer('Credentials', () => {
     expect(await ask(server, 'INFO', 'stats')).toContain('total_connections_received:2\r');
   });
 
-  test('that are no function are refused without being shown', () => {
+  test('that are not a function are refused without being shown', () => {
     expect(() => fixture.client({ credentials: { password: 'hunter2' } as never })).toThrow(
       /^createLockClient: option "credentials" must be a function that returns \{ password \}\.$/,
     );

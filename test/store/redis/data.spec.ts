@@ -8,7 +8,7 @@ describeWithRedisServer('The Redis store', () => {
   const fixture = StoreFixture.use();
 
   describe('data in Redis', () => {
-    test('a hold is the field <member>/<token> of a hash, its value the end of the lease', async () => {
+    test('a hold is the hash field <member>/<token>, whose value is the end of the lease', async () => {
       const token = await fixture.acquire('host-1-abc#7', { leaseMs: MINUTE });
       expect(await fixture.redis.type(fixture.redisKey('k'))).toBe('hash');
       expect(await fixture.redis.hgetall(fixture.redisKey('k'))).toEqual({
@@ -17,14 +17,14 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redisKeys()).toEqual([fixture.fence, fixture.redisKey('k')]);
     });
 
-    test('the hash ends with the lease', async () => {
+    test('the hash expires with the lease', async () => {
       await fixture.acquire('m#1', { leaseMs: MINUTE });
       const left = await fixture.redis.pttl(fixture.redisKey('k'));
       expect(left).toBeGreaterThan(MINUTE / 2);
       expect(left).toBeLessThanOrEqual(MINUTE);
     });
 
-    test('a renewal moves the end, in the value and in the expiry', async () => {
+    test("a renewal updates both the field's value and the expiry", async () => {
       const token = await fixture.acquire('m#1', { leaseMs: MINUTE });
       expect(await fixture.renew(token, 10 * MINUTE)).toBe('renewed');
       const [end] = await fixture.redis.hvals(fixture.redisKey('k'));
@@ -35,7 +35,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redis.pttl(fixture.redisKey('k'))).toBeGreaterThan(9 * MINUTE);
     });
 
-    test('a token is the time of the server in µs, 16 digits in full', async () => {
+    test("a token is the server's time in µs, with all 16 digits", async () => {
       const [before, beforeMicros] = await fixture.redis.time();
       const token = await fixture.acquire();
       const [after, afterMicros] = await fixture.redis.time();
@@ -46,7 +46,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redis.get(fixture.fence)).toMatch(/^\d{16}$/);
     });
 
-    test('the fence is a string with the highest number given out, which stays', async () => {
+    test('the fence is a permanent string with the highest number issued', async () => {
       await fixture.acquire('m#1', { key: 'a' });
       const token = await fixture.acquire('m#2', { key: 'b' });
       expect(await fixture.redis.type(fixture.fence)).toBe('string');
@@ -54,7 +54,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redis.pttl(fixture.fence)).toBe(-1);
     });
 
-    test('minHold turns the hold into @rest, which ends by itself', async () => {
+    test('minHold turns the hold into the cooldown field @rest, which expires by itself', async () => {
       const token = await fixture.acquire('m#1', { leaseMs: MINUTE });
       expect(await fixture.release(token, { minHoldMs: MINUTE / 2 })).toBe('kept');
       expect(await fixture.redis.hgetall(fixture.redisKey('k'))).toEqual({ '@rest': `m#1/${token}` });
@@ -75,13 +75,13 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redisKeys()).toEqual([fixture.fence]);
     });
 
-    test('nothing but the fence is left after the lease', async () => {
+    test('nothing but the fence is left after the lease expires', async () => {
       await fixture.acquire('m#1', { leaseMs: 20 });
       await waitFor(async () => (await fixture.redisKeys()).length === 1);
       expect(await fixture.redisKeys()).toEqual([fixture.fence]);
     });
 
-    test('who looks, asks in vain or has nothing to release leaves nothing', async () => {
+    test('inspecting, a failed attempt and a release without a hold leave nothing behind', async () => {
       await fixture.store.inspect('k');
       expect(await fixture.renew(1, MINUTE)).toBe('gone');
       expect(await fixture.release(1)).toBe('lost');
@@ -105,7 +105,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redis.get(fixture.fence)).toBe(String(ahead + 2 + 2 * RESERVED_TOKENS));
     });
 
-    test('stay the same when the owner asks again, and do not count then', async () => {
+    test("stay the same when the owner repeats its acquire, which doesn't advance the counter", async () => {
       const token = await fixture.acquire();
       expect(await fixture.acquire()).toBe(token);
       expect(await fixture.redis.get(fixture.fence)).toBe(String(token + RESERVED_TOKENS));
@@ -127,7 +127,7 @@ describeWithRedisServer('The Redis store', () => {
     });
   });
 
-  test('a client of the user is neither used nor changed nor closed', async () => {
+  test("neither uses, changes nor closes the user's client", async () => {
     const theirs = newRedis(fixture.server.url, { keyPrefix: 'theirs:', stringNumbers: true, lazyConnect: true });
     const options = { ...theirs.options };
     const token = await fixture.acquire('m#1', { by: fixture.open(theirs) });

@@ -7,7 +7,7 @@ import { describeWithRedisServer } from '../../support/redis.js';
 
 const neverSent = async (): Promise<never> => Promise.reject(new Error('sent'));
 
-describeWithRedisServer('What is written to Redis under a fencing token', () => {
+describeWithRedisServer('A fenced write to Redis', () => {
   const fixture = LockFixture.use();
   let redis: Redis;
   let key: string;
@@ -17,7 +17,7 @@ describeWithRedisServer('What is written to Redis under a fencing token', () => 
     key = `${fixture.prefix}:value`;
   });
 
-  test('a holder is stopped beyond its lease, another writes → its late write is rejected', async () => {
+  test('is rejected if its holder was stopped past its lease and another holder has written', async () => {
     const late = fixture.process(new URL('../../support/fenced-writer.mjs', import.meta.url), {
       to: 'redis',
     });
@@ -38,7 +38,7 @@ describeWithRedisServer('What is written to Redis under a fencing token', () => 
     expect(await late.exit()).toEqual({ code: 0, signal: null });
   });
 
-  test('writes with the same or a larger token, and says by how much a smaller one is behind', async () => {
+  test('accepts the same or a larger token, and reports how far a smaller one is behind', async () => {
     await fencedSet(redis, key, 'one', 5);
     await fencedSet(redis, key, 'two', 5);
     await fencedSet(redis, key, Buffer.from([0, 255]), { fencingToken: 9 });
@@ -49,13 +49,13 @@ describeWithRedisServer('What is written to Redis under a fencing token', () => 
     expect(await redis.get(fenceKey(key))).toBe('9');
   });
 
-  test('tokens of 16 digits are compared to the last one', async () => {
+  test('compares all 16 digits of a token', async () => {
     await fencedSet(redis, key, 'one', Number.MAX_SAFE_INTEGER);
     await expect(fencedSet(redis, key, 'late', Number.MAX_SAFE_INTEGER - 1)).rejects.toBeInstanceOf(FencedError);
     expect(await redis.get(fenceKey(key))).toBe(String(Number.MAX_SAFE_INTEGER));
   });
 
-  test('deletes, and lets no earlier holder bring it back', async () => {
+  test('deletes the value, and keeps earlier holders from restoring it', async () => {
     await fencedSet(redis, key, 'one', 5);
     await expect(fencedDel(redis, key, 4)).rejects.toBeInstanceOf(FencedError);
     await fencedDel(redis, key, 6);
@@ -64,7 +64,7 @@ describeWithRedisServer('What is written to Redis under a fencing token', () => 
     expect(await redis.exists(key)).toBe(0);
   });
 
-  test('keeps the value for its ttl, and the token on', async () => {
+  test('keeps the value for its ttl, and the token for longer', async () => {
     await fencedSet(redis, key, 'one', 5, { ttl: '1h', keepFence: '2h' });
     expect(await redis.pttl(key)).toBeGreaterThan(3_000_000);
     expect(await redis.pttl(fenceKey(key))).toBeGreaterThan(7_000_000);
@@ -72,14 +72,14 @@ describeWithRedisServer('What is written to Redis under a fencing token', () => 
     expect([await redis.pttl(key), await redis.pttl(fenceKey(key))]).toEqual([-1, -1]);
   });
 
-  test('goes on after the server has forgotten its scripts', async () => {
+  test('works after the server has flushed its scripts', async () => {
     await fencedSet(redis, key, 'one', 5);
     await redis.script('FLUSH');
     await fencedSet(redis, key, 'two', 6);
     expect(await redis.get(key)).toBe('two');
   });
 
-  test('a key that a Cluster would tear apart is refused, and only there', async () => {
+  test('refuses a key whose fence would be in another slot, but only in a Cluster', async () => {
     const inCluster = { isCluster: true, eval: neverSent, evalsha: neverSent };
     const prefixed = { ...inCluster, options: { keyPrefix: 'shop:' } };
     for (const [client, name] of [
@@ -101,7 +101,7 @@ describeWithRedisServer('What is written to Redis under a fencing token', () => 
     ['order', 'one', {}, {}, 'the fencing token must be a positive integer (got undefined)'],
     ['order', 'one', 5, { ttl: 0 }, 'option "ttl"'],
     ['order', 'one', 5, { keepFence: 'soon' }, 'option "keepFence"'],
-  ])('%j, %j, %j, %j is refused', async (name, value, lock, options, message) => {
+  ])('refuses the arguments %j, %j, %j, %j', async (name, value, lock, options, message) => {
     const refused = await fencedSet(redis, name, value as never, lock as never, options as never).catch(
       (error: unknown) => error,
     );
@@ -110,18 +110,21 @@ describeWithRedisServer('What is written to Redis under a fencing token', () => 
   });
 });
 
-describeWithRedisServer('What is written to a Cluster under a fencing token', () => {
-  test.each(['order', 'order:{7}:value', '{order}', 'order:fence'])('"%s": both are in one slot', async (key) => {
-    const servers = await cluster;
-    const redis = new Cluster(servers.seeds.map(({ host, port }) => ({ host, port })));
-    try {
-      await fencedSet(redis, key, 'one', 9);
-      await expect(fencedSet(redis, key, 'late', 8)).rejects.toBeInstanceOf(FencedError);
-      expect(await redis.get(key)).toBe('one');
-    } finally {
-      redis.disconnect();
-    }
-  });
+describeWithRedisServer('A fenced write to a Cluster', () => {
+  test.each(['order', 'order:{7}:value', '{order}', 'order:fence'])(
+    'keeps "%s" and its fence in one slot',
+    async (key) => {
+      const servers = await cluster;
+      const redis = new Cluster(servers.seeds.map(({ host, port }) => ({ host, port })));
+      try {
+        await fencedSet(redis, key, 'one', 9);
+        await expect(fencedSet(redis, key, 'late', 8)).rejects.toBeInstanceOf(FencedError);
+        expect(await redis.get(key)).toBe('one');
+      } finally {
+        redis.disconnect();
+      }
+    },
+  );
 
   let cluster: ReturnType<typeof startCluster>;
   beforeAll(async () => {

@@ -14,7 +14,7 @@ describe('The name of a lock in Redis', () => {
     ' ',
   ];
 
-  test('is <prefix>:{<key>}, and a tag stays the tag', () => {
+  test("is <prefix>:{<key>}, and keeps the key's own hash tag", () => {
     expect(physicalKey('lock', 'a')).toBe('lock:{a}');
     expect(physicalKey('lock', 'order:7:9')).toBe('lock:{order:7:9}');
     expect(physicalKey('lock', '{a}b')).toBe(String.raw`lock:{a}\(a\)b}`);
@@ -23,7 +23,7 @@ describe('The name of a lock in Redis', () => {
     expect(slotOf(physicalKey('lock', '{}{a}'))).toBe(slotOf('a'));
   });
 
-  test('is another one for every key, with its queue and its waiters', () => {
+  test('differs for every key, as do the names of its queue and its waiters', () => {
     const all = keys.flatMap((key) => namesOf('lock', key));
     all.push(tokenCounterKey('lock'));
     expect(all.filter((name, index) => all.indexOf(name) !== index)).toEqual([]);
@@ -39,7 +39,7 @@ describe('The name of a lock in Redis', () => {
     expect(slots.size).toBeGreaterThan(900);
   });
 
-  test('is another one for a thousand random keys of braces and backslashes, each in one slot', () => {
+  test('differs for a thousand random keys of braces and backslashes, each within one slot', () => {
     const letters = String.raw`{}\()a:`;
     const letter = (): string => letters[Math.floor(Math.random() * letters.length)] ?? '';
     const keyOf = new Map<string, string>();
@@ -56,7 +56,7 @@ describe('The name of a lock in Redis', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('is another one for every prefix', () => {
+  test('differs for every prefix', () => {
     expect(physicalKey('shop', 'eu:{a}')).not.toBe(physicalKey('shop:eu', '{a}'));
   });
 

@@ -50,50 +50,47 @@ function snapshot(redis: Redis): object {
   };
 }
 
-describeWithRedisServer("Input: the user's own client", () => {
+describeWithRedisServer("The user's own client", () => {
   const fixture = LockFixture.use();
 
-  test.each(settings)(
-    'case 54: it has %s → the locks are right, in its db, and the client is as it was',
-    async (_, options) => {
-      const own = fixture.userClient(options);
-      await waitFor(() => own.status === (options.lazyConnect ? 'wait' : 'ready') && isAtRest(own));
-      const db = newDb(options.db ?? 0);
-      const before = snapshot(own);
-      const log = await fixture.commandLog();
+  test.each(settings)('case 54: with %s, gets correct locks in its db, and stays unchanged', async (_, options) => {
+    const own = fixture.userClient(options);
+    await waitFor(() => own.status === (options.lazyConnect ? 'wait' : 'ready') && isAtRest(own));
+    const db = newDb(options.db ?? 0);
+    const before = snapshot(own);
+    const log = await fixture.commandLog();
 
-      const client = fixture.client({ connection: own });
-      const plain = fixture.client({ connection: `${fixture.server.url}/${options.db ?? 0}` });
-      const lock = await client.acquire('order', { ttl: '2s' });
+    const client = fixture.client({ connection: own });
+    const plain = fixture.client({ connection: `${fixture.server.url}/${options.db ?? 0}` });
+    const lock = await client.acquire('order', { ttl: '2s' });
 
-      expect(lock.fencingToken).toEqual(expect.any(Number));
-      expect(lock.remaining).toBeLessThanOrEqual(2_000);
-      expect(await db.hkeys(fixture.redisKey('order'))).toEqual([
-        expect.stringMatching(new RegExp(`/${lock.fencingToken}$`)),
-      ]);
-      // Nothing anywhere else: no other db, no other prefix.
-      expect(String(await fixture.redis.info('keyspace')).match(/^db\d+/gm)).toEqual([`db${options.db ?? 0}`]);
-      expect((await db.keys('*')).sort()).toEqual([`${fixture.prefix}:fence`, fixture.redisKey('order')]);
-      // It excludes a client that was made of a URL, in both directions.
-      expect(await plain.tryAcquire('order')).toBeNull();
-      const busy = await rejection(fixture.client({ connection: own }).acquire('order', { wait: 0 }));
-      expect(busy).toMatchObject({ code: 'LOCK_BUSY', holder: { remainingMs: expect.any(Number) } });
-      let last = await db.pttl(fixture.redisKey('order'));
-      await waitFor(async () => last < (last = await db.pttl(fixture.redisKey('order'))), { what: 'it is renewed' });
-      expect(await lock.release()).toBe('released');
-      const theirs = await plain.acquire('order');
-      expect(await client.tryAcquire('order')).toBeNull();
-      expect(await client.isLocked('order')).toBe(true);
-      expect(await theirs.release()).toBe('released');
-      expect(await db.keys('*')).toEqual([`${fixture.prefix}:fence`]);
-      await client.close();
+    expect(lock.fencingToken).toEqual(expect.any(Number));
+    expect(lock.remaining).toBeLessThanOrEqual(2_000);
+    expect(await db.hkeys(fixture.redisKey('order'))).toEqual([
+      expect.stringMatching(new RegExp(`/${lock.fencingToken}$`)),
+    ]);
+    // Nothing anywhere else: no other db, no other prefix.
+    expect(String(await fixture.redis.info('keyspace')).match(/^db\d+/gm)).toEqual([`db${options.db ?? 0}`]);
+    expect((await db.keys('*')).sort()).toEqual([`${fixture.prefix}:fence`, fixture.redisKey('order')]);
+    // It excludes a client that was made of a URL, in both directions.
+    expect(await plain.tryAcquire('order')).toBeNull();
+    const busy = await rejection(fixture.client({ connection: own }).acquire('order', { wait: 0 }));
+    expect(busy).toMatchObject({ code: 'LOCK_BUSY', holder: { remainingMs: expect.any(Number) } });
+    let last = await db.pttl(fixture.redisKey('order'));
+    await waitFor(async () => last < (last = await db.pttl(fixture.redisKey('order'))), { what: 'it is renewed' });
+    expect(await lock.release()).toBe('released');
+    const theirs = await plain.acquire('order');
+    expect(await client.tryAcquire('order')).toBeNull();
+    expect(await client.isLocked('order')).toBe(true);
+    expect(await theirs.release()).toBe('released');
+    expect(await db.keys('*')).toEqual([`${fixture.prefix}:fence`]);
+    await client.close();
 
-      expect(snapshot(own)).toEqual(before);
-      expect(options.lazyConnect ? [] : await log.sentBy(own)).toEqual([]);
-    },
-  );
+    expect(snapshot(own)).toEqual(before);
+    expect(options.lazyConnect ? [] : await log.sentBy(own)).toEqual([]);
+  });
 
-  test('case 54: the lock client is closed → the own client still works, with its own options', async () => {
+  test('case 54: keeps working with its own options after the lock client is closed', async () => {
     const own = fixture.userClient({ keyPrefix: 'app:', db: 5, stringNumbers: true });
     await own.set('counter', 41);
     const client = fixture.client({ connection: own });
@@ -104,7 +101,7 @@ describeWithRedisServer("Input: the user's own client", () => {
     expect(await newDb(5).get('app:counter')).toBe('42');
   });
 
-  test('case 54: the own client is closed while the lock client works → the locks go on', async () => {
+  test('case 54: can be closed without affecting the locks', async () => {
     const own = fixture.userClient();
     const client = fixture.client({ connection: own });
     const lock = await client.acquire('order', { ttl: '2s' });
@@ -115,7 +112,7 @@ describeWithRedisServer("Input: the user's own client", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 54: it retries for ever, and the connection breaks with a command on its way → only the library sends it again', async () => {
+  test("case 54: doesn't resend a command in flight after a broken connection, even if it retries forever; only the library does", async () => {
     const proxy = await fixture.proxy();
     const own = fixture.userClient({ maxRetriesPerRequest: null, enableOfflineQueue: true }, proxy.url);
     const client = fixture.client({ connection: own, commandTimeout: '30s' });
@@ -133,7 +130,7 @@ describeWithRedisServer("Input: the user's own client", () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 54: an offline queue, and Redis is not there → unreachable, and nothing is queued behind our back', async () => {
+  test('case 54: with an offline queue, reports that Redis is unreachable and queues no lock commands', async () => {
     const port = await freePort();
     const own = new Redis({
       port,
@@ -148,7 +145,7 @@ describeWithRedisServer("Input: the user's own client", () => {
     expect(snapshot(own)).toMatchObject({ queues: [0, 0] });
   });
 
-  test('case 54: options instead of a client, with what would break a lock → the locks are right, and the object is as it was', async () => {
+  test('case 54: given as options that would break a lock, gets correct locks, and the object stays unchanged', async () => {
     const options: RedisOptions = {
       port: fixture.server.port,
       keyPrefix: 'app:',

@@ -27,7 +27,7 @@ describeWithRedisServer('The Redis store', () => {
     }
   }
 
-  describe('rights', () => {
+  describe('permissions', () => {
     const needed = (
       'evalsha eval time hkeys hget hmget hset hdel set del pttl pexpire ' +
       'exists zadd zscore zrem zcard zrange zpopmin'
@@ -89,7 +89,7 @@ describeWithRedisServer('The Redis store', () => {
       await doEverything(await openAs([...needed, 'info'], [`${fixture.prefix}:*`]));
     });
 
-    test.each(needed)('and not one less: without %s the caller is told', async (missing) => {
+    test.each(needed)('each command is needed: without %s, the caller gets an error', async (missing) => {
       const commands = needed.filter((name) => name !== missing);
       await fixture.redis.script('FLUSH');
       const by = await openAs([...commands, 'info'], [`${fixture.prefix}:*`]);
@@ -98,7 +98,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(refused).toMatchObject({ retryable: false });
     });
 
-    test('the caller is told that a right is missing, whether a script or a command of it is refused', async () => {
+    test('the error names a missing permission, whether the script or one of its commands is refused', async () => {
       for (const missing of ['evalsha', 'hset']) {
         const commands = needed.filter((name) => name !== missing);
         const by = await openAs([...commands, 'info', 'script|load'], [`${fixture.prefix}:*`]);
@@ -108,7 +108,7 @@ describeWithRedisServer('The Redis store', () => {
       await expect(fixture.acquire('m#1', { by })).rejects.toThrow(/lacks a permission/);
     });
 
-    test('who could not be told of a grant keeps a place that ends by itself', async () => {
+    test('a waiter that could not be notified of a grant keeps a place that expires by itself', async () => {
       const by = await openAs([...needed, 'info', 'script|load'], [`${fixture.prefix}:*`]);
       const one = { permits: 1, limit: 1 };
       for (const [key, share] of [
@@ -125,7 +125,7 @@ describeWithRedisServer('The Redis store', () => {
       }
     });
 
-    test('a script touches the keys that it names and no other', async () => {
+    test('a script touches only the keys that it declares', async () => {
       await fixture.store.inspect('connected');
       const commands = await monitored(async () => doEverything(fixture.store));
       const ran = new Set<string>();

@@ -12,7 +12,7 @@ describeWithRedisServer('The Redis store', () => {
   const fixture = StoreFixture.use();
 
   describe('scripts', () => {
-    test('go on after SCRIPT FLUSH', async () => {
+    test('keep working after SCRIPT FLUSH', async () => {
       const token = await fixture.acquire();
       await fixture.redis.script('FLUSH');
       expect(await fixture.renew(token, 2 * MINUTE)).toBe('renewed');
@@ -24,7 +24,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.acquire('m#2')).toBeGreaterThan(token);
     });
 
-    test('renew and release what is held although the memory is full', async () => {
+    test('renew and release held locks although the memory is full', async () => {
       const share = { permits: 1, limit: 2 };
       const permit = { key: 's', member: 'm#2', share, leaseMs: MINUTE };
       const token = await fixture.acquire();
@@ -41,12 +41,12 @@ describeWithRedisServer('The Redis store', () => {
       }
     });
 
-    test('know nothing of numbers that tostring would spoil', async () => {
+    test('never use tostring, which would round large numbers', async () => {
       for (const { lua } of [acquireScript, renewScript, releaseScript, inspectScript])
         expect(lua).not.toContain('tostring');
     });
 
-    test('an acquire whose time is over does nothing and tells the time', async () => {
+    test("an acquire past its deadline does nothing, and returns the server's time", async () => {
       const [seconds, micros] = await fixture.redis.time();
       const notAfter = Number(seconds) * 1e6 + Number(micros) - 1;
       const reply = (await fixture.redis.eval(
@@ -63,7 +63,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redisKeys()).toEqual([]);
     });
 
-    test('an acquire that reaches the server too late is refused, and locks for nobody', async () => {
+    test('an acquire that reaches the server too late is refused, and takes no lock', async () => {
       await fixture.store.inspect('k');
       // The server takes the command at once and carries it out a second later.
       await fixture.redis.client('PAUSE', 1_000, 'ALL');
@@ -73,7 +73,7 @@ describeWithRedisServer('The Redis store', () => {
       expect(await fixture.redisKeys()).toEqual([]);
     });
 
-    test('an acquire that the server carries out slowly, but in its time, is not refused', async () => {
+    test('an acquire that the server runs slowly, but before its deadline, is not refused', async () => {
       await fixture.store.inspect('k');
       await fixture.redis.client('PAUSE', 500, 'ALL');
       const slow = fixture.store.acquire({ key: 'k', member: 'm#1', leaseMs: MINUTE, withinMs: 30_000 });
@@ -81,7 +81,7 @@ describeWithRedisServer('The Redis store', () => {
     });
   });
 
-  describe('the policy for a full memory', () => {
+  describe('an eviction policy', () => {
     async function warningsAt(...args: string[]): Promise<string[]> {
       await using full = await startRedis({ args });
       const asked = fixture.open(full.url);
@@ -93,17 +93,17 @@ describeWithRedisServer('The Redis store', () => {
       return seen;
     }
 
-    test('that evicts locks is warned of', async () => {
+    test('that evicts locks causes a warning', async () => {
       expect(await warningsAt('--maxmemory', '50mb', '--maxmemory-policy', 'allkeys-lru')).toEqual([
         expect.stringMatching(/maxmemory-policy allkeys-lru.*noeviction/),
       ]);
     });
 
-    test('that evicts what has an expiry is warned of, for locks have one', async () => {
+    test('that evicts keys with an expiry causes a warning, since locks have one', async () => {
       expect(await warningsAt('--maxmemory', '50mb', '--maxmemory-policy', 'volatile-ttl')).toHaveLength(1);
     });
 
-    test('that evicts nothing is not', async () => {
+    test('that evicts nothing causes no warning', async () => {
       expect(await warningsAt('--maxmemory', '50mb', '--maxmemory-policy', 'noeviction')).toEqual([]);
       expect(await warningsAt('--maxmemory', '0', '--maxmemory-policy', 'allkeys-lru')).toEqual([]);
     });

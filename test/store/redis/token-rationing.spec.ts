@@ -30,14 +30,14 @@ describeWithRedisServer('Tokens while the counter is ahead of the clock', () => 
     return Promise.all(Array.from({ length: count }, async () => locks.run('k', (lock) => lock.fencingToken, options)));
   }
 
-  test.each(KINDS)('%s take two numbers each, so the clock catches up', async (_, share) => {
+  test.each(KINDS)('%s take two numbers each, so that the clock catches up', async (_, share) => {
     const ahead = await putAhead();
     const tokens = [];
     for (const n of [1, 2, 3]) tokens.push(await acquire(`k${n}`, `m#0${n}`, { share }));
     expect([...tokens, await counter()].map((each) => each - ahead)).toEqual([1, 3, 5, 5]);
   });
 
-  test.each(KINDS)('so do grants of %s', async (_, share) => {
+  test.each(KINDS)('grants of %s take two numbers each too', async (_, share) => {
     const whole = share && { permits: share.limit, limit: share.limit };
     const token = await acquire('k', 'm#01', { share: whole });
     await acquire('k', 'n#01', { share, queue: { unseen: true } });
@@ -78,7 +78,7 @@ describeWithRedisServer('Tokens while the counter is ahead of the clock', () => 
     expect(await tokensOf(locks, 1, { mode: 'write' })).toEqual([ahead + 3]);
   });
 
-  test('at a small lead, tokens are even and numbers are reserved as usual', async () => {
+  test('while the counter is only slightly ahead, tokens are even and numbers are reserved as usual', async () => {
     const { store } = fixture;
     await store.inspect('other');
     // A batch reads the clock once, so its second token meets the lead that the first one left.

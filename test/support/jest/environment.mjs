@@ -2,11 +2,11 @@ import { TestEnvironment } from 'jest-environment-node';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** What keeps a process alive and may be left by a spec. Pipes and sockets to Jest itself are there all the time. */
+/** The resources that keep a process alive and that a spec may leak. Jest's own pipes and sockets are always open. */
 const kinds = /^(?:Timeout|Immediate|TCP|TLS|UDP|Process|Worker|MessagePort|FSEvent)/;
 const graceMs = 5_000;
 
-/** What is open in this process: how often each kind. */
+/** Counts this process's open resources by kind. */
 function open() {
   /** @type {Map<string, number>} */
   const counts = new Map();
@@ -31,8 +31,8 @@ for (const name of /** @type {const} */ (['run', 'enterWith'])) {
 }
 
 /**
- * Node's environment, in which a spec fails that leaves something open: a connection, a timer, a server, a process. It would
- * keep the worker of Jest alive, and disturb the specs after it.
+ * Jest's Node environment, but a spec fails if it leaves a connection, timer, server or process open. Such a leak would
+ * keep Jest's worker alive, and disturb later specs.
  */
 export default class Environment extends TestEnvironment {
   #before = open();
@@ -48,7 +48,7 @@ export default class Environment extends TestEnvironment {
   /** @override */
   async setup() {
     await super.setup();
-    // In a process of its own this one has none of Jest's timers; else one of them ends about now.
+    // A worker process has none of Jest's timers. The main process has one that ends about now.
     if (!process.send) await sleep(100);
     this.#before = open();
   }
@@ -64,7 +64,7 @@ export default class Environment extends TestEnvironment {
     await super.teardown();
     for (const storage of storages) storage.disable();
     storages.clear();
-    // Jest would show this error in place of those of the tests, of which it may be a consequence.
+    // Jest would show this error instead of the test failures, which may have caused the leak.
     if (left.length > 0 && !this.#hasFailed) throw new Error(`This spec has left open: ${left.join(', ')}`);
   }
 

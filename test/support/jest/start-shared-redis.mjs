@@ -2,7 +2,7 @@ import { findRedisServer, startRedis } from '../../../scripts/lib/servers.mjs';
 
 /** @typedef {typeof globalThis & { sharedRedis?: import('../../../scripts/lib/servers.mjs').RedisServer }} Shared */
 
-/** One Redis for all tests that do nothing to the server itself: each takes a prefix of its own. */
+/** Starts one Redis for all tests that don't disturb the server. Each test uses its own prefix. */
 export default async function startSharedRedis() {
   if (process.env.REDIS_URL) {
     process.env.TEST_REDIS_URL = process.env.REDIS_URL;

@@ -52,7 +52,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     return { server, restarted };
   }
 
-  test('a replica → connect to the master', async () => {
+  test('tells the caller to connect to the master if it is a replica', async () => {
     const replica = await fixture.ownRedis('--replicaof', '127.0.0.1', String(fixture.server.port));
     const redis = fixture.userClient({}, replica.url);
     await waitFor(async () => /master_link_status:up/.test(await redis.info('replication')));
@@ -67,7 +67,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     expect(await (await acquiring).release()).toBe('released');
   });
 
-  test('it loads its data behind a connection that is there → a single attempt is served after it', async () => {
+  test('serves a single attempt once it has loaded its data behind an open connection', async () => {
     const server = await fixture.ownRedis(...WITH_DEBUG, ...SLOW_LOADING);
     const redis = fixture.userClient({}, server.url);
     const client = fixture.client({ connection: server.url });
@@ -84,23 +84,20 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     { said: 'by INFO and SCRIPT LOAD', missing: [] },
     { said: 'by SCRIPT LOAD alone', missing: ['INFO'] },
     { said: 'by INFO alone', missing: ['SCRIPT'] },
-  ])(
-    'it loads its data after a restart, said $said → says so, and whoever waits is served after it',
-    async ({ missing }) => {
-      const { server, restarted } = await loading(missing);
-      const hasty = fixture.client({ connection: server.url, commandTimeout: 1_000 });
-      const patient = fixture.client({ connection: server.url, commandTimeout: '30s' });
-      const isLocked = patient.isLocked('order');
-      const acquiring = patient.acquire('order', { wait: '30s' });
-      const refused = await rejection(hasty.isLocked('order'));
-      expect(refused).toMatchObject(passing(/: Redis is still loading its data \(LOADING /));
-      await restarted;
-      expect(await isLocked).toBe(false);
-      expect(await (await acquiring).release()).toBe('released');
-    },
-  );
+  ])('reports that it is loading after a restart, detected $said, and then serves the waiters', async ({ missing }) => {
+    const { server, restarted } = await loading(missing);
+    const hasty = fixture.client({ connection: server.url, commandTimeout: 1_000 });
+    const patient = fixture.client({ connection: server.url, commandTimeout: '30s' });
+    const isLocked = patient.isLocked('order');
+    const acquiring = patient.acquire('order', { wait: '30s' });
+    const refused = await rejection(hasty.isLocked('order'));
+    expect(refused).toMatchObject(passing(/: Redis is still loading its data \(LOADING /));
+    await restarted;
+    expect(await isLocked).toBe(false);
+    expect(await (await acquiring).release()).toBe('released');
+  });
 
-  test('it loads its data, and has neither INFO nor SCRIPT LOAD → whoever waits for a lock is served after it', async () => {
+  test('serves the waiters after loading its data, without INFO or SCRIPT LOAD', async () => {
     const { server, restarted } = await loading(['INFO', 'SCRIPT']);
     const client = fixture.client({ connection: server.url });
     const acquiring = client.acquire('order', { wait: '30s' });
@@ -109,7 +106,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     expect(await (await acquiring).release()).toBe('released');
   });
 
-  test('a user without a right → says that one is missing, at once, and is not asked again', async () => {
+  test('reports a missing permission immediately, without a retry', async () => {
     const username = `limited-${fixture.prefix}`;
     await fixture.redis.acl('SETUSER', username, 'on', '>secret', '~*', '&*', '+@all', '-evalsha', '-eval');
     const client = fixture.client({
@@ -122,7 +119,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     expect(ms).toBeLessThan(5_000);
   });
 
-  test('it is too old → says so at once, and works when it is not any more', async () => {
+  test('reports immediately that it is too old, and works after an upgrade', async () => {
     const service = await Service.before(fixture.server.port, REDIS_6_0);
     fixture.closeLater(() => service.network.close());
     const client = fixture.client({ connection: service.connection });
@@ -143,7 +140,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     expect(await lock.release()).toBe('released');
   });
 
-  test('it names an old version but can run the scripts → it is used', async () => {
+  test('is used if it reports an old version but can run the scripts', async () => {
     const service = await Service.before(fixture.server.port, { info: REDIS_6_0.info });
     fixture.closeLater(() => service.network.close());
     const client = fixture.client({ connection: service.connection });
@@ -162,7 +159,7 @@ const SLOW_LOADING = [
 /** Redis 6.2 answers only after each 2 MB that it has loaded. */
 const VALUE_BYTES = IS_REDIS_6 ? 50_000 : 200;
 
-describeWithRedisServer('A node of a Cluster that is taken for a single Redis', () => {
+describeWithRedisServer('A Cluster server that is configured as a single Redis', () => {
   const fixture = LockFixture.use();
   let node: RedisServer;
   let other: RedisServer;
@@ -198,7 +195,7 @@ describeWithRedisServer('A node of a Cluster that is taken for a single Redis', 
     mayHaveRun: false,
   });
 
-  test('without slots → the Cluster does not serve this one, which may pass', async () => {
+  test('reports a retryable error if no server has the slot', async () => {
     await connect();
     const expected = passing(/is not serving this key's slot.*redis-cli --cluster check.*CLUSTERDOWN/);
     expect(await rejection(client.isLocked('order'))).toMatchObject(expected);
@@ -207,7 +204,7 @@ describeWithRedisServer('A node of a Cluster that is taken for a single Redis', 
     expect(refused).toMatchObject(String(refused).includes('CROSSSLOT') ? askForCluster : expected);
   });
 
-  test('whose slots another node has (MOVED), or is getting (ASK) → connect to it as a Cluster', async () => {
+  test('tells the caller to connect as a Cluster if another server has the slot (MOVED) or is importing it (ASK)', async () => {
     await connect();
     await ofOther.call('CLUSTER', 'ADDSLOTS', ...Array(16_384).keys());
     await redis.call('CLUSTER', 'MEET', '127.0.0.1', String(other.port));
@@ -230,7 +227,7 @@ describeWithRedisServer('A node of a Cluster that is taken for a single Redis', 
     await cluster.finishMove(slot, other);
   });
 
-  test('whose slot is moving key by key (TRYAGAIN) → says that this passes', async () => {
+  test("reports a retryable error while the slot's keys are migrating (TRYAGAIN)", async () => {
     await connect();
     const name = `${fixture.prefix}:{order}`;
     const slot = await redis.cluster('KEYSLOT', name);

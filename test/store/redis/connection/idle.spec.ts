@@ -26,7 +26,7 @@ describeWithRedisServer('Idle connections', () => {
     expect(await refusals([server])).toEqual([]);
   });
 
-  test('that were forgotten are replaced before anybody needs them', async () => {
+  test('that were dropped silently are replaced before a caller needs them', async () => {
     const network = await fixture.proxy();
     const client = fixture.client({ connection: { host, port: network.port, keepAlive: 1_000 }, commandTimeout: '1s' });
     const lock = await client.acquire('order', { ttl: '1h' });
@@ -44,7 +44,7 @@ describeWithRedisServer('Idle connections', () => {
     expect(await waitFor(() => lock.lost)).toMatchObject({ reason: 'forced' });
   });
 
-  test.each([1, 3])('that were forgotten just now do not fail a single attempt on %d servers', async (count) => {
+  test.each([1, 3])('that were just dropped silently do not fail a single attempt on %d servers', async (count) => {
     const networks = await Promise.all(
       Array.from({ length: count }, async () => fixture.proxy((await fixture.ownRedis()).port)),
     );

@@ -14,7 +14,7 @@ test('the memory store works in a test that mocks the ioredis module', async () 
   await locks.close();
 });
 
-test('a client with a connection starts, and its locks point to the memory store', async () => {
+test('a client with a connection starts, and its lock errors recommend the memory store', async () => {
   const locks = createLockClient({ connection: `${import.meta.dirname}/none.sock`, logger: { warn: () => {} } });
   await expect(locks.acquire('order')).rejects.toThrow(/ioredis-mock cannot hold locks.* store: 'memory'/);
   await locks.close();

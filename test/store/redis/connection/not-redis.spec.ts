@@ -28,7 +28,7 @@ const OTHERS: [name: string, start: () => Server, speaks: string][] = [
   ['something else', greets('hello\r\n'), ';'],
 ];
 
-describeWithRedisServer('Who answers is not Redis', () => {
+describeWithRedisServer('If the server is not Redis, the error', () => {
   const fixture = LockFixture.use();
   const servers: Server[] = [];
 
@@ -48,7 +48,7 @@ describeWithRedisServer('Who answers is not Redis', () => {
     return Promise.all(connections.map(async (connection) => reasonsOf(fixture, connection)));
   }
 
-  test.each(OTHERS)('%s → what it speaks, and what to check', async (_, start, speaks) => {
+  test.each(OTHERS)('names the protocol and what to check: %s', async (_, start, speaks) => {
     const address = await listening(start());
     const plain = said(new RegExp(`the server is not Redis${speaks} check host and port`));
     expect(await reasonsAt(`redis://${address}`)).toEqual([plain, plain]);
@@ -56,13 +56,13 @@ describeWithRedisServer('Who answers is not Redis', () => {
     expect(await reasonsAt(`rediss://${address}`)).toEqual([withTls, withTls]);
   });
 
-  test('ioredis 6 says it in other words → the same', async () => {
+  test('is the same with ioredis 6, which words it differently', async () => {
     const [host, port] = (await listening(createHttpServer())).split(':');
     const connection = new Redis6({ host, port: Number(port), lazyConnect: true });
     expect(await reasonsOf(fixture, connection)).toEqual(said(/is not Redis: it speaks HTTP; check host and port/));
   });
 
-  test('TLS fails for another reason → that, without the line of OpenSSL', async () => {
+  test("reports any other TLS failure, without OpenSSL's source line", async () => {
     // It has no certificate.
     const address = await listening(createTlsServer());
     const why = said(/: TLS failed: [\w ]+$/, /\(TLS failed: [\w ]+\)/);

@@ -46,7 +46,7 @@ describeWithRedisServer('A version of ioredis that has changed a private member'
     return { redis, members: warnings.members };
   }
 
-  test.each([Redis, Redis6 as unknown as typeof Redis])('is neither ioredis 5 nor 6: %#', async (Client) => {
+  test.each([Redis, Redis6 as unknown as typeof Redis])('is not ioredis 5 or 6: %#', async (Client) => {
     const { redis, members } = open(new Client(fixture.server.url, { lazyConnect: true }));
     await new Promise((resolve) => redis.once('ready', resolve));
     expect(members).toEqual([]);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { createLockClient, LockArgumentError, type RedisConnectionSource } from 'nestjs-redis-lock';
 
-describe('A connection that is none', () => {
+describe('An invalid connection', () => {
   const nodeRedis = { options: {}, isOpen: false, connect: () => {}, duplicate: () => {}, sendCommand: () => {} };
 
   test.each<[string, unknown]>([
@@ -29,18 +29,18 @@ describe('A connection that is none', () => {
   test.each([
     ['localhost:6379', 'not a valid Redis URL'],
     ['', 'an empty string'],
-  ])('says what is wrong with the text %j', (connection, what) => {
+  ])('gets an error that explains what is wrong with the text %j', (connection, what) => {
     expect((refusal(connection) as Error).message).toContain(`"connection" is ${what}. It must be a URL (redis://…`);
   });
 
-  test('names node-redis, and what to pass instead', () => {
+  test('from node-redis gets an error that says what to pass instead', () => {
     expect((refusal(nodeRedis) as Error).message).toMatch(/is a node-redis client\. .* Pass its URL instead/);
   });
 
   const mock = { options: {}, _initCommands: () => {}, duplicate: () => {}, defineCommand: () => {} };
 
   test.each([{ connection: mock }, { connection: mock, watchdog: 'thread' as const }, { nodes: [mock, mock, mock] }])(
-    'starts with ioredis-mock, and points to the memory store at the first lock (%#)',
+    'from ioredis-mock starts, and the first lock recommends the memory store (%#)',
     async (options) => {
       const locks = createLockClient({ ...options, logger: { warn: () => {} } });
       const message = expect.stringMatching(/ioredis-mock cannot hold locks.* store: 'memory'/);
@@ -60,7 +60,7 @@ describe('A connection that is none', () => {
     await locks.close();
   });
 
-  test('does not tell its password', () => {
+  test('does not reveal its password in the error', () => {
     expect((refusal('https://user:secret@localhost:6379') as Error).message).not.toContain('secret');
     expect((refusal('user:secret@localhost:6379') as Error).message).not.toContain('secret');
   });

@@ -68,7 +68,7 @@ describeWithRedisServer('A held lock and its queue survive a rotation', () => {
     },
   );
 
-  test('with Redlock, where each node has its own password', async () => {
+  test('with Redlock, where each server has its own password', async () => {
     const servers = await Promise.all([0, 1, 2].map(async () => fixture.ownRedis()));
     await closeToOthers(servers);
     const outcomes = await outcomesOf(

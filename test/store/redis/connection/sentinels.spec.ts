@@ -16,7 +16,7 @@ const NOBODY = 1;
 /** It takes 0.1 s, and between two attempts to connect up to 1 s. */
 const SOON_MS = 8_000;
 
-describeWithRedisServer('Sentinels that do not answer', () => {
+describeWithRedisServer('Sentinels that do not reply', () => {
   const fixture = LockFixture.use();
 
   async function listening(server: Server): Promise<number> {
@@ -26,13 +26,13 @@ describeWithRedisServer('Sentinels that do not answer', () => {
     return (server.address() as AddressInfo).port;
   }
 
-  describe('close() while the connection waits, and the process ends by itself', () => {
+  describe('close() lets the process exit while the connection waits', () => {
     /** Where a client connects to; the port is that of a server that takes every connection and says nothing. */
     const WAITING: Record<string, (port: number) => LockClientOptions['connection']> = {
-      'for the answer of a Sentinel': (port) => sentinelsAt(port),
+      'for the reply of a Sentinel': (port) => sentinelsAt(port),
       'for TLS with a Sentinel': (port) => ({ ...sentinelsAt(port), sentinelTLS: {} }),
-      'for the answer of the second Sentinel': (port) => sentinelsAt(NOBODY, port),
-      'for the answer of a server': (port) => `redis://127.0.0.1:${port}`,
+      'for the reply of the second Sentinel': (port) => sentinelsAt(NOBODY, port),
+      'for the reply of a server': (port) => `redis://127.0.0.1:${port}`,
       'for TLS with a server': (port) => `rediss://127.0.0.1:${port}`,
     };
 
@@ -44,7 +44,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
       expect(await endsAfter(to(await listening(silent)), isTaken)).toBeLessThan(SOON_MS);
     });
 
-    test('to ask a Sentinel again that is away', async () => {
+    test('to retry an unreachable Sentinel', async () => {
       expect(await endsAfter(sentinelsAt(NOBODY), async (said) => said('warned'))).toBeLessThan(SOON_MS);
     });
 
@@ -62,7 +62,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
     }
   });
 
-  describe('TLS on one side only → the first caller and the log hear that, and which option it is', () => {
+  describe('with TLS on one side only, the first caller and the log get the cause and the option to set', () => {
     test.each<[string, RegExp, () => Promise<object>]>([
       [
         'a Sentinel without TLS',
@@ -87,7 +87,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
     });
   });
 
-  describe('one of several', () => {
+  describe('if one of several', () => {
     let group: Awaited<ReturnType<typeof startSentinelGroup>>;
 
     beforeAll(async () => {
@@ -95,7 +95,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
     });
     afterAll(async () => group.stop());
 
-    test('is away → served by the others; one warning says which, and nothing is on the console', async () => {
+    test('is down, the others serve, one warning names it, and nothing goes to the console', async () => {
       const onConsole = jest.spyOn(console, 'error').mockImplementation(() => {});
       fixture.closeLater(() => onConsole.mockRestore());
       const sentinels = [{ host: '127.0.0.1', port: NOBODY }, ...group.connection.sentinels];
@@ -108,7 +108,7 @@ describeWithRedisServer('Sentinels that do not answer', () => {
       expect(onConsole).not.toHaveBeenCalled();
     });
 
-    test('hangs → the next one is asked, and one warning says which', async () => {
+    test('hangs, the next one is tried, and one warning names it', async () => {
       const [hanging, ...others] = group.sentinels;
       hanging?.pause();
       fixture.closeLater(() => hanging?.resume());

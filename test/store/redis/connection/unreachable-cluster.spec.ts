@@ -10,21 +10,21 @@ import { waitFor } from '../../../support/wait-for.js';
 import { documentedRights, makeUser } from '../../../support/acl.js';
 import { reasonsOf, said } from './reasons.js';
 
-describeWithRedisServer('A Cluster gives out no locks, and the reason is said', () => {
+describeWithRedisServer('A Cluster that grants no locks', () => {
   const fixture = LockFixture.use();
 
   /** A node that has met nobody and has no slots. */
   const newNode = async (...args: string[]): Promise<RedisServer> =>
     fixture.ownRedis('--cluster-enabled', 'yes', ...args);
 
-  test('it is no Cluster', async () => {
+  test('reports that the server is not a Cluster', async () => {
     const remedy = /this Redis is not a Cluster; connect to it without { cluster: … }/;
     expect(await reasonsOf(fixture, { cluster: [fixture.server.url] }, false)).toEqual(
       saidForGood(/cluster support disabled/, remedy),
     );
   });
 
-  test('its user may not ask for the slots → where the permissions are listed', async () => {
+  test('points to the list of permissions if the user may not read the slots', async () => {
     const server = await newNode();
     await makeUser([server], 'locks', documentedRights('lock'));
     const connection = { cluster: [`redis://locks:secret@127.0.0.1:${server.port}`] };
@@ -32,19 +32,19 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
     expect(await reasonsOf(fixture, connection, false)).toEqual(saidForGood(/NOPERM/, remedy));
   });
 
-  test('nobody may ask for the slots', async () => {
+  test('reports that no user may read the slots', async () => {
     const { url } = await newNode('--rename-command', 'CLUSTER', '');
     const remedy = /this Redis does not report the Cluster's slot map/;
     expect(await reasonsOf(fixture, { cluster: [url] }, false)).toEqual(saidForGood(/unknown command/, remedy));
   });
 
-  test('no node has slots', async () => {
+  test('reports that no server has slots', async () => {
     const { url } = await newNode();
     const says = said(/no slots are assigned yet; run redis-cli --cluster check/);
     expect(await reasonsOf(fixture, { cluster: [url] })).toEqual(says);
   });
 
-  test('the time ends while the node of the key is still connecting → no blame', async () => {
+  test("blames no server if the time runs out while the key's server is still connecting", async () => {
     const { url, port } = await newNode('--cluster-announce-ip', '127.0.0.1');
     const slots = Array.from({ length: 16_384 }, (_, slot) => slot);
     await fixture.userClient({ enableReadyCheck: false }, url).call('CLUSTER', ['ADDSLOTS', ...slots]);
@@ -65,7 +65,7 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
     expect(await rejection(ready)).toMatchObject({ what: 'the connection to Redis is still being made' });
   });
 
-  test('no node has the slot of the key', async () => {
+  test("reports that no server has the key's slot", async () => {
     const { url } = await newNode();
     await fixture.userClient({ enableReadyCheck: false }, url).call('CLUSTER', 'ADDSLOTS', '0');
     const client = fixture.client({ connection: { cluster: [url] }, commandTimeout: 300, wait: 0 });
@@ -79,14 +79,14 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
 
   test.each([
     ['a list', (nodes: { host: string }[]) => ({ cluster: nodes })],
-    ['a client of the user', (nodes: { host: string }[]) => new Cluster(nodes, { lazyConnect: true })],
-  ])('nobody knows the name of its node, given in %s', async (_, to) => {
+    ["the user's client", (nodes: { host: string }[]) => new Cluster(nodes, { lazyConnect: true })],
+  ])("reports a host name that doesn't resolve, given in %s", async (_, to) => {
     // Too long to be asked for anywhere.
     const host = `${'x'.repeat(64)}.invalid`;
     expect(await reasonsOf(fixture, to([{ host }]))).toEqual(said(new RegExp(`getaddrinfo \\w+ ${host}`)));
   });
 
-  test('the process is busy at the end of the time limit → the reason is there all the same', async () => {
+  test('reports the reason even if the process is busy at the deadline', async () => {
     const { url } = await newNode();
     const client = fixture.client({ connection: { cluster: [url] }, commandTimeout: 300 });
     await waitFor(() => fixture.warnings.length > 0);
@@ -106,7 +106,7 @@ describeWithRedisServer('A Cluster gives out no locks, and the reason is said', 
     }
   });
 
-  test('closed between two attempts to connect → at once', async () => {
+  test('closes immediately between two connection attempts', async () => {
     const cluster = openCluster({ cluster: [{ host: '127.0.0.1', port: 1 }] }, 10_000);
     cluster.on('error', () => {});
     await waitFor(() => cluster.status === 'reconnecting');

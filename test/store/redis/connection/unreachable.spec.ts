@@ -31,7 +31,7 @@ function lazy(port: number, tls?: object): { port: number; lazyConnect: boolean;
 
 const pending = async (): Promise<never> => new Promise(() => undefined);
 
-describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
+describeWithRedisServer('When Redis is unreachable, the client', () => {
   const fixture = LockFixture.use();
 
   const reasonsOver = async (connection: Connection): Promise<Reasons> => reasonsOf(fixture, connection);
@@ -42,19 +42,19 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     return Object.fromEntries(await Promise.all(all));
   }
 
-  test('with TLS, to a server without it → it does not answer, and TLS is a likely reason', async () => {
+  test("suggests a TLS mismatch if it uses TLS and a plain server doesn't reply", async () => {
     expect(await reasonsAnyway(fixture.server.port, {})).toEqual(
       anyway(/unreachable.* accepts the connection but does not respond; .* a TLS mismatch is likely: try redis:/),
     );
   });
 
-  test('without TLS, to a server that wants it → it closes the connection, and TLS is a likely reason', async () => {
+  test("suggests a TLS mismatch if it doesn't use TLS and a TLS server closes the connection", async () => {
     expect(await reasonsAnyway(await tlsServer())).toEqual(
       anyway(/unreachable.* closes the connection without responding; a TLS mismatch is likely: try rediss:/),
     );
   });
 
-  test('to a server at its maxclients → what it said before it closed', async () => {
+  test('reports the error that a server at maxclients sent before closing', async () => {
     const { server } = await full();
     expect(await reasonsAnyway(server.port)).toEqual(
       anyway(
@@ -64,7 +64,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     );
   });
 
-  test('TLS takes longer than a command may → it is waited for', async () => {
+  test('waits for a TLS handshake that takes longer than the command timeout', async () => {
     // A key that both know does without certificates.
     const psk = { ciphers: 'PSK-AES128-GCM-SHA256', maxVersion: 'TLSv1.2' } as const;
     const key = Buffer.from('secret');
@@ -85,12 +85,12 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     expect(await redis.ping()).toBe('PONG');
   });
 
-  test('no Sentinel is within reach → why', async () => {
+  test('reports why no Sentinel is reachable', async () => {
     const connection = { sentinels: [{ host: '127.0.0.1', port: 1 }], name: 'locks' };
     expect(await reasonsOver(connection)).toEqual(said(/Redis is unreachable.*connect ECONNREFUSED 127\.0\.0\.1:1/));
   });
 
-  test('somebody leaves a server at its maxclients → served, and said to be back', async () => {
+  test('is served, and logs the recovery, once another client leaves a server at maxclients', async () => {
     const { server, guest } = await full();
     const client = fixture.client({ connection: server.url });
     await waitFor(() => fixture.warnings.length > 0);
@@ -102,7 +102,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     ]);
   });
 
-  test('a server in protected mode → what it said before it closed', async () => {
+  test('reports the error that a server in protected mode sent before closing', async () => {
     const words = 'DENIED Redis is running in protected mode because protected mode is enabled.';
     const server = createServer((socket) =>
       socket
@@ -115,7 +115,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     expect(await reasonsOver(connection)).toEqual(said(/: DENIED /, /Redis is in protected mode.* \(DENIED /));
   });
 
-  test('a wrong password → says that Redis refuses it', async () => {
+  test('reports that Redis refuses a wrong password', async () => {
     const { port } = await fixture.ownRedis('--requirepass', 'right');
     const says = /Redis rejected the password; check the credentials \(WRONGPASS/;
     expect(await reasonsOver(`redis://:wrong@127.0.0.1:${port}`)).toEqual(
@@ -130,7 +130,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     ['a server with slow credentials', (port) => ({ connection: { port, host: '127.0.0.1' }, credentials: pending })],
     ['a Sentinel', (port) => ({ connection: { sentinels: [{ host: '127.0.0.1', port }], name: 'locks' } })],
     ['Redlock', (port) => ({ connection: undefined, nodes: [1, 2, 3].map((db) => `redis://127.0.0.1:${port}/${db}`) })],
-  ])('a wait ends while the connection to %s is still being made → no blame', async (_, optionsAt) => {
+  ])('blames no server if a wait ends while the connection to %s is still being made', async (_, optionsAt) => {
     const proxy = await fixture.proxy();
     proxy.hold('answers');
     const client = fixture.client({ ...optionsAt(proxy.port), commandTimeout: '30s' });
@@ -141,7 +141,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     expect(fixture.warnings).toEqual([]);
   });
 
-  test('a store whose time ends before its first connection is ready → says just that', async () => {
+  test("reports only that it is still connecting if a store's time runs out before its first connection is ready", async () => {
     const proxy = await fixture.proxy();
     proxy.hold('answers');
     const store = redisStore(proxy.url);
@@ -150,14 +150,14 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     expect(await rejection(acquiring)).toMatchObject({ what: 'the connection to Redis is still being made' });
   });
 
-  test.each([1, 2, 5])('the first call to a healthy Redis has wait: %d → no blame', async (wait) => {
+  test.each([1, 2, 5])('blames no server if the first call to a healthy Redis has wait: %d', async (wait) => {
     const client = fixture.client({ commandTimeout: '30s' });
     const outcome = await client.run('order', () => 'served', { wait }).catch(String);
     expect(outcome).toMatch(/^served$|\. Allow more time, or retry\.$/);
     expect(outcome).not.toMatch(/TLS|unreachable/);
   });
 
-  test('nobody takes the connection → says where nobody answers', async () => {
+  test('names the address at which nothing accepts the connection', async () => {
     const server = await fixture.ownRedis('--tcp-backlog', '1');
     server.pause();
     const waiting = Array.from({ length: 8 }, () => connect(server.port, '127.0.0.1').on('error', () => {}));
@@ -168,24 +168,24 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     expect(String(error)).toContain(`Redis is unreachable (no response from 127.0.0.1:${server.port})`);
   });
 
-  test('a Cluster at its maxclients → what its node said', async () => {
+  test('reports the error of a Cluster server at maxclients', async () => {
     const { server } = await full('--cluster-enabled', 'yes');
     const begins = /^\[REDIS_UNREACHABLE\] The Cluster is unreachable, .*: ERR max number of clients/;
     const says = /no Cluster node is reachable \(ERR max number of clients/;
     expect(await reasonsOver(clusterAt(server.port))).toEqual(said(begins, says));
   });
 
-  test('a Cluster whose node hangs → it does not answer', async () => {
+  test("reports that a hanging Cluster server doesn't reply", async () => {
     const server = await fixture.ownRedis('--cluster-enabled', 'yes');
     server.pause();
     expect(await reasonsOver(clusterAt(server.port))).toEqual(said(/it accepts the connection but does not respond;/));
   });
 
-  test('a Cluster that wants TLS, without it → TLS is a likely reason', async () => {
+  test("suggests a TLS mismatch if it doesn't use TLS and the Cluster requires it", async () => {
     expect(await reasonsOver(clusterAt(await tlsServer()))).toEqual(said(/a TLS mismatch is likely: try rediss:/));
   });
 
-  test('two of three nodes at their maxclients → each is named with what it said', async () => {
+  test('names each of two servers at maxclients, out of three, with its error', async () => {
     const servers = [await full(), await full()].map(({ server }) => server);
     const nodes = [fixture.server, ...servers].map(({ url }) => url);
     const client = fixture.client({ connection: undefined, nodes, commandTimeout: 300 });
@@ -204,7 +204,7 @@ describeWithRedisServer('Redis is out of reach, and the reason is said', () => {
     );
   });
 
-  test('the connection breaks while an answer is due → says that, and not what ioredis does then', async () => {
+  test("reports a connection that broke while a reply was pending, rather than ioredis's follow-up error", async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     proxy.hold('answers', 'messages');
     const before = proxy.passed('commands');

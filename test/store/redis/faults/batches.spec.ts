@@ -35,7 +35,7 @@ const failed = (text: RegExp): Record<string, unknown> => ({
 describeWithRedisServer('Batches', () => {
   const fixture = StoreFixture.use();
 
-  test('the first call is sent at once, and the others follow without waiting for its reply', async () => {
+  test('send the first call immediately, and the others without waiting for its reply', async () => {
     const proxy = await fixture.proxy();
     const store = fixture.open(proxy.url);
     await store.inspect('other');
@@ -50,7 +50,7 @@ describeWithRedisServer('Batches', () => {
     expect(await Promise.all(calls)).toMatchObject(calls.map(() => ACQUIRED));
   });
 
-  test('calls from different callbacks of one turn share a batch', async () => {
+  test('combine calls from different callbacks in one turn of the event loop', async () => {
     const { store } = fixture;
     await store.inspect('other');
     const log = await fixture.commandLog();
@@ -61,7 +61,7 @@ describeWithRedisServer('Batches', () => {
   test.each([
     [8, [8]],
     [24, [12, 12]],
-  ])('the %d calls that follow from one reply go out as %j', async (count, batches) => {
+  ])('send the %d calls that follow from one reply as %j', async (count, batches) => {
     const { store } = fixture;
     await store.inspect('other');
     const log = await fixture.commandLog();
@@ -75,7 +75,7 @@ describeWithRedisServer('Batches', () => {
     expect(await log.batches()).toEqual([count, ...batches]);
   });
 
-  test('fake timers hold back no call that is sent alone while a reply is due', async () => {
+  test("don't delay a single call under fake timers while a reply is pending", async () => {
     const { store } = fixture;
     const share = { permits: 1, limit: 2 };
     await acquire(store, 'other', { share });
@@ -85,7 +85,7 @@ describeWithRedisServer('Batches', () => {
     expect(await Promise.all(calls)).toMatchObject(calls.map(() => ACQUIRED));
   });
 
-  test('fake timers hold no batch back', async () => {
+  test('are not delayed by fake timers', async () => {
     const { store } = fixture;
     await store.inspect('other');
     jest.useFakeTimers();
@@ -95,7 +95,7 @@ describeWithRedisServer('Batches', () => {
     expect(replies).toMatchObject([ACQUIRED, ACQUIRED]);
   });
 
-  test('calls keep their order, also with commands that are never batched, and a busy key needs no second command', async () => {
+  test('keep the order of calls, including unbatched commands, and need no second command for a busy key', async () => {
     const { store } = fixture;
     const token = await fixture.acquire();
     const log = await fixture.commandLog();
@@ -114,7 +114,7 @@ describeWithRedisServer('Batches', () => {
     expect([await log.batches(), await log.count('acquire')]).toEqual([[3], 1]);
   });
 
-  test('of two members that ask for one free key in a batch, the first gets it', async () => {
+  test('give a free key to the first of two members that request it', async () => {
     const { store } = fixture;
     const both = (): Promise<AcquireReply>[] => ['m#1', 'n#1'].map((member) => acquire(store, 'k', { member }));
     await store.inspect('other');
@@ -123,7 +123,7 @@ describeWithRedisServer('Batches', () => {
     expect(replies).toMatchObject([ACQUIRED, { status: 'held', holder: 'm#1' }]);
   });
 
-  test('a batched release frees only what a single release would', async () => {
+  test('release only what a single release would', async () => {
     const { store } = fixture;
     const keys = ['twice', 'joined', 'stolen', 'resting'];
     const tokens = [];
@@ -142,7 +142,7 @@ describeWithRedisServer('Batches', () => {
     expect(await Promise.all(keys.map(async (key) => fixture.isFree(key)))).toEqual([true, false, false, false]);
   });
 
-  test('renewals are batched too', async () => {
+  test('include renewals', async () => {
     const holds = await Promise.all(
       keysOf(5).map(async (key) => ({ key, token: await fixture.acquire('m#1', { key }) })),
     );
@@ -156,13 +156,13 @@ describeWithRedisServer('Batches', () => {
     expect(await fixture.lease('k4')).toBeGreaterThan(8 * MINUTE);
   });
 
-  test('closing sends the releases that are due', async () => {
+  test('send pending releases on close', async () => {
     const token = await fixture.acquire();
     await batched<unknown>(fixture.store, () => [fixture.release(token), fixture.store.close()]);
     expect(await fixture.isFree('k')).toBe(true);
   });
 
-  test('a batch of different keys takes one range of tokens, so the counter does not outrun the clock', async () => {
+  test('take one range of tokens for different keys, so that the counter does not outrun the clock', async () => {
     const { store } = fixture;
     // Ahead of the clock, the counter moves by exactly what is taken.
     const ahead = (Date.now() + 60 * MINUTE) * 1_000;
@@ -171,7 +171,7 @@ describeWithRedisServer('Batches', () => {
     expect(Number(await fixture.redis.get(fixture.fence)) - ahead).toBe(3 * (RESERVED_TOKENS + 1));
   });
 
-  test("a key's tokens grow within a batch, and after Redis has lost its data", async () => {
+  test('issue growing tokens for a key within a batch, and after Redis has lost its data', async () => {
     const { store } = fixture;
     const [first, , , second] = (await batched<unknown>(store, () => [
       fixture.acquire('m#1'),
@@ -186,7 +186,7 @@ describeWithRedisServer('Batches', () => {
   });
 
   test.each([false, true])(
-    'a foreign key and an abandoned call fail alone (scripts flushed: %s)',
+    'fail only the call with a foreign key and the abandoned call (scripts flushed: %s)',
     async (isFlushed) => {
       const { store } = fixture;
       await store.inspect('other');
@@ -204,7 +204,7 @@ describeWithRedisServer('Batches', () => {
     },
   );
 
-  test('each call has its own deadline', async () => {
+  test('give each call its own deadline', async () => {
     const proxy = await fixture.proxy();
     const store = fixture.open(proxy.url);
     await store.inspect('other');
@@ -214,7 +214,7 @@ describeWithRedisServer('Batches', () => {
     expect(await fixture.isFree('hasty')).toBe(true);
   });
 
-  test('a key that the ACL forbids fails alone', async () => {
+  test('fail only the call whose key the ACL forbids', async () => {
     const rights = documentedRights(fixture.prefix).map((right) => right.replace(/^(~.*)\*$/, '$1?[^x]*'));
     await makeUser([fixture.server], 'narrow', rights);
     const store = fixture.open(fixture.server.url.replace('//', '//narrow:secret@'));
@@ -222,14 +222,14 @@ describeWithRedisServer('Batches', () => {
     expect(replies).toMatchObject([ACQUIRED, failed(/NOPERM/), ACQUIRED]);
   });
 
-  test('a full server refuses each call as it would a single one', async () => {
+  test('are refused call by call by a full server, as single calls would be', async () => {
     const store = fixture.open((await fixture.ownRedis('--maxmemory', '1')).url);
     const refusal = { ...failed(/OOM /), retryable: true, mayHaveRun: false };
     await expect(acquire(store, 'k')).rejects.toMatchObject(refusal);
     expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([refusal, refusal]);
   });
 
-  test('a batch that meets a demoted master makes the store reconnect', async () => {
+  test('make the store reconnect when they reach a demoted master', async () => {
     const [demoted, silent] = [await fixture.ownRedis(), await fixture.proxy()];
     silent.hold('commands');
     const store = fixture.open(demoted.url);
@@ -243,7 +243,7 @@ describeWithRedisServer('Batches', () => {
     await waitFor(async () => (await connections()) > before);
   });
 
-  test('a database that becomes sharded gets single calls', async () => {
+  test('give way to single calls when the database becomes sharded', async () => {
     const service = await Service.before(fixture.server.port, {});
     fixture.closeLater(() => service.network.close());
     const store = fixture.open(service.connection);
@@ -252,7 +252,7 @@ describeWithRedisServer('Batches', () => {
     expect(await batched(store, () => keysOf(2).map((key) => acquire(store, key)))).toMatchObject([ACQUIRED, ACQUIRED]);
   });
 
-  test('are on where scripts cannot call INFO, as on Redis Enterprise', async () => {
+  test('are enabled where scripts cannot call INFO, as on Redis Enterprise', async () => {
     const service = await Service.before(fixture.server.port, ENTERPRISE);
     fixture.closeLater(() => service.network.close());
     const store = fixture.open(service.connection);
@@ -265,7 +265,7 @@ describeWithRedisServer('Batches', () => {
   test.each([
     ['with INFO', []],
     ['without INFO', ['--rename-command', 'INFO', '']],
-  ])('are off where the first key of a script picks one of several servers %s', async (_, args) => {
+  ])("are disabled where a script's first key selects one of several servers, %s", async (_, args) => {
     const start = async () => fixture.userClient({ enableReadyCheck: false }, (await fixture.ownRedis(...args)).url);
     const [one, other] = [await start(), await start()];
     const probe = async (second: typeof other) =>
@@ -279,7 +279,7 @@ describeWithRedisServer('Batches', () => {
     expect([await one.dbsize(), await other.dbsize()]).toEqual([0, 0]);
   });
 
-  test("with watchdog: 'thread', no release waits for a callback that may block", async () => {
+  test("never make a release wait for a callback that may block, with watchdog: 'thread'", async () => {
     const keys = keysOf(3);
     const lock = await fixture.client({ watchdog: 'thread' }).acquire(keys, { renew: false });
     const left = await new Promise((resolve) => {
@@ -296,7 +296,7 @@ describeWithRedisServer('Batches', () => {
     expect(left).toBe(0);
   });
 
-  test('a lost reply leaves nothing behind, whether a caller stays or gives up', async () => {
+  test('leave nothing behind after a lost reply, whether the caller stays or gives up', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const log = await fixture.commandLog();
     const abort = new AbortController();
@@ -313,10 +313,10 @@ describeWithRedisServer('Batches', () => {
   });
 });
 
-describeWithRedisServer('Batches on Redlock nodes', () => {
+describeWithRedisServer('Batches on Redlock servers', () => {
   const servers = RedlockServers.use(3);
 
-  test.each([true, false])('many locks take few commands (fencing: %s)', async (fencing) => {
+  test.each([true, false])('take many locks with few commands (fencing: %s)', async (fencing) => {
     const store = await servers.store({ fencing, nodeTimeoutMs: 10_000 });
     const [redis] = servers.redis;
     if (!redis) throw new Error('There is no node');

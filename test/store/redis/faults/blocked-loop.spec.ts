@@ -6,7 +6,7 @@ import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { openInboxes, untilQueued } from '../../../support/queue.js';
 
-describeWithRedisServer('The event loop is blocked while answers wait in the socket', () => {
+describeWithRedisServer('When the event loop is blocked while replies wait in the socket,', () => {
   const fixture = LockFixture.use();
 
   const warned = (): string[] => fixture.warnings.filter((warning) => /unreachable/.test(warning));
@@ -22,7 +22,7 @@ describeWithRedisServer('The event loop is blocked while answers wait in the soc
     await new Promise((resolve) => setImmediate(resolve));
   };
 
-  test('an acquire → obtained: Redis has answered in time', async () => {
+  test('an acquire succeeds, because Redis replied in time', async () => {
     const client = fixture.client({ commandTimeout: 100 });
     await connected(client);
     const acquiring = client.acquire('order', { ttl: '1m', wait: 0 });
@@ -34,7 +34,7 @@ describeWithRedisServer('The event loop is blocked while answers wait in the soc
     await fixture.expectNothingLeft();
   });
 
-  test('a release → released', async () => {
+  test('a release succeeds', async () => {
     const client = fixture.client({ commandTimeout: 100 });
     const lock = await client.acquire('order', { ttl: '1m' });
     const releasing = lock.release();
@@ -45,7 +45,7 @@ describeWithRedisServer('The event loop is blocked while answers wait in the soc
     await fixture.expectNothingLeft();
   });
 
-  test('a renewal → still held, and no failure is told of', async () => {
+  test('a renewal keeps the lock, and reports no failure', async () => {
     const client = fixture.client({ commandTimeout: 100 });
     const failed = recordEvents(client, 'renewalFailed');
     const lock = await client.acquire('order', { ttl: '3s' });
@@ -60,7 +60,7 @@ describeWithRedisServer('The event loop is blocked while answers wait in the soc
     await fixture.expectNothingLeft();
   });
 
-  test('a grant is told meanwhile → the waiter has the lock when it is awake again', async () => {
+  test('a waiter that was granted the lock meanwhile holds it afterwards', async () => {
     const [holder, client] = [fixture.client(), fixture.client({ commandTimeout: 100 })];
     await openInboxes(fixture, client);
     const first = await holder.acquire('order', { ttl: '1m' });

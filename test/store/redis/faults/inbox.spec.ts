@@ -15,7 +15,7 @@ import {
   untilQueued,
 } from '../../../support/queue.js';
 
-describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
+describeWithRedisServer("A waiter's inbox", () => {
   const fixture = LockFixture.use();
 
   async function scene(options: { commandTimeout?: number } = {}): Promise<{
@@ -30,7 +30,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     return { first: await holder.acquire('order', { ttl: '1m' }), proxy, client, other };
   }
 
-  test('cut → it is opened again, all keys are asked for once more, and the next grant is told', async () => {
+  test('reopens after a cut, requests all keys again, and receives the next grant', async () => {
     const { first, proxy, client } = await scene();
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
     const before = await untilQueued(fixture, 'order', 1);
@@ -46,7 +46,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('cut while it is being opened → it is opened again, and only then counts as open', async () => {
+  test('reopens if it is cut while opening, and only then counts as open', async () => {
     const proxy = await fixture.proxy();
     const { prefix } = fixture;
     const store = new RedisLockStore({ connection: proxy.url, prefix, commandTimeoutMs: 10_000, warnings: console });
@@ -75,7 +75,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     }
   });
 
-  test('a grant is made while it is cut → the waiter gets the lock all the same', async () => {
+  test('may be cut when the grant is made, and the waiter still gets the lock', async () => {
     const { first, proxy, client } = await scene();
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
     await untilQueued(fixture, 'order', 1);
@@ -87,7 +87,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('down while others are served → the waiter keeps its place before those that came later', async () => {
+  test('may be down while others are served, and the waiter stays ahead of later waiters', async () => {
     const { first, proxy, client, other } = await scene();
     const late = fixture.client();
     await openInboxes(fixture, late);
@@ -115,7 +115,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('half open, so that Redis goes on counting it → grants are found by asking, and it is opened anew', async () => {
+  test('is reopened if it is half open and Redis still counts it, while polling finds the grants', async () => {
     const { first, proxy, client, other } = await scene({ commandTimeout: 300 });
     proxy.freeze('messages');
     const before = proxy.count('messages');
@@ -143,7 +143,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('silent for a while → the lock is found by asking, and what is told later changes nothing', async () => {
+  test('may be silent for a while: polling finds the lock, and the late message changes nothing', async () => {
     const { first, proxy, client, other } = await scene();
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
     await untilQueued(fixture, 'order', 1);
@@ -164,7 +164,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('granted on an inbox that is newer than its last question → the waiter makes sure before it works', async () => {
+  test('makes the waiter verify a grant before it works, if the inbox opened after the last attempt', async () => {
     const { first, proxy, client } = await scene({ commandTimeout: 10_000 });
     let obtained = false;
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' }).finally(() => (obtained = true));
@@ -186,7 +186,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a grant is told after it is void → nobody works under it without asking', async () => {
+  test('may deliver a grant that has expired, and the waiter does not work under it without checking', async () => {
     const { first, proxy, client } = await scene({ commandTimeout: 10_000 });
     let obtained = false;
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' }).finally(() => (obtained = true));
@@ -210,7 +210,7 @@ describeWithRedisServer('The inbox of a waiter is cut, silent or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('told of a grant that is older than what it knows → it does not believe it', async () => {
+  test("may deliver a grant that is older than the waiter's last reply, and the waiter ignores it", async () => {
     const { first, client } = await scene();
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
     const [member = ''] = await untilQueued(fixture, 'order', 1);

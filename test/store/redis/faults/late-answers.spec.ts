@@ -4,10 +4,10 @@ import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { pass, untilListening, untilQueued } from '../../../support/queue.js';
 
-describeWithRedisServer('Late answers: a grant is told while an older question is under way', () => {
+describeWithRedisServer('A grant that arrives while an earlier attempt is in flight', () => {
   const fixture = LockFixture.use();
 
-  test('the answer is the grant that is being confirmed → the lock stays, and nobody else gets in', async () => {
+  test('stays held and exclusive if the late reply is the same grant', async () => {
     const holder = fixture.client();
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '5s' });
     const first = await holder.acquire('order', { ttl: '1m' });
@@ -35,7 +35,7 @@ describeWithRedisServer('Late answers: a grant is told while an older question i
     await fixture.expectNothingLeft();
   });
 
-  test('the answer is that somebody else had it → the lock stays, and nobody else gets in', async () => {
+  test('stays held and exclusive if the late reply names another holder', async () => {
     const holder = fixture.client();
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '5s' });
     const first = await holder.acquire('order', { ttl: '1m' });

@@ -25,7 +25,7 @@ const COMMANDS: Record<string, RegExp | undefined> = {
   CLUSTER: undefined,
 };
 
-describeWithRedisServer('A server that lacks a command beside the scripts', () => {
+describeWithRedisServer('A server that lacks a command outside the scripts', () => {
   const fixture = LockFixture.use();
 
   /** A server that does not know these commands. */
@@ -76,18 +76,18 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
   describe.each(Object.entries(COMMANDS))('%s', (command, says) => {
     const expected = says ? [expect.stringMatching(says)] : [];
 
-    test('renamed away → locks work, and one warning says what is lost, if anything is', async () => {
+    test('still grants locks if the command is renamed, and one warning names any lost feature', async () => {
       const { server, redis } = await without(command);
       expect(await serves(server.port, redis)).toEqual(expected);
     });
 
-    test('forbidden → the same', async () => {
+    test('still grants locks if the command is forbidden, and one warning names any lost feature', async () => {
       const user = await forbidden(command);
       expect(await serves(fixture.server.port, fixture.redis, user)).toEqual(expected);
     });
   });
 
-  test('all of them at once → locks work, and each cause is said once', async () => {
+  test('still grants locks without all of these commands, and each cause is logged once', async () => {
     const { server, redis } = await without(...Object.keys(COMMANDS));
     expect((await serves(server.port, redis)).sort()).toEqual([
       expect.stringMatching(/^\[EVICTION_UNKNOWN\] This Redis has no INFO/),
@@ -99,7 +99,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     ['a URL', (port) => `redis://127.0.0.1:${port}`],
     ['a client of ioredis 5', (port) => new Redis({ port, lazyConnect: true, connectionName: 'shop' })],
     ['a client of ioredis 6', (port) => new Redis6({ port, lazyConnect: true, connectionName: 'shop' })],
-  ])('the same over %s', async (_, connectionTo) => {
+  ])('behaves the same over %s', async (_, connectionTo) => {
     const { server } = await without(...Object.keys(COMMANDS), 'HELLO');
     const client = fixture.client({ connection: connectionTo(server.port) });
     expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
@@ -113,7 +113,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
   ];
 
   test.each(LACKING)(
-    'WAIT %s, and locks with "replicas" → logged at the start, said at each lock, and nothing is kept',
+    'with WAIT %s, logs that at startup, refuses each lock with "replicas", and keeps nothing',
     async (_, lacking) => {
       const client = fixture.client({ connection: await lacking('WAIT'), replicas: { ack: 1 } });
       await connected(client);
@@ -135,7 +135,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     },
   );
 
-  test.each(LACKING)('INFO %s, and a quorum of replicas → says that it cannot be counted', async (_, lacking) => {
+  test.each(LACKING)('with INFO %s, reports that a quorum of replicas cannot be counted', async (_, lacking) => {
     const client = fixture.client({ connection: await lacking('INFO') });
     const says = /no INFO, which is needed to size a quorum; .* set "ack" to a number \(/;
     for (const key of ['order', 'payment']) {
@@ -151,22 +151,25 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     ]);
   });
 
-  test.each(LACKING)('SELECT %s, and another database → refused, and no lock in database 0', async (_, lacking) => {
-    const client = fixture.client({ connection: { ...(await lacking('SELECT')), db: 5 } });
-    // It does not pass by itself, so the log has it from the start, once.
-    await waitFor(() => fixture.warnings.length > 0);
-    expect(await rejection(client.acquire('order', { wait: '30s' }))).toMatchObject({
-      retryable: false,
-      message: expect.stringMatching(
-        /: Redis refuses database 5; grant SELECT to this user, or correct the connection's "db"/,
-      ),
-    });
-    expect(fixture.warnings).toEqual([
-      expect.stringMatching(/^\[SERVER_UNUSABLE\] Redis refuses database 5; grant SELECT .*cannot grant locks/),
-    ]);
-  });
+  test.each(LACKING)(
+    'with SELECT %s, refuses locks in another database, and writes none to database 0',
+    async (_, lacking) => {
+      const client = fixture.client({ connection: { ...(await lacking('SELECT')), db: 5 } });
+      // It does not pass by itself, so the log has it from the start, once.
+      await waitFor(() => fixture.warnings.length > 0);
+      expect(await rejection(client.acquire('order', { wait: '30s' }))).toMatchObject({
+        retryable: false,
+        message: expect.stringMatching(
+          /: Redis refuses database 5; grant SELECT to this user, or correct the connection's "db"/,
+        ),
+      });
+      expect(fixture.warnings).toEqual([
+        expect.stringMatching(/^\[SERVER_UNUSABLE\] Redis refuses database 5; grant SELECT .*cannot grant locks/),
+      ]);
+    },
+  );
 
-  test('one of five nodes refuses the database, another one the password → the log says which, why and what to do', async () => {
+  test('is named in the log, with cause and remedy, if one of five servers refuses the database and another the password', async () => {
     const wantsPassword = await fixture.ownRedis('--requirepass', 'right');
     const others = [await fixture.ownRedis(), await fixture.ownRedis(), await fixture.ownRedis()];
     const nodes = [
@@ -187,7 +190,7 @@ describeWithRedisServer('A server that lacks a command beside the scripts', () =
     ]);
   });
 
-  test('a database that does not exist → refused as well', async () => {
+  test('refuses locks in a database that does not exist', async () => {
     const client = fixture.client({ connection: `${fixture.server.url}/99` });
     const refused = rejection(client.acquire('order', { wait: '30s' }));
     expect(await refused).toMatchObject({

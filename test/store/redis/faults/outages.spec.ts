@@ -6,10 +6,10 @@ import { waitFor } from '../../../support/wait-for.js';
 import { inboxes, openInboxes, queueOf, untilListening, untilQueued } from '../../../support/queue.js';
 import { takeTurns } from './turns.js';
 
-describeWithRedisServer('Everything between a process and Redis breaks', () => {
+describeWithRedisServer('When all connections between a process and Redis break,', () => {
   const fixture = LockFixture.use();
 
-  test('cut for less than the lease → still held, no signal, and the lease is renewed as before', async () => {
+  test('a cut shorter than the lease keeps the lock held, aborts no signal, and renewals resume', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const lost = recordEvents(client, 'lost');
     const failed = recordEvents(client, 'renewalFailed');
@@ -26,7 +26,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('cut for longer than the lease → lost, a waiter elsewhere gets it, and what comes back harms nobody', async () => {
+  test('a cut longer than the lease loses the lock to a waiter elsewhere, and the returning holder does no harm', async () => {
     const other = fixture.client();
     const { proxy, client } = await fixture.clientBehindProxy();
     const mine = await client.acquire('order', { ttl: '1s' });
@@ -47,7 +47,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('cut while a caller waits, for less than its patience → it keeps its place and is served', async () => {
+  test('a waiter keeps its place and is served if the cut ends before its deadline', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const { proxy, client } = await fixture.clientBehindProxy();
     await openInboxes(fixture, client, other);
@@ -71,7 +71,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('cut until the patience of a caller is over → it is told that Redis is out of reach, and its place goes when it is back', async () => {
+  test('a waiter whose deadline passes learns that Redis is unreachable, and leaves the queue after the reconnect', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     await openInboxes(fixture, client, other);
@@ -92,7 +92,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the log says once when Redis goes away, and once when it is back; again at the next outage', async () => {
+  test('the log reports each outage and each recovery once', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     for (let outage = 0; outage < 2; outage++) {
       fixture.warnings.length = 0;
@@ -110,7 +110,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
     }
   });
 
-  test('half open while a lock is held → found out, and renewed over a new connection before the lease ends', async () => {
+  test('a holder detects a half-open connection, and renews over a new one before the lease expires', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     const lost = recordEvents(client, 'lost');
     const lock = await client.acquire('order', { ttl: '4s' });
@@ -123,7 +123,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('half open while callers wait → they ask over a new connection, and one of them is served', async () => {
+  test('waiters replace a half-open connection, and one of them is served', async () => {
     const holder = fixture.client();
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     await openInboxes(fixture, client);
@@ -136,7 +136,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('half open at the release → settled within its bound, and given back over a new connection', async () => {
+  test('a release on a half-open connection settles within its time limit, and is repeated over a new connection', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     const lock = await client.acquire('order', { ttl: '1m' });
     proxy.freeze();
@@ -147,7 +147,7 @@ describeWithRedisServer('Everything between a process and Redis breaks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('everything is cut again and again while many wait → one at a time, everybody is served, nothing is left', async () => {
+  test('repeated cuts still serve many waiters one at a time, and leave nothing behind', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const other = fixture.client();
     const { failures, overlaps } = await takeTurns([client, other], 100, () => proxy.cut(), 200);

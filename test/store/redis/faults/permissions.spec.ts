@@ -15,7 +15,7 @@ const FORBIDDEN = {
   'the whole of pub/sub': ['resetchannels', '-@pubsub'],
 };
 
-describeWithRedisServer('Pub/sub that the server forbids', () => {
+describeWithRedisServer('When the server forbids pub/sub', () => {
   const fixture = LockFixture.use();
 
   /** What users are warned of. */
@@ -32,7 +32,7 @@ describeWithRedisServer('Pub/sub that the server forbids', () => {
   }
 
   test.each(Object.entries(FORBIDDEN))(
-    '%s → who waits comes back by itself and is served, one warning, nothing left',
+    'without %s, a waiter polls and is served, with one warning and nothing left behind',
     async (_, rules) => {
       const holder = fixture.client();
       const client = await limited(...rules);
@@ -54,7 +54,7 @@ describeWithRedisServer('Pub/sub that the server forbids', () => {
   );
 
   test.each(Object.entries(FORBIDDEN))(
-    '%s → callers that keep the key closed for a time (minHold) are served one after another',
+    'without %s, callers with minHold are served one after another',
     async (_, rules) => {
       const client = await limited(...rules);
       const served = Array.from({ length: 5 }, async () =>
@@ -68,7 +68,7 @@ describeWithRedisServer('Pub/sub that the server forbids', () => {
     },
   );
 
-  test('the server says so while a question is under way → nobody is left in a queue where he cannot be told', async () => {
+  test('while an attempt is in flight, no waiter stays in a queue where it cannot be notified', async () => {
     const holder = fixture.client();
     const username = `limited-${fixture.prefix}`;
     await fixture.redis.acl('SETUSER', username, 'on', '>secret', '~*', '+@all', 'resetchannels');
@@ -97,7 +97,7 @@ describeWithRedisServer('Pub/sub that the server forbids', () => {
   });
 
   test.each(Object.entries(FORBIDDEN))(
-    '%s → what it queued before it knew is not left behind, and costs nobody else anything',
+    'without %s, an entry that was queued before the client knew is removed, and delays no other waiter',
     async (_, rules) => {
       const [holder, other] = [fixture.client(), fixture.client()];
       const client = await limited(...rules);
@@ -120,7 +120,7 @@ describeWithRedisServer('Pub/sub that the server forbids', () => {
     },
   );
 
-  test('a holder that may not publish releases → a waiter of another user gets the lock when it asks', async () => {
+  test("to the holder, another user's waiter gets the lock by polling after the release", async () => {
     const client = await limited('allchannels', '-publish');
     const other = fixture.client();
     const first = await client.acquire('order', { ttl: '1m' });
@@ -134,7 +134,7 @@ describeWithRedisServer('Pub/sub that the server forbids', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('PUBSUB NUMSUB → nobody queues whose inbox is not open, so that no grant is made to nobody', async () => {
+  test('only in PUBSUB NUMSUB, no waiter queues without an open inbox, so no grant is wasted', async () => {
     const holder = fixture.client();
     const client = await limited('allchannels', '-pubsub');
     const first = await holder.acquire('order', { ttl: '1m' });
@@ -146,7 +146,7 @@ describeWithRedisServer('Pub/sub that the server forbids', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('nothing but what is outside of its prefix → told of grants as ever, and no warning', async () => {
+  test('only outside the prefix, grants are delivered as usual, without a warning', async () => {
     const { prefix } = fixture;
     const holder = fixture.client();
     const client = await limited('resetkeys', `~${prefix}:*`, 'resetchannels', `&${prefix}:*`);

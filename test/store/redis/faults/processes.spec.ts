@@ -13,7 +13,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
       ...config,
     });
 
-  test('SIGSTOP of a holder for longer than its lease → the next one gets the lock; SIGCONT → it is told, and harms nobody', async () => {
+  test('a holder that is stopped for longer than its lease loses the lock to a waiter, learns that on SIGCONT, and does no harm', async () => {
     const process = puppet({ hold: [{ key: 'order', options: { ttl: '1s' } }] });
     const { fencingToken } = await process.said('obtained');
     const client = fixture.client();
@@ -31,7 +31,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('SIGSTOP of a holder for less than its lease → still held when it goes on', async () => {
+  test('a holder that is stopped for less than its lease still holds the lock when it resumes', async () => {
     const process = puppet({ hold: [{ key: 'order', options: { ttl: '6s' } }] });
     await process.said('obtained');
     process.kill('SIGSTOP');
@@ -44,7 +44,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('SIGSTOP of a waiter while it waits → it keeps its place', async () => {
+  test('a stopped waiter keeps its place', async () => {
     const holder = fixture.client();
     const first = await holder.acquire('order', { ttl: '1m' });
     const process = puppet({ wait: [{ key: 'order', options: { wait: '1m' } }] });
@@ -64,7 +64,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a stopped waiter is granted the lock → it costs 3 s once, and its other entry in the queue goes too', async () => {
+  test('a grant to a stopped waiter costs 3 s once, and removes its other entry from the queue too', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, holder, next);
     const first = await holder.acquire('order', { ttl: '1m' });
@@ -100,7 +100,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the event loop of a waiter is blocked for longer than its grant lives → it does not work under it, and asks again', async () => {
+  test('a waiter whose event loop is blocked until its grant expires does not work under it, and tries again', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, holder, next);
     const first = await holder.acquire('order', { ttl: '1m' });
@@ -124,7 +124,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('SIGKILL of the first in the queue → the next one is granted the lock at once, and not told twice', async () => {
+  test('after SIGKILL of the first waiter, the next one is granted the lock immediately, and notified only once', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, holder, next);
     const first = await holder.acquire('order', { ttl: '1m' });

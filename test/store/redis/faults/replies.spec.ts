@@ -24,7 +24,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
     return { first: await holder.acquire('order', { ttl: '1m' }), other, proxy, client };
   }
 
-  test('the answer that queues a waiter is lost → it keeps one place, and is served', async () => {
+  test('a waiter whose reply to queueing is lost keeps one place, and is served', async () => {
     const { first, other, proxy, client } = await scene();
     proxy.dropAnswer();
     const acquiring = client.acquire('order', { wait: '1m' });
@@ -44,7 +44,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the answer to a release with a successor is lost → the successor has the lock, once', async () => {
+  test('a successor gets the lock exactly once if the reply to the release is lost', async () => {
     const { first, other, proxy, client } = await scene();
     await first.release();
     const lost = recordEvents(client, 'lost');
@@ -61,7 +61,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the answer to a release with a successor comes after its time → nothing is left of what it queued', async () => {
+  test('a release with a successor leaves nothing in the queue if its reply comes after the timeout', async () => {
     const { first, other, proxy, client } = await scene(200);
     await first.release();
     const mine = await client.acquire('order', { ttl: '1m' });
@@ -78,7 +78,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
   });
 
   test.each(['lost', 'late'] as const)(
-    'case 16: the answer to a caller with a ttl of 1 h is %s, it leaves, and the next one with 1 s gets the lock → its lease is 1 s',
+    'case 16: a caller with a ttl of 1 s gets a lease of 1 s after a caller with 1 h, whose reply was %s, has left',
     async (fate) => {
       const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
       const stop = new AbortController();
@@ -102,7 +102,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
     },
   );
 
-  test('case 17: the answers to renewals are late, and the lock is handed on meanwhile → the next holder has a lease of its own', async () => {
+  test('case 17: the next holder has its own lease if the lock is handed over while replies to renewals are late', async () => {
     const { first, other, proxy, client } = await scene(2_000);
     await first.release();
     const mine = await client.acquire('order', { ttl: '2s' });
@@ -122,7 +122,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a hundred callers, and answers are lost again and again → one at a time, everybody is served, nothing is left', async () => {
+  test('a hundred callers are all served one at a time while replies keep getting lost, and leave nothing behind', async () => {
     const { first, other, proxy, client } = await scene();
     const turns = takeTurns([client, other], 50, () => proxy.dropAnswer(), 150);
     await first.release();

@@ -28,7 +28,7 @@ describeWithRedisServer('An error inside a script', () => {
     ['return math.max({})', 'bad argument', lookScript.sha],
     ["error('unheard of')", 'unheard of', lookScript.sha],
     ['return {} + 1', 'attempt to perform', undefined],
-  ])('%s → says nothing about the lock, which stays held', async (lua, words, spared) => {
+  ])('such as %s implies nothing about the lock, which stays held', async (lua, words, spared) => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
     const permit = await client.semaphore('pool', { permits: 2 }).acquire({ ttl: '1m' });
@@ -45,7 +45,7 @@ describeWithRedisServer('An error inside a script', () => {
     ['CONFIG SET maxmemory 1', 'Redis is out of memory', true],
     ['ACL SETUSER default -hset', 'lacks a permission', false],
     ['ACL SETUSER default -pexpire', 'lacks a permission', false],
-  ])('%s → %s', async (command, what, retryable) => {
+  ])('after %s is reported as "%s"', async (command, what, retryable) => {
     const { url } = await fixture.ownRedis();
     const client = fixture.client({ connection: url });
     await connected(client);
@@ -56,7 +56,7 @@ describeWithRedisServer('An error inside a script', () => {
     });
   });
 
-  test('min-replicas-to-write → refuses the lock, or the log says that this version ignores it', async () => {
+  test('from min-replicas-to-write refuses the lock, or the log says that this version ignores the setting', async () => {
     const { url } = await fixture.ownRedis('--min-replicas-to-write', '1');
     const warnings: string[] = [];
     const client = fixture.client({ connection: url, logger: { warn: (line: string) => warnings.push(line) } });
@@ -67,12 +67,12 @@ describeWithRedisServer('An error inside a script', () => {
     expect(all).toContainEqual(expect.stringContaining(`${isWarned ? 'WARN' : 'FAIL'} min-replicas`));
   });
 
-  test('a command is missing → says so', async () => {
+  test('from a missing command is reported as such', async () => {
     const { url } = await fixture.ownRedis('--rename-command', 'HSET', '');
     await expect(fixture.client({ connection: url }).tryAcquire('order')).rejects.toThrow('lacks a command');
   });
 
-  test('a lock may not be read → it is not taken for something else', async () => {
+  test('from a lock that may not be read is not mistaken for foreign data', async () => {
     const { url } = await fixture.ownRedis();
     const client = fixture.client({ connection: url });
     await client.acquire('order', { ttl: '1m' });
@@ -83,7 +83,7 @@ describeWithRedisServer('An error inside a script', () => {
     await admin.acl('SETUSER', 'default', '+hkeys');
   });
 
-  test('the master became a replica → the client connects again, which finds the new master behind one address', async () => {
+  test('from a demoted master makes the client reconnect, which finds the new master at the same address', async () => {
     const { url } = await fixture.ownRedis();
     const client = fixture.client({ connection: url });
     await connected(client);

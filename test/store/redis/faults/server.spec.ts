@@ -7,14 +7,14 @@ import { waitFor } from '../../../support/wait-for.js';
 import { inboxes, openInboxes, queueOf, untilListening, untilQueued } from '../../../support/queue.js';
 import { takeTurns } from './turns.js';
 
-describeWithRedisServer('Redis kills clients, pauses, forgets or restarts', () => {
+describeWithRedisServer('When Redis kills clients, pauses, loses data or restarts,', () => {
   const fixture = LockFixture.use();
 
   const kill = async (type: 'normal' | 'pubsub'): Promise<unknown> =>
     fixture.redis.client('KILL', 'TYPE', type, 'SKIPME', 'yes');
 
   test.each(['normal', 'pubsub'] as const)(
-    'CLIENT KILL TYPE %s while one holds and others wait → still held, and the waiters keep their places',
+    'CLIENT KILL TYPE %s leaves the holder its lock and the waiters their places',
     async (type) => {
       const [holder, a, b] = [fixture.client(), fixture.client(), fixture.client()];
       await openInboxes(fixture, a, b);
@@ -39,7 +39,7 @@ describeWithRedisServer('Redis kills clients, pauses, forgets or restarts', () =
     },
   );
 
-  test('CLIENT PAUSE for less than the lease → still held, and the next one is served', async () => {
+  test('CLIENT PAUSE for less than the lease keeps the lock held, and the next waiter is served', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     const lost = recordEvents(holder, 'lost');
     const first = await holder.acquire('order', { ttl: '4s' });
@@ -54,7 +54,7 @@ describeWithRedisServer('Redis kills clients, pauses, forgets or restarts', () =
     await fixture.expectNothingLeft();
   });
 
-  test('CLIENT PAUSE for longer than the lease → lost before it can have ended, then the next one is served', async () => {
+  test('CLIENT PAUSE for longer than the lease reports the loss before the lease can have expired, and the next waiter is served', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '1s' });
     const acquiring = next.acquire('order', { ttl: '1m', wait: '1m' });
@@ -69,7 +69,7 @@ describeWithRedisServer('Redis kills clients, pauses, forgets or restarts', () =
     await fixture.expectNothingLeft();
   });
 
-  test('SCRIPT FLUSH again and again while many take turns → nobody notices', async () => {
+  test("repeated SCRIPT FLUSH doesn't affect callers that take turns", async () => {
     const clients = [fixture.client(), fixture.client()];
     let inside = 0;
     let overlaps = 0;
@@ -89,7 +89,7 @@ describeWithRedisServer('Redis kills clients, pauses, forgets or restarts', () =
     await fixture.expectNothingLeft();
   });
 
-  test('FLUSHALL → the holder is told at its next renewal, the waiter gets the lock, tokens go on growing', async () => {
+  test("FLUSHALL is noticed at the holder's next renewal, the waiter gets the lock, and tokens keep growing", async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '3s' });
     const acquiring = next.acquire('order', { ttl: '1m', wait: '1m' });
@@ -105,7 +105,7 @@ describeWithRedisServer('Redis kills clients, pauses, forgets or restarts', () =
     await fixture.expectNothingLeft();
   });
 
-  test('FLUSHALL while many wait in three processes → everybody is served', async () => {
+  test('FLUSHALL still lets all waiters in three processes be served', async () => {
     const clients = [fixture.client(), fixture.client(), fixture.client()];
     const first = await clients[0]?.acquire('order', { ttl: '3s' });
     const callers = clients.flatMap((client) =>
@@ -120,7 +120,7 @@ describeWithRedisServer('Redis kills clients, pauses, forgets or restarts', () =
     await fixture.expectNothingLeft();
   });
 
-  test('restart, which forgets locks, places and scripts → the holder is told, everybody who waits is served', async () => {
+  test('a restart that loses locks, queues and scripts notifies the holder, and all waiters are served', async () => {
     const [holder, ...others] = [fixture.client(), fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '5s' });
     const callers = others.flatMap((client) =>
@@ -141,7 +141,7 @@ describeWithRedisServer('Redis kills clients, pauses, forgets or restarts', () =
     await waitFor(async () => (await inboxes(fixture)).length === 2);
   });
 
-  test('CLIENT KILL of everybody again and again while many take turns → one at a time, everybody is served', async () => {
+  test('repeated CLIENT KILL of all clients still serves every caller, one at a time', async () => {
     const clients = [fixture.client(), fixture.client()];
     const killAll = async (): Promise<unknown> => Promise.all([kill('normal'), kill('pubsub')]);
     const { failures, overlaps } = await takeTurns(clients, 100, killAll, 250);

@@ -9,59 +9,53 @@ import { PLAIN, SHARED, snapshot, THINGS, told, withStore, type Calls } from './
 /** What is no counter of fencing tokens, though some of it is a number to Lua. */
 const NO_TOKENS = ['a text', '', 'nan', 'inf', '99999999999999999999'];
 
-describeWithRedisServer('Something else under the names beside a lock', () => {
+describeWithRedisServer("Foreign data in a lock's auxiliary keys", () => {
   const fixture = LockFixture.use();
 
-  test.each(THINGS)('%s in the place of the queue → whoever asks for the lock is told', async (what, put) => {
+  test.each(THINGS)('%s in place of the queue is reported to every caller', async (what, put) => {
     const key = `${fixture.redisKey('k')}:queue`;
     await put(fixture.redis, key);
     expect(await told(fixture, key, { ...PLAIN, ...SHARED })).toEqual([what]);
   });
 
-  test.each(THINGS)(
-    '%s in the place of the queue of a lock that is held → it is released, and left alone',
-    async (_, put) => {
-      const [one, other] = [fixture.client(), fixture.client()];
-      const locks = [
-        await one.acquire('a', { ttl: '1m' }),
-        await one.acquire('b', { ttl: '1m', minHold: '50ms' }),
-        await one.semaphore('c', { permits: 1 }).acquire({ ttl: '1m' }),
-        await one.acquire('d', { ttl: '1m' }),
-        await one.acquire('e', { ttl: '1m', minHold: 1 }),
-      ];
-      // Another ttl: no hand-over within the process, so that the release would queue the next caller.
-      const next = rejection(one.acquire('a', { ttl: '2m', wait: '1m' }));
-      const queues = ['a', 'b', 'c', 'd', 'e'].map((key) => `${fixture.redisKey(key)}:queue`);
-      for (const key of queues) await put(fixture.redis, key);
-      const before = await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)));
-      expect(await rejection(other.tryAcquire('a'))).toBeInstanceOf(LockUnavailableError);
-      for (const lock of locks) expect(['released', 'kept']).toContain(await lock.release());
-      expect(await next).toMatchObject({ message: expect.stringContaining(`stored as "${queues[0]}" in Redis`) });
-      expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
-      for (const key of ['a', 'c', 'd', 'e']) expect(await other.isLocked(key)).toBe(false);
-      // Who leaves without having had anything takes nothing out of it either.
-      const left = await withStore(fixture, async (store) => store.release({ key: 'd', member: 'm#1', minHoldMs: 0 }));
-      expect(left).toEqual({ status: 'lost' });
-      expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
-    },
-  );
+  test.each(THINGS)("%s in place of a held lock's queue is left alone, and the lock is released", async (_, put) => {
+    const [one, other] = [fixture.client(), fixture.client()];
+    const locks = [
+      await one.acquire('a', { ttl: '1m' }),
+      await one.acquire('b', { ttl: '1m', minHold: '50ms' }),
+      await one.semaphore('c', { permits: 1 }).acquire({ ttl: '1m' }),
+      await one.acquire('d', { ttl: '1m' }),
+      await one.acquire('e', { ttl: '1m', minHold: 1 }),
+    ];
+    // Another ttl: no hand-over within the process, so that the release would queue the next caller.
+    const next = rejection(one.acquire('a', { ttl: '2m', wait: '1m' }));
+    const queues = ['a', 'b', 'c', 'd', 'e'].map((key) => `${fixture.redisKey(key)}:queue`);
+    for (const key of queues) await put(fixture.redis, key);
+    const before = await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)));
+    expect(await rejection(other.tryAcquire('a'))).toBeInstanceOf(LockUnavailableError);
+    for (const lock of locks) expect(['released', 'kept']).toContain(await lock.release());
+    expect(await next).toMatchObject({ message: expect.stringContaining(`stored as "${queues[0]}" in Redis`) });
+    expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
+    for (const key of ['a', 'c', 'd', 'e']) expect(await other.isLocked(key)).toBe(false);
+    // Who leaves without having had anything takes nothing out of it either.
+    const left = await withStore(fixture, async (store) => store.release({ key: 'd', member: 'm#1', minHoldMs: 0 }));
+    expect(left).toEqual({ status: 'lost' });
+    expect(await Promise.all(queues.map(async (key) => snapshot(fixture.redis, key)))).toEqual(before);
+  });
 
-  test.each(THINGS)(
-    '%s in the place of the members of a semaphore → whoever asks for it is told',
-    async (what, put) => {
-      const key = `${fixture.redisKey('k')}:members`;
-      await put(fixture.redis, key);
-      expect(await told(fixture, key, SHARED)).toEqual([what]);
-    },
-  );
+  test.each(THINGS)("%s in place of a semaphore's members is reported to every caller", async (what, put) => {
+    const key = `${fixture.redisKey('k')}:members`;
+    await put(fixture.redis, key);
+    expect(await told(fixture, key, SHARED)).toEqual([what]);
+  });
 
-  test.each(THINGS.slice(2))('%s in the place of the fence → whoever asks for a lock is told', async (what, put) => {
+  test.each(THINGS.slice(2))('%s in place of the fence is reported to every caller', async (what, put) => {
     const key = `${fixture.prefix}:fence`;
     await put(fixture.redis, key);
     expect(await told(fixture, key, { ...PLAIN, ...SHARED })).toEqual([what]);
   });
 
-  test.each(NO_TOKENS)('%j as the fence → whoever asks for a lock is told, and it keeps its time', async (text) => {
+  test.each(NO_TOKENS)('%j as the fence is reported to every caller, and keeps its expiry', async (text) => {
     const key = `${fixture.prefix}:fence`;
     for (const args of [[], ['EX', '3600']]) {
       await fixture.redis.call('SET', key, text, ...args);
@@ -69,7 +63,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
     }
   });
 
-  test('the fence becomes no number while a lock is held and waited for → it is released, and who waits is told', async () => {
+  test("a fence that stops being a number doesn't prevent the holder's release, and is reported to the waiter", async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const [lock, permit] = [
       await holder.acquire('a', { ttl: '1m' }),
@@ -100,7 +94,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
   });
 
   test.each(THINGS.slice(2))(
-    '%s in the place of an answer → the idempotent call is told, and does not run',
+    '%s in place of a stored result is reported to the idempotent call, which does not run',
     async (what, put) => {
       const key = `${fixture.redisKey('k')}:answer`;
       await put(fixture.redis, key);
@@ -110,22 +104,25 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
     },
   );
 
-  test.each(['a text', '!', '{"open": '])('%j as an answer → the same, also while the lock is held', async (text) => {
-    const key = `${fixture.redisKey('k')}:answer`;
-    await fixture.redis.set(key, text, 'EX', 3_600);
-    const client = fixture.client();
-    const held = await fixture.client().acquire('k', { ttl: '1m' });
-    const error = await rejection(client.idempotent('k', () => 'ran', { wait: '1m' }));
-    expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', retryable: false });
-    expect(error).toHaveProperty(
-      'message',
-      expect.stringMatching(/something else is stored.*followed by ":answer"\); delete it/),
-    );
-    expect(await fixture.redis.get(key)).toBe(text);
-    expect(await held.release()).toBe('released');
-  });
+  test.each(['a text', '!', '{"open": '])(
+    '%j as a stored result is reported too, even while the lock is held',
+    async (text) => {
+      const key = `${fixture.redisKey('k')}:answer`;
+      await fixture.redis.set(key, text, 'EX', 3_600);
+      const client = fixture.client();
+      const held = await fixture.client().acquire('k', { ttl: '1m' });
+      const error = await rejection(client.idempotent('k', () => 'ran', { wait: '1m' }));
+      expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', retryable: false });
+      expect(error).toHaveProperty(
+        'message',
+        expect.stringMatching(/something else is stored.*followed by ":answer"\); delete it/),
+      );
+      expect(await fixture.redis.get(key)).toBe(text);
+      expect(await held.release()).toBe('released');
+    },
+  );
 
-  test.each(THINGS)('%s in the place of the highest token that fence() has seen → it is told', async (what, put) => {
+  test.each(THINGS)('%s in place of the highest token of fence() is reported', async (what, put) => {
     const key = `${fixture.redisKey('k')}:highest`;
     await put(fixture.redis, key);
     const says = what.startsWith('a string') ? 'a string that is not a fencing token' : what;
@@ -133,7 +130,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
   });
 
   test.each([...NO_TOKENS, '0', '-5', '1.5', ' 7 '])(
-    '%j as the highest token → it is told, and stays',
+    '%j as the highest token is reported, and left alone',
     async (text) => {
       const key = `${fixture.redisKey('k')}:highest`;
       await fixture.redis.set(key, text, 'EX', 3_600);
@@ -144,7 +141,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
     },
   );
 
-  test('a lower token as the highest one is raised, unless it has no expiry: fence() keeps none for ever', async () => {
+  test('a lower highest token is raised unless it has no expiry, since fence() always sets one', async () => {
     const key = `${fixture.redisKey('k')}:highest`;
     await fixture.redis.set(key, '5', 'EX', 3_600);
     await fixture.client().fence('k', 7);
@@ -154,7 +151,7 @@ describeWithRedisServer('Something else under the names beside a lock', () => {
     expect(await told(fixture, key, fence)).toEqual(['a string without an expiry']);
   });
 
-  test.each(THINGS)('%s in the place of the token of fencedSet and fencedDel → nothing is written', async (_, put) => {
+  test.each(THINGS)('%s in place of the token of fencedSet and fencedDel prevents the write', async (_, put) => {
     const { redis } = fixture;
     await redis.set('value', 'before');
     const key = fenceKey('value');

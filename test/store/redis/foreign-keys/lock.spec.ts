@@ -13,17 +13,14 @@ const LOOKING: Calls = {
   inspect: async (client) => client.semaphore('k', { permits: 2 }).inspect(),
 };
 
-describeWithRedisServer('Something else under the name of a lock', () => {
+describeWithRedisServer("Foreign data in a lock's key", () => {
   const fixture = LockFixture.use();
 
-  test.each(THINGS)(
-    '%s → everybody who asks for the lock is told at once, and it stays as it is',
-    async (what, put) => {
-      const key = fixture.redisKey('k');
-      await put(fixture.redis, key);
-      expect(await told(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING })).toEqual([what]);
-    },
-  );
+  test.each(THINGS)('%s is reported to every caller immediately, and left alone', async (what, put) => {
+    const key = fixture.redisKey('k');
+    await put(fixture.redis, key);
+    expect(await told(fixture, key, { ...PLAIN, ...SHARED, ...LOOKING })).toEqual([what]);
+  });
 
   test.each<[string, Record<string, string | number>]>([
     ['page/12', { 'page/12': 7 }],
@@ -32,25 +29,28 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     ['@until', { '@until': 'x', 'a-1-b#1/1700000000000000': 7 }],
     ['@until', { '@until': 5 }],
     ['@holds', { '@holds': 'x', name: 'Ada' }],
-  ])('a hash with an expiry and the field %s → no lock, whatever else it has', async (field, fields) => {
+  ])('a hash with an expiry and the field %s is not a lock, whatever other fields it has', async (field, fields) => {
     const key = fixture.redisKey('k');
     await fixture.redis.multi().hset(key, fields).expire(key, 3_600).exec();
     const calls = { ...PLAIN, ...SHARED, ...LOOKING };
     expect(await told(fixture, key, calls)).toEqual([`a hash that contains "${field}"`]);
   });
 
-  test.each(['GET/200', 'user#17/3', 'user/17*2'])('a sorted set with an expiry and %s → no permits', async (name) => {
-    const key = fixture.redisKey('k');
-    await fixture.redis
-      .multi()
-      .zadd(key, Date.now() * 2, name)
-      .expire(key, 3_600)
-      .exec();
-    const calls = { ...PLAIN, ...SHARED, ...LOOKING };
-    expect(await told(fixture, key, calls)).toEqual([`a sorted set that contains "${name}"`]);
-  });
+  test.each(['GET/200', 'user#17/3', 'user/17*2'])(
+    'a sorted set with an expiry and %s is not a semaphore',
+    async (name) => {
+      const key = fixture.redisKey('k');
+      await fixture.redis
+        .multi()
+        .zadd(key, Date.now() * 2, name)
+        .expire(key, 3_600)
+        .exec();
+      const calls = { ...PLAIN, ...SHARED, ...LOOKING };
+      expect(await told(fixture, key, calls)).toEqual([`a sorted set that contains "${name}"`]);
+    },
+  );
 
-  test('nobody asks for the lock twice, or leaves a queue that it is not in', async () => {
+  test('causes no second attempt, and no command to leave the queue', async () => {
     await fixture.redis.hset(fixture.redisKey('k'), 'name', 'Ada');
     const client = fixture.client();
     await connected(client);
@@ -59,7 +59,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     expect(await log.scripts()).toEqual(['acquire']);
   });
 
-  test('the user of docs/deployment.md may be told as well', async () => {
+  test('is also reported to the Redis user of docs/deployment.md', async () => {
     const { server } = fixture;
     await makeUser([server], 'limited', documentedRights(fixture.prefix));
     const client = fixture.client({ connection: server.url.replace('//', '//limited:secret@') });
@@ -71,7 +71,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     expect(await refusals([server])).toEqual([]);
   });
 
-  test('a lock that has lost its expiry → nobody waits for it; its holder renews and releases it as ever', async () => {
+  test('a lock without an expiry gets no waiters, but its holder still renews and releases it', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const lock = await holder.acquire('k', { ttl: '1m' });
     const key = fixture.redisKey('k');
@@ -86,7 +86,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('it comes while somebody waits → that caller is told as well', async () => {
+  test('is also reported to a caller that is already waiting', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     await holder.acquire('k', { ttl: '1m' });
     const waiting = rejection(other.acquire('k', { wait: '1m' }));
@@ -96,7 +96,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
   });
 
   test.each(THINGS)(
-    '%s in place of a lock that is held → lost with the next renewal, and at a release',
+    '%s in place of a held lock makes the next renewal or the release report a loss',
     async (_, put) => {
       const client = fixture.client();
       const lost = recordEvents(client, 'lost');
@@ -116,7 +116,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     },
   );
 
-  test('somebody writes into a lock that is held → lost, and whoever asks for it is told', async () => {
+  test('written into a held lock makes it lost, and is reported to every caller', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const locks = [await holder.acquire('k', { ttl: '1h' }), await holder.acquire('l', { ttl: '1h' })] as const;
     const key = fixture.redisKey('k');
@@ -128,7 +128,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     ]);
   });
 
-  test('a lock of another kind is told apart from it', async () => {
+  test('is distinguished from a lock of another kind', async () => {
     const client = fixture.client();
     const permit = await client.semaphore('shared', { permits: 2 }).acquire();
     const lock = await client.acquire('plain');
@@ -140,7 +140,7 @@ describeWithRedisServer('Something else under the name of a lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('nobody pays for it: a lock that is free costs five commands inside of Redis, and its release three', async () => {
+  test('needs no extra checks: a free lock costs five commands inside Redis, and its release three', async () => {
     const client = fixture.client();
     await connected(client);
     const callsSince = async (work: () => Promise<unknown>): Promise<Record<string, number>> => {

@@ -4,11 +4,11 @@ import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { SHARED, told, withStore } from './things.js';
 
-describeWithRedisServer('Something else beside permits that are taken', () => {
+describeWithRedisServer('Foreign data beside a semaphore in use', () => {
   const fixture = LockFixture.use();
   const NO_TOKEN = ['a string that is not a fencing token'];
 
-  test('no number as the fence, and all permits are taken → told so, and not that somebody has them', async () => {
+  test('a fence that is not a number is reported as such, even if all permits are taken', async () => {
     const permits = fixture.client().semaphore('k', { permits: 2 });
     const taken = [await permits.acquire({ ttl: '1m' }), await permits.acquire({ ttl: '1m' })];
     const fence = `${fixture.prefix}:fence`;
@@ -20,7 +20,7 @@ describeWithRedisServer('Something else beside permits that are taken', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('whoever is told has not lost a permit that had ended meanwhile', async () => {
+  test("the error doesn't leak a permit that had expired meanwhile", async () => {
     const permits = fixture.client().semaphore('k', { permits: 2 });
     const dead = { key: 'k', member: 'dead-1-a#1', leaseMs: 50, share: { permits: 1, limit: 2 }, withinMs: 10_000 };
     expect(await withStore(fixture, async (store) => store.acquire(dead))).toMatchObject({ status: 'acquired' });
@@ -35,7 +35,7 @@ describeWithRedisServer('Something else beside permits that are taken', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a sorted set of somebody else in the place of the holders → it is left alone, though permits are counted', async () => {
+  test('a foreign sorted set in place of the holders is left alone, although permits are counted', async () => {
     const permits = fixture.client().semaphore('k', { permits: 2 });
     const held = await permits.acquire({ ttl: '1m' });
     const key = fixture.redisKey('k');

@@ -65,7 +65,7 @@ const contents = fc.record({
 
 type Contents = typeof contents extends fc.Arbitrary<infer T> ? T : never;
 
-describeWithRedisServer('Whatever else is stored under the names of a lock', () => {
+describeWithRedisServer("Random data in a lock's keys", () => {
   const fixture = LockFixture.use();
 
   /** Over what is there if that is of the same kind, else in its place. */
@@ -103,7 +103,7 @@ describeWithRedisServer('Whatever else is stored under the names of a lock', () 
 
   let client: LockClient;
 
-  test('nobody is answered with an error of a script, and nothing under the name of a lock passes for one', async () => {
+  test('never causes a script error, and is never mistaken for a lock', async () => {
     client = fixture.client();
     let run = 0;
     const property = fc.asyncProperty(fc.constantFrom(...PLACES), contents, async (end, what) => {

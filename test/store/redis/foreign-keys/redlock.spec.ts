@@ -6,7 +6,7 @@ import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { describedBy, snapshot, THINGS } from './things.js';
 
-describeWithRedisServer('Something else under the names of Redlock', () => {
+describeWithRedisServer("Foreign data in Redlock's keys", () => {
   const servers = RedlockServers.use(3);
 
   /**
@@ -34,22 +34,22 @@ describeWithRedisServer('Something else under the names of Redlock', () => {
     return [...found];
   }
 
-  test.each(THINGS)('%s in the place of a lock', async (what, put) => {
+  test.each(THINGS)('%s in place of a lock is reported', async (what, put) => {
     const key = servers.redisKey('k');
     expect(await told(async (redis) => put(redis, key), key)).toEqual([what]);
   });
 
-  test.each(THINGS.slice(2))('%s in the place of the fence', async (what, put) => {
+  test.each(THINGS.slice(2))('%s in place of the fence is reported', async (what, put) => {
     expect(await told(async (redis) => put(redis, servers.fence), servers.fence)).toEqual([what]);
   });
 
-  test.each(['a text', 'nan', '99999999999999999999'])('%j as the fence', async (text) => {
+  test.each(['a text', 'nan', '99999999999999999999'])('%j as the fence is reported', async (text) => {
     const put = async (redis: Redis): Promise<unknown> => redis.set(servers.fence, text, 'EX', 3_600);
     expect(await told(put, servers.fence)).toEqual(['a string that is not a fencing token']);
   });
 
   test.each(THINGS)(
-    '%s in the place of the queue → who waits is told, and the holder releases it',
+    '%s in place of the queue is reported to the waiter, and the holder still releases',
     async (what, put) => {
       const [holder, other] = [await servers.connectedClient(), await servers.connectedClient({ nodeTimeout: '5s' })];
       const lock = await holder.acquire('k', { ttl: '1m' });

@@ -5,7 +5,7 @@ import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 
 // Whatever this library stores beside the fence has an expiry. What has none is somebody else's, however it is called.
-describeWithRedisServer('Something else that looks like ours, without an expiry', () => {
+describeWithRedisServer('Foreign data that looks like ours but has no expiry', () => {
   const fixture = LockFixture.use();
   const semaphore = async (client: LockClient): Promise<unknown> =>
     client.semaphore('k', { permits: 3 }).run(() => 'ran');
@@ -15,18 +15,18 @@ describeWithRedisServer('Something else that looks like ours, without an expiry'
     ['a queue', ':queue', async (key) => fixture.redis.zadd(key, 1, 'user#17'), async (c) => c.run('k', () => 'ran')],
     ['members', ':members', async (key) => fixture.redis.hset(key, 'user#17', 'Ann'), semaphore],
     [
-      'the answer of an idempotent call',
+      'the result of an idempotent call',
       ':answer',
       async (key) => fixture.redis.set(key, '{"status":"pending"}'),
       async (client) => client.idempotent('k', () => 'paid'),
     ],
     [
-      'the highest token that a fence has seen',
+      'the highest token of a fence',
       ':highest',
       async (key) => fixture.redis.set(key, 'Everest'),
       async (client) => client.fence('k', 5),
     ],
-  ])('%s → told so, in the log once, and left as it is', async (_, end, put, call) => {
+  ])('in place of %s is reported, logged once, and left alone', async (_, end, put, call) => {
     const key = `${fixture.redisKey('k')}${end}`;
     await put(key);
     const before = await fixture.redis.dump(key);

@@ -21,7 +21,7 @@ describeWithRedis('The Redis store with ioredis 6', () => {
       warnings: { warn: () => {} },
     });
 
-  test('it is ioredis 6', async () => {
+  test('runs on ioredis 6', async () => {
     expect(createRequire(import.meta.url)('ioredis6/package.json').version).toMatch(/^6\./);
     const store = newStore();
     const made: unknown = Reflect.get(Reflect.get(store, 'servers') as object, 'redis');
@@ -57,7 +57,7 @@ describeWithRedis('A library with ioredis 6', () => {
   }
 
   test.each(['five', 'six'])(
-    "takes the user's client of ioredis %s, tells it of grants, and leaves it as it is",
+    "accepts the user's client of ioredis %s, delivers grants, and leaves the client unchanged",
     async (which) => {
       const own = which === 'five' ? five : six;
       const prefix = uniquePrefix();

@@ -16,11 +16,11 @@ describeWithRedisServer("The user's client of ioredis 6, and a library with iore
   };
 
   test.each<[string, RedisOptions]>([
-    ['as it is', {}],
+    ['with default options', {}],
     ['with RESP2', { protocol: 2 }],
-    ['with replies as RESP3 has them', { protocol: 3, replyMapping: 'resp3' }],
+    ['with RESP3 replies', { protocol: 3, replyMapping: 'resp3' }],
     ['with another prefix and db', { keyPrefix: 'app:', db: 5 }],
-  ])('%s → obtains, waits, is told and renews; the client is as it was', async (_, options) => {
+  ])('%s acquires, waits, receives a grant and renews, and stays unchanged', async (_, options) => {
     const own = new Redis6(fixture.server.url, options);
     try {
       expect(own).not.toBeInstanceOf(Redis);
@@ -48,7 +48,7 @@ describeWithRedisServer("The user's client of ioredis 6, and a library with iore
     }
   });
 
-  test('a Cluster → obtains, waits and is told; the client is as it was', async () => {
+  test('as a Cluster acquires, waits and receives a grant, and stays unchanged', async () => {
     await using cluster = await startCluster({ masters: 3, replicasPerMaster: 0 });
     const own = new Cluster6(cluster.seeds);
     try {

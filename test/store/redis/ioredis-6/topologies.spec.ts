@@ -43,7 +43,7 @@ describeWithRedisServer('A library with ioredis 6', () => {
       },
     ],
     [
-      'three independent nodes',
+      'three independent servers',
       REDLOCK_WITHOUT,
       async () => {
         const started = await startNodes(3);
@@ -61,7 +61,7 @@ describeWithRedisServer('A library with ioredis 6', () => {
     });
     afterAll(async () => servers.stop());
 
-    test('it is ioredis 6', async () => {
+    test('runs on ioredis 6', async () => {
       expect(await import('ioredis')).toHaveProperty('Redis', ioredis6.Redis);
     });
 

@@ -32,7 +32,7 @@ describeWithLua('In Lua 5.4, which Dragonfly runs', () => {
       warnings: { warn: () => {} },
     });
 
-  test('every script sends and answers the same as in Redis, throughout the contract', async () => {
+  test('every script sends the same commands and returns the same replies as in Redis, throughout the contract', async () => {
     const checks = [
       ...storeContract(async () => opened(redisStore(fixture.server.url)), { lacks: [] }),
       ...storeContract(async () => opened(redlock()), { lacks: REDLOCK_WITHOUT }),
@@ -63,7 +63,7 @@ describeWithLua('In Lua 5.4, which Dragonfly runs', () => {
     ["redis.call('ECHO', 'a' .. ARGV[1] / 2)", 'ECHO, a5.0'],
     ["return string.format('%d', ARGV[1] / 3)", 'no integer representation'],
     ["redis.call('ZADD', 'z', 1, 'a') return #redis.call('ZSCORE', 'z', 'a')", 'length of a number'],
-  ])('a script that works only in Redis is found out: %s', async (lua, difference) => {
+  ])('a script that works only in Redis is detected: %s', async (lua, difference) => {
     await fixture.redis.call('eval', lua, 0, 10);
     expect(recorder.differenceOf(digestOf(lua))).toContain(difference);
   });

@@ -20,7 +20,7 @@ describeWithRedisServer('Version 0.1 and this version side by side on a Cluster'
   }
 
   test.each(['order', 'stock', 'a:b'])(
-    'case 55: %s is held by one of both, and goes from each to the other',
+    'case 55: %s is held by one version at a time, and passes in both directions',
     async (key) => {
       const [frozen, client] = [await old(key), fixture.client()];
       const member = frozen.nextMember();

@@ -10,7 +10,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
 
   const tokenOf = (owner = ''): number => Number(owner.split('/')[1]);
 
-  test('old holds, new waits, old releases → the old script has granted it to the new one', async () => {
+  test('the old release script grants the lock to a new waiter', async () => {
     const [frozen, client] = [await fixture.old(), fixture.client()];
     await openInboxes(fixture, client);
     const member = frozen.nextMember();
@@ -33,7 +33,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('new holds, old waits, new releases → told in the words of 0.1, and what it was told holds', async () => {
+  test("a new holder's release notifies an old waiter in the format of 0.1, with a valid grant", async () => {
     const [frozen, client] = [await fixture.old(), fixture.client()];
     const lock = await client.acquire('order', { ttl: '1m' });
     const member = frozen.nextMember();
@@ -55,7 +55,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a grant to an old process that does not confirm it → void for the new one after 3 s', async () => {
+  test("an old process's unconfirmed grant expires for the new version after 3 s", async () => {
     const [frozen, holder, next] = [await fixture.old(), fixture.client(), fixture.client()];
     const lock = await holder.acquire('order', { ttl: '1m' });
     const silent = frozen.nextMember();
@@ -75,7 +75,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a grant to a new process that does not confirm it → void for the old one after 3 s', async () => {
+  test("a new process's unconfirmed grant expires for the old version after 3 s", async () => {
     const [frozen, silent] = [await fixture.old(), fixture.open()];
     const inbox = silent.grants('new-1-a', { granted: () => {}, opened: () => {}, refused: () => {} });
     inbox.open();
@@ -98,7 +98,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('each renews and releases only what is its own', async () => {
+  test('each renews and releases only its own holds', async () => {
     const [frozen, ours] = [await fixture.old(), fixture.open()];
     const member = frozen.nextMember();
     const [, theirs] = await frozen.acquire('theirs', member, MINUTE);
@@ -125,7 +125,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
   });
 
   // Tokens are the server's time in µs; its clock for expiry may be some ms behind that.
-  test('a lease that runs out → the other version gets the lock', async () => {
+  test('the other version gets the lock when a lease expires', async () => {
     const [frozen, client] = [await fixture.old(), fixture.client()];
     const [, first] = await frozen.acquire('order', frozen.nextMember(), 300);
     const lock = await client.acquire('order', { ttl: 300, renew: false, wait: '1m' });
@@ -138,7 +138,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('minHold of one version is over before the other one begins', async () => {
+  test('minHold of one version ends before the other version gets the lock', async () => {
     const [frozen, client] = [await fixture.old(), fixture.client()];
     const lock = await client.acquire('order', { ttl: '1m', minHold: 500 });
     expect(await lock.release()).toBe('kept');
@@ -154,7 +154,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('who leaves the queue is passed over by the other version', async () => {
+  test('a waiter that leaves the queue is skipped by the other version', async () => {
     const [frozen, holder, client] = [await fixture.old(), fixture.client(), fixture.client()];
     await openInboxes(fixture, client);
     const first = await holder.acquire('order', { ttl: '1m' });
@@ -175,7 +175,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('many of both take turns → one at a time, everybody is served, tokens grow', async () => {
+  test('many callers of both versions are all served one at a time, with growing tokens', async () => {
     const clients = [fixture.client(), fixture.client()];
     const olds = [await fixture.old(), await fixture.old()];
     const tokens: number[] = [];

@@ -16,7 +16,7 @@ describeWithRedisServer('The scripts of this version beside those of 0.1', () =>
   // Scripts may change in how they do it. Where this fails, they differ in what they write or say, and the two versions may
   // not exclude each other any more: make the new script understand the old way, or raise PROTOCOL_VERSION
   // (store/layout.ts), say so in the changelog, and freeze the scripts of the new protocol beside those of 0.1.
-  test('what the scripts write, answer and publish is what those of 0.1 do (else: another PROTOCOL_VERSION)', async () => {
+  test('write, reply and publish the same (a difference needs a new PROTOCOL_VERSION)', async () => {
     const ours = {
       acquire: acquireScript.lua,
       release: releaseScript.lua,

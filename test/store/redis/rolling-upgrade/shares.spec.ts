@@ -6,7 +6,7 @@ import { describeWithRedisServer } from '../../../support/redis.js';
 describeWithRedisServer('The members of a lock with shares, as version 0.1 sees them', () => {
   const fixture = LockFixture.use();
 
-  test('every field is the count, or looks like a member → they are not taken for somebody else’s', async () => {
+  test('are not mistaken for foreign data, because every field is the count or looks like a member', async () => {
     const client = fixture.client();
     const uploads = client.semaphore('uploads', { permits: 1 });
     const lock = await uploads.acquire();
@@ -21,7 +21,7 @@ describeWithRedisServer('The members of a lock with shares, as version 0.1 sees 
     await fixture.expectNothingLeft();
   });
 
-  test('what 0.1 has written has no limit → shown without it, and not taken for something else', async () => {
+  test('are shown without a limit if 0.1 wrote them, and not mistaken for foreign data', async () => {
     const client = fixture.client();
     const uploads = client.semaphore('uploads', { permits: 3 });
     const lock = await uploads.acquire();

@@ -34,7 +34,7 @@ describeWithRedisServer('The Redis store under the rules of', () => {
       return [...(profile.clusterApi ? ['--cluster', `127.0.0.1:${port}`] : ['--url', url]), '--timeout', '15s'];
     };
 
-    test('the doctor finds no fault, says what differs, and passes nothing that INFO leaves out', async () => {
+    test('the doctor finds no fault, lists the differences, and passes no check for which INFO lacks the data', async () => {
       const { all } = await examine(flags());
       expect(all.filter((line) => line.startsWith('FAIL'))).toEqual([]);
       const relays = profile.shardsChannels ?? profile.notInScripts;

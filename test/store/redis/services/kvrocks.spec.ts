@@ -18,7 +18,7 @@ describeIf(findKvrocks() !== undefined, 'kvrocks')('Kvrocks, which calls itself 
 
   testStoreContract(storeContract(async () => opened(redisStore(server.url)), { lacks: ['listening'] }));
 
-  test('keeps the callers of several clients apart, with growing tokens', async () => {
+  test('excludes the callers of several clients from each other, with growing tokens', async () => {
     const clients = [1, 2, 3, 4].map(() => fixture.client({ connection: server.url, commandTimeout: PATIENT }));
     const keys = ['a', 'b', 'c'].map((key) => ({ key, inside: 0, most: 0, tokens: [] as number[] }));
     const callers = clients.flatMap((client) =>

@@ -48,7 +48,7 @@ describeWithTls('A Cluster whose slots name an IP address that its certificate l
 
   test.each([
     ['by its address', '127.0.0.1', trusting, /does not match certificate.*"tls.servername"/],
-    ['without trust in its issuer', 'localhost', () => ({}), /self.signed certificate/],
+    ['without trusting its issuer', 'localhost', () => ({}), /self.signed certificate/],
   ])('is refused when it is given %s', async (_, host, options, reason) => {
     const client = fixture.client({ connection: { cluster: [`rediss://${host}:${port}`], options: options() } });
     expect(await waitFor(() => fixture.warnings[0])).toMatch(reason);
@@ -56,7 +56,7 @@ describeWithTls('A Cluster whose slots name an IP address that its certificate l
   });
 });
 
-describe('The certificate of a node in a Cluster that was given as shop.example', () => {
+describe('The certificate of a server in a Cluster that was given as shop.example', () => {
   test.each([
     ['10.0.0.1', 'DNS:shop.example', true],
     ['10.0.0.1', 'IP Address:10.0.0.1', true],
@@ -64,7 +64,7 @@ describe('The certificate of a node in a Cluster that was given as shop.example'
     ['10.0.0.1', 'IP Address:10.0.0.2', false],
     ['node.example', 'DNS:node.example', true],
     ['node.example', 'DNS:shop.example', false],
-  ])('at %s, for %s: accepted is %s', (host, subjectaltname, isAccepted) => {
+  ])('at %s, issued for %s, is accepted: %s', (host, subjectaltname, isAccepted) => {
     const check = clusterTls({}, ['shop.example', '10.0.0.2'])?.checkServerIdentity;
     expect(check?.(host, { subject: {}, subjectaltname } as PeerCertificate) === undefined).toBe(isAccepted);
   });
@@ -76,7 +76,7 @@ describe('The certificate of a node in a Cluster that was given as shop.example'
   });
 
   test.each<ConnectionOptions>([{ servername: 'own.example' }, { checkServerIdentity: () => undefined }])(
-    'is checked as your options say: %j',
+    'is checked according to your options: %j',
     (tls) => expect(clusterTls(tls, ['shop.example'])).toBe(tls),
   );
 });

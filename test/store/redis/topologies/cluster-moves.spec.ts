@@ -30,7 +30,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     });
   }
 
-  test('a slot moves while processes contend → nobody is refused, nobody overlaps, tokens grow', async () => {
+  test('refuses no caller, allows no overlap and issues growing tokens while a slot moves under contention', async () => {
     const crowd = new Crowd([fixture.client(), fixture.client(), fixture.client()], ['order', 'stock'], 3);
     await crowd.more(20);
     const slot = fixture.slotOf('order');
@@ -48,7 +48,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     expect((await fixture.redisKeys()).filter((name) => !name.includes(':fence:'))).toEqual([]);
   });
 
-  test('in the middle of a move a held lock is renewed, and whoever waits gets it', async () => {
+  test('renews a held lock during a move, and passes it to the waiter', async () => {
     const slot = fixture.slotOf('report');
     const from = await fixture.cluster.masterOf(slot);
     const to = (await Promise.all([0, 8_000, 16_000].map(async (other) => fixture.cluster.masterOf(other)))).find(
@@ -68,7 +68,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     await next.release();
   });
 
-  test('a lock is released in the middle of a move, when what is deleted is missing → who waits is served, nobody is refused', async () => {
+  test('serves the waiter and refuses no caller if a release deletes the keys during a move', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const slot = fixture.slotOf('order');
     const from = await fixture.cluster.masterOf(slot);
@@ -93,7 +93,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     expect(new Set(tokens).size).toBe(2);
   });
 
-  test('a node gets its first slot → who asks for what is moved there is served, also after the table was read anew', async () => {
+  test('serves keys that move to a server with no other slots, even after the slot table is reloaded', async () => {
     const slot = fixture.slotOf('first');
     const source = await fixture.cluster.masterOf(slot);
     const target = await startRedis({ args: ['--cluster-enabled', 'yes'] });
@@ -136,7 +136,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     }
   });
 
-  test('a replica takes over from its master while processes contend → nobody overlaps, tokens grow', async () => {
+  test('allows no overlap and issues growing tokens when a replica takes over under contention', async () => {
     const crowd = new Crowd([fixture.client(), fixture.client(), fixture.client()], ['order', 'stock'], 3);
     await crowd.more(20);
     const slot = fixture.slotOf('order');
@@ -149,7 +149,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     expect([crowd.overlaps, crowd.outOfOrder]).toEqual([0, 0]);
   });
 
-  test('a master is killed while processes contend → all go on, and tokens grow', async () => {
+  test('keeps serving all processes with growing tokens when a master is killed under contention', async () => {
     const killed = await startCluster();
     try {
       const connection = { cluster: killed.seeds };

@@ -17,7 +17,7 @@ const LOCKS_ONCE = `
 `;
 
 // It has met nobody, and so does not know its own address.
-describeWithTls('A Cluster of one node, given as a URL', () => {
+describeWithTls('A Cluster that is given as the URL of one server', () => {
   const fixture = ClientFixture.of(() => ({}));
   let certificate: Certificate;
   let cluster: Awaited<ReturnType<typeof startCluster>>;
@@ -43,14 +43,14 @@ describeWithTls('A Cluster of one node, given as a URL', () => {
 
   test.each([
     ['a URL', (url: string) => ({ cluster: [url] })],
-    ['a client of the user', (url: string) => new Cluster([url], { lazyConnect: true })],
-  ])('its password is used for all nodes: %s', async (_, to) => {
+    ["the user's client", (url: string) => new Cluster([url], { lazyConnect: true })],
+  ])("uses the URL's password for all servers: %s", async (_, to) => {
     const client = fixture.client({ connection: to(`redis://:secret@127.0.0.1:${port}`), commandTimeout: PATIENT });
     expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
     expect(fixture.warnings).toEqual([]);
   });
 
-  test('rediss:// → TLS to all nodes', async () => {
+  test('uses TLS for all servers with rediss://', async () => {
     const env = {
       ...process.env,
       NODE_EXTRA_CA_CERTS: certificate.file,

@@ -24,7 +24,7 @@ describeWithRedisServer('A Cluster', () => {
   };
   testStoreContract(storeContract(open, { lacks: ['listening'] }));
 
-  test('case 42: whatever the key is, it is locked, waited for and freed; only counters are left', async () => {
+  test('case 42: locks, queues and releases any key, and leaves only the counters', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     for (const key of ['a', '{a}b', 'a{}b', '}{', '{}', 'a:b', 'x{y', '\\', '中文', '😀', ' ', '__proto__']) {
       const held = await one.acquire(key);
@@ -41,13 +41,13 @@ describeWithRedisServer('A Cluster', () => {
     expect(fixture.warnings).toEqual([]);
   });
 
-  test('has one counter a slot, however many locks are in it', async () => {
+  test('has one counter per slot, however many locks the slot has', async () => {
     const client = fixture.client();
     for (let n = 0; n < 50; n++) await client.run(`{tag}${n}`, () => undefined);
     expect(await fixture.redisKeys()).toEqual([`${fixture.prefix}:fence:{${tagOf(fixture.slotOf('{tag}0'))}}`]);
   });
 
-  test('says so where something else is stored as the counter of a slot, and leaves it', async () => {
+  test("reports foreign data in place of a slot's counter, and leaves it alone", async () => {
     const client = fixture.client();
     await client.run('order', () => undefined);
     const [fence = ''] = await fixture.redisKeys();
@@ -68,7 +68,7 @@ describeWithRedisServer('A Cluster', () => {
     }
   });
 
-  test('is reached through a client of the user, which stays as it is', async () => {
+  test("works through the user's client, which stays unchanged", async () => {
     const own = new Cluster(fixture.cluster.seeds, {
       keyPrefix: 'app:',
       scaleReads: 'all',
@@ -87,7 +87,7 @@ describeWithRedisServer('A Cluster', () => {
     }
   });
 
-  test('case 47: works for the user that docs/deployment.md describes, and asks for nothing more', async () => {
+  test('case 47: works for the user that docs/deployment.md describes, and needs no other permission', async () => {
     const rights = [...documentedRights(fixture.prefix), '+cluster|slots', '+asking', '+readonly', '+client|setname'];
     await makeUser(fixture.cluster.nodes, fixture.prefix, rights);
     const redisOptions = { username: fixture.prefix, password: 'secret' };
@@ -103,7 +103,7 @@ describeWithRedisServer('A Cluster', () => {
     expect(await refusals(fixture.cluster.nodes)).toEqual([]);
   });
 
-  test('closed while a caller waits for the table of slots → the caller is told, and no connection is opened any more', async () => {
+  test('rejects a caller that waits for the slot table when it is closed, and opens no further connection', async () => {
     const servers = new ClusterConnection({
       source: { cluster: fixture.cluster.seeds },
       commandTimeoutMs: 10_000,
@@ -126,7 +126,7 @@ describeWithRedisServer('A Cluster', () => {
     expect(Reflect.get(servers, 'nodes')).toEqual(new Map());
   });
 
-  test('out of reach → refused as such, and never taken for held', async () => {
+  test('is reported as unavailable when it is unreachable, never as busy', async () => {
     const client = fixture.client({ connection: { cluster: [{ host: '127.0.0.1', port: 1 }] }, commandTimeout: 200 });
     const refused = await client.acquire('order', { wait: 0 }).catch((error: unknown) => error);
     expect(refused).toBeInstanceOf(LockUnavailableError);
@@ -135,7 +135,7 @@ describeWithRedisServer('A Cluster', () => {
     await closed.promise;
   });
 
-  test('closed while it reads the slots → nothing of it is left', async () => {
+  test('leaves nothing open if it is closed while it reads the slots', async () => {
     const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
     const before = timers();
     const client = fixture.client();

@@ -50,7 +50,7 @@ const TOPOLOGIES: [string, () => Promise<Topology>][] = [
   ],
 ];
 
-describeWithRedisServer('A user who may do nothing but run the scripts of locks', () => {
+describeWithRedisServer('A user that may only run the lock scripts', () => {
   describe.each(TOPOLOGIES)('on %s', (_, start) => {
     let topology: Topology;
     const fixture = ClientFixture.of(() => ({}));
@@ -60,7 +60,7 @@ describeWithRedisServer('A user who may do nothing but run the scripts of locks'
     });
     afterAll(async () => topology.stop());
 
-    test('is served, also over new connections, and each cause is said once', async () => {
+    test('is served, even after reconnecting, and each cause is logged once', async () => {
       const username = fixture.prefix;
       const rights = ['~*', '&*', '+@all', ...FORBIDDEN.map((command) => `-${command}`)];
       await makeUser(topology.servers, username, rights);

@@ -7,7 +7,7 @@ import { ClientFixture } from '../../../support/client-fixture.js';
 import { describeWithRedisServer, newRedis } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 
-describeWithRedisServer('A master that was cut off and still takes writes', () => {
+describeWithRedisServer('A partitioned master that still accepts writes', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function start(...args: string[]): Promise<{ server: RedisServer; redis: Redis }> {
@@ -17,7 +17,7 @@ describeWithRedisServer('A master that was cut off and still takes writes', () =
     return { server, redis };
   }
 
-  test('gives out a lock that the new master gives out too → tokens, replicas and min-replicas-to-write help', async () => {
+  test('grants a lock that the new master grants too; tokens, replicas and min-replicas-to-write guard against that', async () => {
     const master = await start('--repl-diskless-sync-delay', '0');
     const link = await Network.to(master.server.port);
     fixture.closeLater(() => link.close());

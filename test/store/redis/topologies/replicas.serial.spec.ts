@@ -9,7 +9,7 @@ import { documentedRights, makeUser, refusals } from '../../../support/acl.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 
-describeWithRedisServer('Replicas that acknowledge', () => {
+describeWithRedisServer('Acknowledgement by replicas', () => {
   let master: RedisServer;
   let replicas: RedisServer[];
   let redis: Redis;
@@ -41,7 +41,7 @@ describeWithRedisServer('Replicas that acknowledge', () => {
     return error as LockUnavailableError;
   };
 
-  test('case 46: off → no WAIT is ever sent', async () => {
+  test('case 46: sends no WAIT when it is off', async () => {
     const client = fixture.client({ replicas: { ack: 1 } });
     // At its start it asks whether there is WAIT.
     await connected(client);
@@ -54,7 +54,7 @@ describeWithRedisServer('Replicas that acknowledge', () => {
   });
 
   test.each([1, 2, 'quorum'] as const)(
-    'ack: %p → every replica that counts has the lock before the work starts',
+    'with ack: %p, puts the lock on every counted replica before the work starts',
     async (ack) => {
       const client = fixture.client({ replicas: { ack, timeout: '5s' } });
       const seen = await client.run('order', async () =>
@@ -71,7 +71,7 @@ describeWithRedisServer('Replicas that acknowledge', () => {
     },
   );
 
-  test('case 46: one of two is paused → 1 and quorum go on, 2 is refused at its timeout and leaves nothing', async () => {
+  test('case 46: with one of two replicas paused, succeeds for 1 and quorum, but times out for 2 and leaves nothing behind', async () => {
     const client = fixture.client();
     // Both have been seen.
     await client.run('order', () => undefined, { replicas: { ack: 'quorum' } });
@@ -98,7 +98,7 @@ describeWithRedisServer('Replicas that acknowledge', () => {
     expect(await refusals([master])).toEqual([]);
   });
 
-  test('a lock that is passed on waits for replicas as well, and whoever does not ask for them is not refused', async () => {
+  test("also applies to a lock that is handed over, and doesn't refuse callers that don't require it", async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     replicas[0]?.pause();
     const held = await one.acquire('order');
@@ -114,7 +114,7 @@ describeWithRedisServer('Replicas that acknowledge', () => {
     );
   });
 
-  test('what waits for replicas holds up nothing else', async () => {
+  test('delays no other command', async () => {
     const client = fixture.client();
     replicas.forEach((replica) => replica.pause());
     const slow = Array.from({ length: 20 }, async (_, n) =>

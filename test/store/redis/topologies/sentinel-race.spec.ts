@@ -5,7 +5,7 @@ import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 
-describeWithRedisServer('A failover that is told while a client asks for the master', () => {
+describeWithRedisServer('A failover that is announced while a client looks up the master', () => {
   let group: Awaited<ReturnType<typeof startSentinelGroup>>;
   let proxies: Network[] = [];
   const fixture = ClientFixture.of(() => {
@@ -22,7 +22,7 @@ describeWithRedisServer('A failover that is told while a client asks for the mas
     await group.stop();
   });
 
-  test('case 43: both connections, of commands and of messages, come back by themselves', async () => {
+  test('case 43: lets both the command and the subscriber connection recover by themselves', async () => {
     const [holder, waiter] = [fixture.client(), fixture.client()];
     const held = await holder.acquire('order', { ttl: '2s' });
     const waiting = waiter.acquire('order', { wait: '5s' }).catch(() => undefined);

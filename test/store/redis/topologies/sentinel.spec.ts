@@ -31,7 +31,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
   );
   testStoreContract(eachCommand(contract));
 
-  test('is reached through a client of the user, which stays as it is', async () => {
+  test("works through the user's client, which stays unchanged", async () => {
     const own = new Redis({ ...group.connection, keyPrefix: 'app:' });
     try {
       await waitFor(() => own.status === 'ready');
@@ -44,7 +44,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     }
   });
 
-  test('a Sentinel names a replica, since it has not heard of the failover → the next one is asked', async () => {
+  test("tries the next Sentinel if one hasn't noticed the failover and names a replica", async () => {
     const [master, sentinel] = [await group.currentMaster(), group.sentinels[0]];
     const replica = group.nodes.find((node) => node !== master);
     // All ports have five digits.
@@ -60,7 +60,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     }
   });
 
-  test('the Sentinels do not know the master, or it takes no more clients → the reason is said', async () => {
+  test("reports the reason if the Sentinels don't know the master, or if it accepts no more clients", async () => {
     const askedFor = async (connection: LockClientOptions['connection'], says: RegExp): Promise<void> => {
       fixture.warnings.length = 0;
       const client = fixture.client({ connection, commandTimeout: 300 });
@@ -84,7 +84,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     }
   });
 
-  test('a lock of which no replica had heard is gone with its master, and reported as lost', async () => {
+  test('reports a lock as lost if its master dies before any replica has it', async () => {
     const failed = await group.currentMaster();
     const replicas = group.nodes.filter((node) => node !== failed);
     const holder = fixture.client({ ttl: '12s' });
@@ -103,7 +103,7 @@ describeWithRedisServer('A master with replicas and Sentinels', () => {
     await fixture.client().run('unheard', (lock) => expect(lock.fencingToken).toBeGreaterThan(held.fencingToken));
   }, 180_000);
 
-  test('case 43: the master is killed while clients contend → all go on, tokens grow, and what was lost is reported', async () => {
+  test('case 43: keeps serving all clients with growing tokens when the master is killed, and reports the lost locks', async () => {
     const contenders = Array.from({ length: 5 }, () => fixture.client({ ttl: '2s' }));
     const lost: string[] = [];
     const holder = fixture.client({ ttl: '3s' });

@@ -11,7 +11,7 @@ describeWithValkey('The user that docs/deployment.md describes, on Valkey', () =
   const fixture = ClientFixture.of(() => ({}));
   const program = findValkeyServer() ?? '';
 
-  test('asks one server for nothing more', async () => {
+  test('needs no other permission on a single server', async () => {
     await using server = await startRedis({ program });
     await makeUser([server], 'locks', documentedRights(fixture.prefix));
     const client = fixture.client({ connection: `redis://locks:secret@127.0.0.1:${server.port}` });
@@ -20,7 +20,7 @@ describeWithValkey('The user that docs/deployment.md describes, on Valkey', () =
     expect(await refusals([server])).toEqual([]);
   });
 
-  test('asks a Cluster for nothing more', async () => {
+  test('needs no other permission in a Cluster', async () => {
     await using cluster = await startCluster({ program, replicasPerMaster: 0 });
     const ofClusters = ['+cluster|slots', '+asking', '+readonly', '+client|setname'];
     await makeUser(cluster.nodes, 'locks', [...documentedRights(fixture.prefix), ...ofClusters]);
