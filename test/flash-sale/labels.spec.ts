@@ -18,8 +18,8 @@ describeWithMariadb('POST /labels/:orderId', () => {
       });
     }
     const orders = Array.from({ length: 12 }, (_, i) => `1-${i}-17`);
-    const answers = await Promise.all(orders.map((id, i) => node(i % nodes.length).post(`/labels/${id}`)));
-    expect(answers.map((answer) => answer.body.trackingNumber)).toEqual(orders.map((id) => `P-${id}`));
+    const responses = await Promise.all(orders.map((id, i) => node(i % nodes.length).post(`/labels/${id}`)));
+    expect(responses.map((response) => response.body.trackingNumber)).toEqual(orders.map((id) => `P-${id}`));
     expect(atOnce).toHaveLength(orders.length);
     expect(Math.max(...atOnce)).toBe(3);
   });

@@ -95,12 +95,12 @@ describeWithMariadb('A node', () => {
         VALUES (1, 9, 9, UTC_TIMESTAMP() - INTERVAL 1 DAY, UTC_TIMESTAMP() + INTERVAL 1 DAY)`);
       await database.beginTransaction();
       await database.query('SELECT * FROM seckill_voucher WHERE id = 1 FOR UPDATE');
-      const answer = fetch(`${url}/voucher-order/seckill/1`, { method: 'POST', headers: { 'x-user-id': '7' } });
+      const response = fetch(`${url}/voucher-order/seckill/1`, { method: 'POST', headers: { 'x-user-id': '7' } });
       await waitFor(async () => (await locks.inspect('order:7:1')).holders.length === 1);
       node.kill('SIGTERM');
       await waitFor(async () => (await health(url, 'ready')) === 503);
       await database.commit();
-      expect((await answer).status).toBe(201);
+      expect((await response).status).toBe(201);
       await waitFor(() => node.ending === 'SIGTERM');
       expect(await locks.inspect('order:7:1')).toMatchObject({ holders: [] });
     } finally {

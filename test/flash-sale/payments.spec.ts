@@ -30,8 +30,8 @@ describeWithMariadb('POST /payments/callback', () => {
 
   test('rejects an invalid payment', async () => {
     for (const wrong of [{ id: 'a b' }, { orderId: '' }, { cents: 0 }, { cents: 9.9 }]) {
-      const answer = await node(0).post('/payments/callback', { ...callback('evt_3'), ...wrong });
-      expect(answer).toMatchObject({ status: 400 });
+      const response = await node(0).post('/payments/callback', { ...callback('evt_3'), ...wrong });
+      expect(response).toMatchObject({ status: 400 });
     }
   });
 });

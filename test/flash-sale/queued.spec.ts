@@ -37,12 +37,12 @@ describeWithMariadb('the queued route', () => {
 
   test('creates one order for 20 concurrent clicks of a user on two nodes, and returns its id to each', async () => {
     const voucherId = await sale.newVoucher();
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 20 }, (_, click) => sale.buy(voucherId, 7, click % 2 ? sale.app : sale.other)),
     );
-    const [accepted, ...more] = answers.filter(({ status }) => status === 202);
+    const [accepted, ...more] = responses.filter(({ status }) => status === 202);
     expect(more).toEqual([]);
-    const refused = answers.filter(({ message }) => message === 'User has already purchased');
+    const refused = responses.filter(({ message }) => message === 'User has already purchased');
     expect(refused.map(({ status, body }) => [status, body.orderId])).toEqual(
       Array.from({ length: 19 }, () => [400, accepted?.body.orderId]),
     );
@@ -50,12 +50,12 @@ describeWithMariadb('the queued route', () => {
 
   test('creates 5 orders for 40 users and a stock of 5', async () => {
     const voucherId = await sale.newVoucher({ stock: 5 });
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 40 }, (_, user) => sale.buy(voucherId, user + 1, user % 2 ? sale.app : sale.other)),
     );
-    const accepted = answers.filter(({ status }) => status === 202);
+    const accepted = responses.filter(({ status }) => status === 202);
     expect(accepted).toHaveLength(5);
-    expect(answers.filter(({ status, message }) => status === 400 && message === 'Out of stock')).toHaveLength(35);
+    expect(responses.filter(({ status, message }) => status === 400 && message === 'Out of stock')).toHaveLength(35);
     await Promise.all(accepted.map(({ body }) => sale.settled(body.orderId)));
     expect(await sale.books(voucherId)).toMatchObject({ stock: 0, orders: 5, reserved: 0, gateStock: 0 });
   });

@@ -16,8 +16,8 @@ describeWithMariadb('The report', () => {
     await node(0).buy(await node(0).newVoucher(), '', 7);
     for (const each of nodes) {
       const { body } = await waitFor(async () => {
-        const answer = await each.get('/report');
-        return answer.body.pendingOrders === 1 && answer;
+        const response = await each.get('/report');
+        return response.body.pendingOrders === 1 && response;
       });
       expect(body).toEqual({ pendingOrders: 1, at: expect.any(Number), node: expect.stringMatching(/^node-[01]$/) });
       await waitFor(async () => Number((await each.get('/report')).body.at) > Number(body.at));
@@ -45,8 +45,8 @@ describeWithMariadb('The report', () => {
     const post = async () => node(0).post('/report', undefined, OWN_PAGE);
     expect(await node(1).app.get(LockService).run('scheduler:pending-orders', post)).toMatchObject({ status: 409 });
     const written = await waitFor(async () => {
-      const answer = await post();
-      return answer.status !== 409 && answer;
+      const response = await post();
+      return response.status !== 409 && response;
     });
     expect(written).toMatchObject({ status: 201, body: { pendingOrders: expect.any(Number), node: 'node-0' } });
   });

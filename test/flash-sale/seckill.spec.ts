@@ -31,20 +31,20 @@ describeWithMariadb('the flash sale', () => {
       // How many clicks get their turn within the route's `wait` depends on the machine. The others retry, as a 429 asks.
       const click = async () =>
         waitFor(async () => {
-          const answer = await app.buy(voucherId, route, 7);
-          return answer.status !== 429 && answer;
+          const response = await app.buy(voucherId, route, 7);
+          return response.status !== 429 && response;
         });
-      const answers = await Promise.all(Array.from({ length: 20 }, click));
-      expect(answers.filter(({ status }) => status === 201)).toHaveLength(1);
-      expect(answers.filter(({ message }) => message === 'User has already purchased')).toHaveLength(19);
+      const responses = await Promise.all(Array.from({ length: 20 }, click));
+      expect(responses.filter(({ status }) => status === 201)).toHaveLength(1);
+      expect(responses.filter(({ message }) => message === 'User has already purchased')).toHaveLength(19);
       expect(app.app.get(StatsService).indexHits).toBe(0);
     });
 
     test('creates 5 orders for 20 users and a stock of 5', async () => {
       const voucherId = await app.newVoucher({ stock: 5 });
-      const answers = await Promise.all(Array.from({ length: 20 }, (_, user) => app.buy(voucherId, route, user + 1)));
-      expect(answers.filter(({ status }) => status === 201)).toHaveLength(5);
-      expect(answers.filter(({ status, message }) => status === 400 && message === 'Out of stock')).toHaveLength(15);
+      const responses = await Promise.all(Array.from({ length: 20 }, (_, user) => app.buy(voucherId, route, user + 1)));
+      expect(responses.filter(({ status }) => status === 201)).toHaveLength(5);
+      expect(responses.filter(({ status, message }) => status === 400 && message === 'Out of stock')).toHaveLength(15);
       expect(await app.stockOf(voucherId)).toBe(0);
     });
 
@@ -75,13 +75,13 @@ describeWithMariadb('the flash sale', () => {
 
   test("responds with 429 if the request doesn't get the lock in time", async () => {
     const voucherId = await app.newVoucher();
-    const answers = await node(1)
+    const responses = await node(1)
       .app.get(LockService)
       .run(`order:7:${voucherId}`, () => Promise.all([app.buy(voucherId, '', 7), app.buy(voucherId, '/simple', 7)]));
-    for (const answer of answers) {
-      expect(answer).toMatchObject({ status: 429, message: 'System busy, please try later' });
-      expect(Number(answer.headers.get('retry-after'))).toBeGreaterThan(0);
-      expect(JSON.stringify(answer.body)).not.toContain('order:');
+    for (const response of responses) {
+      expect(response).toMatchObject({ status: 429, message: 'System busy, please try later' });
+      expect(Number(response.headers.get('retry-after'))).toBeGreaterThan(0);
+      expect(JSON.stringify(response.body)).not.toContain('order:');
     }
   });
 

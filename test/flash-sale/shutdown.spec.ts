@@ -29,10 +29,10 @@ describeWithMariadb('A node that shuts down', () => {
 
     await sale.buy(voucherId, 7);
     await waitFor(() => job.mock.calls.length > 0);
-    const answer = sale.other.buy(voucherId, '/in-process', 8);
+    const response = sale.other.buy(voucherId, '/in-process', 8);
     await waitFor(() => request.mock.calls.length > 0);
     await sale.other.stop();
-    expect((await answer).status).toBe(201);
+    expect((await response).status).toBe(201);
     expect(await sale.books(voucherId)).toMatchObject({ orders: 2, reserved: 0 });
     expect(await sale.app.redis.zcard('sale:{sale}:reserved')).toBe(0);
   });

@@ -13,18 +13,18 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
 
   const product = (id: number): string => `${app.prefix}:product:${id}`;
 
-  /** Who doesn't get the lock in time, on a busy machine, tries again. */
+  /** Retries after a 429, which a busy machine can cause. */
   async function deduct(at: TestApp): Promise<TestResponse> {
-    const answer = await at.post('/stock/1/deduct', { quantity: 1 });
-    return answer.status === 429 ? deduct(at) : answer;
+    const response = await at.post('/stock/1/deduct', { quantity: 1 });
+    return response.status === 429 ? deduct(at) : response;
   }
 
   test('accepts 30 of 50 concurrent deductions on two nodes from a stock of 30, and never goes below zero', async () => {
     await app.redis.set(product(1), 30);
-    const answers = await Promise.all(Array.from({ length: 50 }, (_, i) => deduct(node(i % 2))));
-    const left = answers.flatMap(({ status, body }) => (status === 200 ? [Number(body.stock)] : []));
+    const responses = await Promise.all(Array.from({ length: 50 }, (_, i) => deduct(node(i % 2))));
+    const left = responses.flatMap(({ status, body }) => (status === 200 ? [Number(body.stock)] : []));
     expect(left.sort((a, b) => a - b)).toEqual(Array.from({ length: 30 }, (_, stock) => stock));
-    const refused = answers.filter(({ status, message }) => status === 400 && message === 'Insufficient stock');
+    const refused = responses.filter(({ status, message }) => status === 400 && message === 'Insufficient stock');
     expect(refused).toHaveLength(20);
     expect(await app.redis.get(product(1))).toBe('0');
   });

@@ -65,14 +65,14 @@ describeWithServers("Today's example app beside", () => {
       const orders: string[] = [];
       for (const user of BUYERS) orders.push(String((await node.buy(user, voucher)).body.orderId));
       await redis.set(`flash-sale:product:${voucher}`, 10);
-      const answers = [
+      const responses = [
         await node.send('POST', `/orders/${orders[0]}/process`),
         await node.send('POST', `/stock/${voucher}/deduct`, { quantity: 3 }),
       ];
       if (hasQueue) {
         orders.push(String((await node.buy(3, voucher, '/queued')).body.orderId));
         await persisted(node, orders.at(-1));
-        answers.push(
+        responses.push(
           await node.send('PUT', '/catalogue', CATALOGUE),
           await node.send('POST', '/payments/callback', PAYMENT),
           await node.send('POST', '/labels/1'),
@@ -80,7 +80,7 @@ describeWithServers("Today's example app beside", () => {
         for (const path of ['/rates', '/report'])
           await waitFor(async () => (await node.send('GET', path)).status === 200);
       }
-      expect(answers.filter(({ status }) => status >= 300)).toEqual([]);
+      expect(responses.filter(({ status }) => status >= 300)).toEqual([]);
       return orders;
     }
 
@@ -185,10 +185,10 @@ describeWithServers("Today's example app beside", () => {
       await addVoucher(voucher, now);
       const users = Array.from({ length: 20 }, (_, index) => index + 1);
       for (const user of users) {
-        const answers = await Promise.all([old, now, now, old].map((node) => node.buy(user, voucher, route)));
-        const accepted = answers.filter(({ status }) => status < 300);
+        const responses = await Promise.all([old, now, now, old].map((node) => node.buy(user, voucher, route)));
+        const accepted = responses.filter(({ status }) => status < 300);
         expect(accepted).toHaveLength(1);
-        expect(answers.filter(({ status }) => status >= 500)).toEqual([]);
+        expect(responses.filter(({ status }) => status >= 500)).toEqual([]);
         await persisted(now, accepted[0]?.body.orderId);
       }
       const orders = await rows(`SELECT userId FROM voucher_order WHERE voucherId = ${voucher} ORDER BY userId`);
@@ -220,9 +220,9 @@ describeWithServers("Today's example app beside", () => {
         });
         cleanup.add(() => locks.close());
         const reserved = await locks.run('order:4:1', async () => {
-          const answer = await old.buy(4, 1, '/queued');
+          const response = await old.buy(4, 1, '/queued');
           await old.stop();
-          return answer;
+          return response;
         });
         expect(reserved.status).toBe(202);
         usedNames.clear();

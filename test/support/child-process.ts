@@ -37,10 +37,10 @@ export class ChildProcess {
 
   /** Waits until the process has printed this event. */
   async said(event: string): Promise<Said> {
-    const said = (): Said | undefined => this.events.find((each) => each.event === event);
+    const find = (): Said | undefined => this.events.find((each) => each.event === event);
     const ended = (): boolean => this.child.exitCode !== null || this.child.signalCode !== null;
-    await waitFor(() => said() ?? ended(), { what: `the process says "${event}"` });
-    const found = said();
+    await waitFor(() => find() ?? ended(), { what: `the process says "${event}"` });
+    const found = find();
     if (!found) throw new Error(`The process ended before it said "${event}": ${this.errors}`);
     return found;
   }

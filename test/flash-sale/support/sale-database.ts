@@ -77,7 +77,7 @@ export class SaleDatabase {
       SELECT CONCAT(id), userId, voucherId, status, fence, createdAt FROM voucher_order ORDER BY 1`);
   }
 
-  /** Buys voucher 1 the way a node of 8073787 does, and returns the id that it would answer with. */
+  /** Buys voucher 1 the way a node of 8073787 does, and returns the id that such a node would return. */
   async buyAsOldNode(userId: number): Promise<number> {
     await this.query('UPDATE seckill_voucher SET stock = stock - 1 WHERE id = 1');
     const { insertId } = await this.query<{ insertId: number }>(`
