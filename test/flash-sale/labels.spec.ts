@@ -6,7 +6,7 @@ import { useNodes } from './support/use-nodes.js';
 describeWithMariadb('POST /labels/:orderId', () => {
   const { nodes, node } = useNodes(3);
 
-  test('asks the carrier three times at once, and no more, from all nodes together', async () => {
+  test('sends the carrier at most three concurrent requests across all nodes', async () => {
     let asking = 0;
     const atOnce: number[] = [];
     for (const { app } of nodes) {
@@ -18,8 +18,8 @@ describeWithMariadb('POST /labels/:orderId', () => {
       });
     }
     const orders = Array.from({ length: 12 }, (_, i) => `1-${i}-17`);
-    const answers = await Promise.all(orders.map((id, i) => node(i % nodes.length).post(`/labels/${id}`)));
-    expect(answers.map((answer) => answer.body.trackingNumber)).toEqual(orders.map((id) => `P-${id}`));
+    const responses = await Promise.all(orders.map((id, i) => node(i % nodes.length).post(`/labels/${id}`)));
+    expect(responses.map((response) => response.body.trackingNumber)).toEqual(orders.map((id) => `P-${id}`));
     expect(atOnce).toHaveLength(orders.length);
     expect(Math.max(...atOnce)).toBe(3);
   });

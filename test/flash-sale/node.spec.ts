@@ -47,14 +47,14 @@ describeWithMariadb('A node', () => {
 
   const health = async (url: string, check: string): Promise<number> => (await fetch(`${url}/health/${check}`)).status;
 
-  test('does not start with a wrong configuration, and says what is wrong', async () => {
+  test('refuses to start with an invalid configuration, and names the problem', async () => {
     const node = start({ PORT: 'http' });
     await node.printed(/Wrong configuration: PORT must be a number from 0 to 65535/);
     await waitFor(() => node.ending === 'code 1');
     expect(node.output).not.toContain('Listening');
   });
 
-  test('describes its routes, with what they take and answer, over IPv4 and IPv6', async () => {
+  test('describes its routes with their requests and responses, over IPv4 and IPv6', async () => {
     const { url } = await startListening();
     const hasIpv6 = Object.values(networkInterfaces())
       .flat()
@@ -74,7 +74,7 @@ describeWithMariadb('A node', () => {
     expect(components).toMatchObject({ schemas: { PaymentCallbackDto: { required: ['id', 'orderId', 'cents'] } } });
   });
 
-  test('is not ready without Redis, but alive', async () => {
+  test('is alive but not ready without Redis', async () => {
     const { url } = await startListening();
     expect([await health(url, 'ready'), await health(url, 'live')]).toEqual([200, 200]);
     redis.pause();
@@ -87,7 +87,7 @@ describeWithMariadb('A node', () => {
     await waitFor(async () => (await health(url, 'ready')) === 200);
   });
 
-  test('answers the request that it is working on when it is told to end, and leaves no lock behind', async () => {
+  test('finishes the request in progress at shutdown, and leaves no lock behind', async () => {
     const { node, url } = await startListening();
     const locks = createLockClient({ connection: redis.url, prefix: 'flash-sale:lock' });
     try {
@@ -95,12 +95,12 @@ describeWithMariadb('A node', () => {
         VALUES (1, 9, 9, UTC_TIMESTAMP() - INTERVAL 1 DAY, UTC_TIMESTAMP() + INTERVAL 1 DAY)`);
       await database.beginTransaction();
       await database.query('SELECT * FROM seckill_voucher WHERE id = 1 FOR UPDATE');
-      const answer = fetch(`${url}/voucher-order/seckill/1`, { method: 'POST', headers: { 'x-user-id': '7' } });
+      const response = fetch(`${url}/voucher-order/seckill/1`, { method: 'POST', headers: { 'x-user-id': '7' } });
       await waitFor(async () => (await locks.inspect('order:7:1')).holders.length === 1);
       node.kill('SIGTERM');
       await waitFor(async () => (await health(url, 'ready')) === 503);
       await database.commit();
-      expect((await answer).status).toBe(201);
+      expect((await response).status).toBe(201);
       await waitFor(() => node.ending === 'SIGTERM');
       expect(await locks.inspect('order:7:1')).toMatchObject({ holders: [] });
     } finally {
@@ -108,7 +108,7 @@ describeWithMariadb('A node', () => {
     }
   });
 
-  test('ends when it is told to, although Redis hangs', async () => {
+  test('shuts down even if Redis hangs', async () => {
     const { node } = await startListening();
     redis.pause();
     try {

@@ -65,14 +65,14 @@ describeWithServers("Today's example app beside", () => {
       const orders: string[] = [];
       for (const user of BUYERS) orders.push(String((await node.buy(user, voucher)).body.orderId));
       await redis.set(`flash-sale:product:${voucher}`, 10);
-      const answers = [
+      const responses = [
         await node.send('POST', `/orders/${orders[0]}/process`),
         await node.send('POST', `/stock/${voucher}/deduct`, { quantity: 3 }),
       ];
       if (hasQueue) {
         orders.push(String((await node.buy(3, voucher, '/queued')).body.orderId));
         await persisted(node, orders.at(-1));
-        answers.push(
+        responses.push(
           await node.send('PUT', '/catalogue', CATALOGUE),
           await node.send('POST', '/payments/callback', PAYMENT),
           await node.send('POST', '/labels/1'),
@@ -80,7 +80,7 @@ describeWithServers("Today's example app beside", () => {
         for (const path of ['/rates', '/report'])
           await waitFor(async () => (await node.send('GET', path)).status === 200);
       }
-      expect(answers.filter(({ status }) => status >= 300)).toEqual([]);
+      expect(responses.filter(({ status }) => status >= 300)).toEqual([]);
       return orders;
     }
 
@@ -157,7 +157,7 @@ describeWithServers("Today's example app beside", () => {
       expect(await redis.get('flash-sale:product:99')).toBe('9');
     });
 
-    test('both go on selling, and each processes the orders of the other', async () => {
+    test("keeps selling together with the release, and each processes the other's orders", async () => {
       await addVoucher(2, now);
       for (const [user, seller, other] of [
         [1, old, now],
@@ -181,14 +181,14 @@ describeWithServers("Today's example app beside", () => {
             ['/queued', 4],
           ]
         : [['', 3]],
-    )('clicks on seckill/:id%s of both give one order a user', async (route, voucher) => {
+    )('creates one order per user when clicks on seckill/:id%s reach both versions', async (route, voucher) => {
       await addVoucher(voucher, now);
       const users = Array.from({ length: 20 }, (_, index) => index + 1);
       for (const user of users) {
-        const answers = await Promise.all([old, now, now, old].map((node) => node.buy(user, voucher, route)));
-        const accepted = answers.filter(({ status }) => status < 300);
+        const responses = await Promise.all([old, now, now, old].map((node) => node.buy(user, voucher, route)));
+        const accepted = responses.filter(({ status }) => status < 300);
         expect(accepted).toHaveLength(1);
-        expect(answers.filter(({ status }) => status >= 500)).toEqual([]);
+        expect(responses.filter(({ status }) => status >= 500)).toEqual([]);
         await persisted(now, accepted[0]?.body.orderId);
       }
       const orders = await rows(`SELECT userId FROM voucher_order WHERE voucherId = ${voucher} ORDER BY userId`);
@@ -208,7 +208,7 @@ describeWithServers("Today's example app beside", () => {
     });
 
     test(
-      'once alone, persists what was reserved and uses every Redis key and channel that the release used',
+      "persists the release's reservations after it stops, and uses every Redis key and channel that it used",
       async () => {
         await now.stop();
         // While the lock of this buyer is taken, the old worker can't persist the order.
@@ -220,9 +220,9 @@ describeWithServers("Today's example app beside", () => {
         });
         cleanup.add(() => locks.close());
         const reserved = await locks.run('order:4:1', async () => {
-          const answer = await old.buy(4, 1, '/queued');
+          const response = await old.buy(4, 1, '/queued');
           await old.stop();
-          return answer;
+          return response;
         });
         expect(reserved.status).toBe(202);
         usedNames.clear();

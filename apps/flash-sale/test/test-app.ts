@@ -1,4 +1,4 @@
-import type { INestApplication } from '@nestjs/common';
+import type { INestApplication, Type } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { getRepositoryToken } from '@nestjs/typeorm';
 import type { Redis } from 'ioredis';
@@ -10,9 +10,9 @@ import { AppConfig, readConfig } from '../src/config/app-config.js';
 import { VoucherOrder } from '../src/orders/voucher-order.entity.js';
 import { SeckillVoucher } from '../src/seckill/seckill-voucher.entity.js';
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
-  /** Of the body, when it has one. */
+  /** The `message` of the body, if it has one. */
   readonly message?: unknown;
   readonly body: Record<string, unknown>;
   readonly headers: Headers;
@@ -20,9 +20,9 @@ export interface Answer {
 
 const DAY = 86_400_000;
 
-/** The whole app in this process, at a free port. */
+/** The whole app, running in this process on a free port. */
 export class TestApp {
-  /** What was logged as an error. */
+  /** The logged errors. */
   readonly errors: string[] = [];
   private readonly log = (message: unknown): void => void this.errors.push(String(message));
   app!: INestApplication;
@@ -34,8 +34,18 @@ export class TestApp {
     readonly redis: Redis,
   ) {}
 
-  /** With the same prefix and database, several are nodes of one app. `env` sets what else is in the configuration. */
-  static async start(databaseUrl: string, prefix = uniquePrefix(), env: NodeJS.ProcessEnv = {}): Promise<TestApp> {
+  /**
+   * Apps with the same prefix and database are nodes of one app.
+   *
+   * @param env further variables of the configuration
+   * @param plainServices services to run without their subclasses from `demo` and `compat`
+   */
+  static async start(
+    databaseUrl: string,
+    prefix = uniquePrefix(),
+    env: NodeJS.ProcessEnv = {},
+    plainServices: Type[] = [],
+  ): Promise<TestApp> {
     const config = readConfig({
       REDIS_URL: sharedRedisUrl(),
       REDIS_PREFIX: prefix,
@@ -48,6 +58,7 @@ export class TestApp {
     const app = Test.createTestingModule({ imports: [AppModule] })
       .overrideProvider(AppConfig)
       .useValue(config);
+    for (const service of plainServices) app.overrideProvider(service).useClass(service);
     test.app = (await app.setLogger(logger).compile()).createNestApplication(createHttpAdapter(), { logger });
     await test.app.listen(0, '127.0.0.1');
     test.url = await test.app.getUrl();
@@ -62,7 +73,7 @@ export class TestApp {
     return this.app.get<Repository<VoucherOrder>>(getRepositoryToken(VoucherOrder));
   }
 
-  /** A voucher whose sale is on, unless `begin` and `end` say otherwise: days from now. */
+  /** Creates a voucher that is on sale by default. `begin` and `end` are in days from now. */
   async newVoucher({ stock = 10, begin = -1, end = 1 } = {}): Promise<number> {
     const day = (days: number): Date => new Date(Date.now() + days * DAY);
     return (await this.vouchers.save({ total: stock, stock, begin: day(begin), end: day(end) })).id;
@@ -72,41 +83,41 @@ export class TestApp {
     return (await this.vouchers.findOneByOrFail({ id: voucherId })).stock;
   }
 
-  get(path: string): Promise<Answer> {
+  get(path: string): Promise<TestResponse> {
     return this.send('GET', path);
   }
 
-  buy(voucherId: number | string, suffix: string, userId?: number | string): Promise<Answer> {
+  buy(voucherId: number | string, suffix: string, userId?: number | string): Promise<TestResponse> {
     const headers: Record<string, string> = userId === undefined ? {} : { 'x-user-id': String(userId) };
     return this.post(`/voucher-order/seckill/${voucherId}${suffix}`, undefined, headers);
   }
 
-  post(path: string, body?: unknown, headers?: Record<string, string>): Promise<Answer> {
+  post(path: string, body?: unknown, headers?: Record<string, string>): Promise<TestResponse> {
     return this.send('POST', path, body, headers);
   }
 
-  put(path: string, body: unknown): Promise<Answer> {
+  put(path: string, body: unknown): Promise<TestResponse> {
     return this.send('PUT', path, body);
   }
 
-  private async send(method: string, path: string, body?: unknown, headers = {}): Promise<Answer> {
+  private async send(method: string, path: string, body?: unknown, headers = {}): Promise<TestResponse> {
     const response = await fetch(this.url + path, {
       method,
       headers: body === undefined ? headers : { ...headers, 'content-type': 'application/json' },
       body: JSON.stringify(body),
     });
     const text = await response.text();
-    const answer = (text ? JSON.parse(text) : {}) as Record<string, unknown>;
-    return { status: response.status, message: answer.message, body: answer, headers: response.headers };
+    const json = (text ? JSON.parse(text) : {}) as Record<string, unknown>;
+    return { status: response.status, message: json.message, body: json, headers: response.headers };
   }
 
-  /** Shuts this node down; others may go on. */
+  /** Shuts this node down, and leaves the app's data for other nodes. */
   async stop(): Promise<void> {
     this.stopped ??= this.app.close();
     await this.stopped;
   }
 
-  /** Shuts this node down, and deletes what the app has in Redis. */
+  /** Shuts this node down, and deletes the app's keys from Redis. */
   async close(): Promise<void> {
     await this.stop();
     const keys = await this.redis.keys(`*${this.prefix}:*`);

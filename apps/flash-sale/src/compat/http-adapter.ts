@@ -6,7 +6,7 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { FastifyRequest } from 'fastify';
 
 const EXPRESS_ROUTES = /^\/(voucher-order|orders|stock)\//;
-/** Internal content types, which pick the parsers below for those routes alone. */
+/** Internal content types that select the parsers below, for these routes only. */
 const LENIENT_JSON = 'application/x.lenient-json';
 const IGNORED = 'application/x.ignored';
 
@@ -16,7 +16,7 @@ const decompressors = new Map([
   ['br', promisify(brotliDecompress)],
 ]);
 
-/** Fastify, set up to accept the requests that 8073787 accepted with Express. */
+/** Fastify, set up to accept the requests that the first release accepted with Express. */
 export function createHttpAdapter(): FastifyAdapter {
   const adapter = new FastifyAdapter({
     routerOptions: { ignoreTrailingSlash: true, caseSensitive: false, maxParamLength: maxHeaderSize },
@@ -39,7 +39,7 @@ export function createHttpAdapter(): FastifyAdapter {
   fastify.addContentTypeParser(IGNORED, (_request, _body, done) => done(null));
   fastify.addContentTypeParser(LENIENT_JSON, { parseAs: 'buffer' }, async (request: FastifyRequest, body: Buffer) => {
     try {
-      const text = await textOf(request, body);
+      const text = await decodeBody(request, body);
       return text === '' ? undefined : await parseJson(request, text);
     } catch {
       throw new BadRequestException('The body is not valid JSON, or is too large');
@@ -48,7 +48,7 @@ export function createHttpAdapter(): FastifyAdapter {
   return adapter;
 }
 
-async function textOf({ raw: { headers }, routeOptions }: FastifyRequest, body: Buffer): Promise<string> {
+async function decodeBody({ raw: { headers }, routeOptions }: FastifyRequest, body: Buffer): Promise<string> {
   const decompress = decompressors.get(headers['content-encoding']?.toLowerCase() ?? '');
   const bytes = decompress ? await decompress(body, { maxOutputLength: routeOptions.bodyLimit }) : body;
   if (!/charset="?utf-16/i.test(headers['content-type'] ?? '')) return bytes.toString();

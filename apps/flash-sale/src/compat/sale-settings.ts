@@ -5,12 +5,12 @@ import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { inTimeZone } from './time-zone.js';
 
 /**
- * 8073787 has numbered orders and local sale times; later releases have UUIDs and UTC. No single form suits the clients
- * of both, so a database keeps the forms of the release that created it.
+ * The first release has numbered orders and local sale times; later releases have UUIDs and UTC. No single format suits
+ * the clients of both, so a database keeps the formats of the release that created it.
  */
 @Injectable()
 export class SaleSettings {
-  numbersOrders = false;
+  hasNumberedOrders = false;
 
   constructor(
     private readonly dataSource: DataSource,
@@ -22,21 +22,21 @@ export class SaleSettings {
     const [{ orderIds = 'uuid', timeZone = 'UTC' } = {}] = await this.dataSource.query<Record<string, string>[]>(
       'SELECT orderIds, timeZone FROM sale_settings',
     );
-    this.numbersOrders = (this.config.ORDER_IDS ?? orderIds) === 'number';
+    this.hasNumberedOrders = (this.config.ORDER_IDS ?? orderIds) === 'number';
     if (timeZone === 'UTC') return;
-    const instantOf = inTimeZone(timeZone);
+    const toInstant = inTimeZone(timeZone);
     this.dataSource.subscribers.push({
       listenTo: () => SeckillVoucher,
       afterLoad: (voucher: Partial<SeckillVoucher>): void => {
-        voucher.begin &&= instantOf(voucher.begin);
-        voucher.end &&= instantOf(voucher.end);
+        voucher.begin &&= toInstant(voucher.begin);
+        voucher.end &&= toInstant(voucher.end);
       },
     });
   }
 
   /** The next order number, or undefined if orders get UUIDs. */
   async nextOrderId(): Promise<string | undefined> {
-    if (!this.numbersOrders) return undefined;
+    if (!this.hasNumberedOrders) return undefined;
     const { insertId } = await this.dataSource.query<{ insertId: number }>('INSERT INTO order_number VALUES ()');
     return String(insertId);
   }

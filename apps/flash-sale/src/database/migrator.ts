@@ -3,7 +3,9 @@ import { LockService } from 'nestjs-redis-lock';
 import { DataSource } from 'typeorm';
 import { SaleSettings } from '../compat/sale-settings.js';
 
-/** Brings the tables up to date. Of nodes that start at the same time, the first one does it and the others find it done. */
+/**
+ * Runs the migrations under a lock. If several nodes start together, one migrates and the others find nothing to do.
+ */
 @Injectable()
 export class Migrator implements OnModuleInit {
   constructor(
@@ -15,7 +17,7 @@ export class Migrator implements OnModuleInit {
   async onModuleInit(): Promise<void> {
     // No transaction, because DDL would commit it.
     const migrate = (): Promise<unknown> => this.dataSource.runMigrations({ transaction: 'none' });
-    // Nodes of 8073787 change the tables under the lock `schema`.
+    // Nodes of the first release change the tables under the lock `schema`.
     await this.locks.run('migrations', () => this.locks.run('schema', migrate, { wait: '1m' }), { wait: '10m' });
     await this.settings.load();
   }

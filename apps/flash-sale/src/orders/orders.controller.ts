@@ -1,6 +1,5 @@
 import { Controller, HttpCode, Param, Post, UseInterceptors } from '@nestjs/common';
-import { currentLock, Locked } from 'nestjs-redis-lock';
-import { OrderIdPipe } from '../common/order-id.pipe.js';
+import { OrderIdPipe } from '../http/order-id.pipe.js';
 import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js';
 import { OrdersService } from './orders.service.js';
 import type { VoucherOrder } from './voucher-order.entity.js';
@@ -12,8 +11,7 @@ export class OrdersController {
 
   @Post(':id/process')
   @HttpCode(200)
-  @Locked('order:process:<id>', { ttl: '60s' })
   process(@Param('id', OrderIdPipe) id: string): Promise<VoucherOrder> {
-    return this.orders.process(id, currentLock());
+    return this.orders.process(id);
   }
 }

@@ -7,7 +7,7 @@ import { Reservations } from './reservations.js';
 export interface OrderStatus {
   readonly orderId: string;
   readonly status: 'reserved' | 'persisted' | 'refused';
-  /** Why it was refused. */
+  /** Why the order was refused. */
   readonly reason?: string;
 }
 
@@ -18,8 +18,8 @@ export class OrderStatusService {
     private readonly reservations: Reservations,
   ) {}
 
-  /** Redis first: an order leaves it once it is in the database, not before. */
-  async of(orderId: string): Promise<OrderStatus> {
+  /** Checks Redis first, because a reservation is removed only after its order is in the database. */
+  async read(orderId: string): Promise<OrderStatus> {
     const isReserved = await this.reservations.has(orderId).catch(() => undefined);
     if (isReserved) return { orderId, status: 'reserved' };
     const order = await this.orders.findOneBy({ id: orderId });

@@ -1,19 +1,19 @@
 import { Controller, Get, HttpCode, Param, Post, Res, ServiceUnavailableException, Sse } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { distinctUntilKeyChanged, exhaustMap, map, takeWhile, timer, type Observable } from 'rxjs';
-import { OpenStreams } from '../common/open-streams.js';
-import { OrderIdPipe } from '../common/order-id.pipe.js';
-import { PositiveIntPipe } from '../common/positive-int.pipe.js';
-import { UserId } from '../common/user-id.decorator.js';
+import { OpenStreams } from '../http/open-streams.js';
+import { OrderIdPipe } from '../http/order-id.pipe.js';
+import { PositiveIntPipe } from '../http/positive-int.pipe.js';
+import { UserId } from '../http/user-id.decorator.js';
 import { RefusedException } from '../seckill/refusal.js';
 import { BooksService, type Books } from './books.service.js';
 import { ClosedGate } from './closed-gate.js';
 import { Gate } from './gate.js';
 import { OrderStatusService, type OrderStatus } from './order-status.service.js';
 
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
-/** Rejects early, queues what it accepts, and persists it later. */
+/** Rejects requests early, and queues the accepted orders to be persisted later. */
 @Controller('voucher-order')
 export class QueuedController {
   constructor(
@@ -31,29 +31,29 @@ export class QueuedController {
     @Param('voucherId', PositiveIntPipe) voucherId: number,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<{ orderId: string }> {
-    const answer = await this.gate.reserve(voucherId, userId);
-    if (answer.outcome === 'reserved') return { orderId: answer.orderId };
-    if (answer.outcome !== 'closed') throw new RefusedException(answer.outcome, answer.orderId);
-    const reason = await this.closedGate.reason(voucherId);
-    if (reason instanceof ServiceUnavailableException) void reply.header('Retry-After', '1');
-    throw reason;
+    const result = await this.gate.reserve(voucherId, userId);
+    if (result.outcome === 'reserved') return { orderId: result.orderId };
+    if (result.outcome !== 'closed') throw new RefusedException(result.outcome, result.orderId);
+    const error = await this.closedGate.createError(voucherId);
+    if (error instanceof ServiceUnavailableException) void reply.header('Retry-After', '1');
+    throw error;
   }
 
   @Get('seckill/:voucherId/books')
   readBooks(@Param('voucherId', PositiveIntPipe) voucherId: number): Promise<Books> {
-    return this.books.of(voucherId);
+    return this.books.read(voucherId);
   }
 
   @Get(':id')
   read(@Param('id', OrderIdPipe) id: string): Promise<OrderStatus> {
-    return this.status.of(id);
+    return this.status.read(id);
   }
 
-  /** The status now and whenever it changes, until it is final. */
+  /** Sends the current status and each change, until the status is final. */
   @Sse(':id/events')
   follow(@Param('id', OrderIdPipe) id: string): Observable<{ data: OrderStatus }> {
-    return timer(0, LOOK_EVERY_MS).pipe(
-      exhaustMap(() => this.status.of(id)),
+    return timer(0, POLL_INTERVAL_MS).pipe(
+      exhaustMap(() => this.status.read(id)),
       distinctUntilKeyChanged('status'),
       takeWhile(({ status }) => status === 'reserved', true),
       map((data) => ({ data })),

@@ -5,24 +5,25 @@ import { InjectRepository } from '@nestjs/typeorm';
 import type { JobType } from 'bullmq';
 import { CronLocked, currentLock } from 'nestjs-redis-lock';
 import { In, MoreThan, Repository } from 'typeorm';
-import { isDuplicateKey } from '../common/duplicate-key.js';
+import { isDuplicateKey } from '../database/duplicate-key.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { refusals } from '../seckill/refusal.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { Gate } from './gate.js';
 import { ORDERS, type OrdersQueue } from './orders.queue.js';
-import { reservationOf, type Reservation } from './reservation.js';
+import { parseReservation, type Reservation } from './reservation.js';
 import { Reservations } from './reservations.js';
 
 const DAY = 86_400_000;
-/** After that a reservation should have become an order, in ms. */
-const OVERDUE = 30_000;
-const AT_ONCE = 100;
+/** A reservation should have become an order by this age. */
+const OVERDUE_MS = 30_000;
+const BATCH_SIZE = 100;
 const UNFINISHED: JobType[] = ['wait', 'active', 'delayed', 'prioritized'];
 
 /**
- * Keeps gate, queue and database in agreement, on one node at a time. Only here something is taken back: an order is refused after the queue
- * has given it up, and the refusal has the order's id in the database, so that a worker that wakes up late can't persist it any more.
+ * Keeps the gate, the queue and the database consistent, on one node at a time. Only this class cancels reservations.
+ * It refuses an order once its job has failed for good, and stores the refusal under the order's id, so that a late
+ * worker can no longer persist the order.
  */
 @Injectable()
 export class Reconciler {
@@ -40,27 +41,27 @@ export class Reconciler {
     const { fencingToken } = currentLock();
     await this.refuseFailed(fencingToken);
     await this.moveOverdue();
-    const known = await this.gate.vouchers();
+    const known = await this.gate.listVoucherIds();
     const vouchers = await this.vouchers.findBy([{ end: MoreThan(new Date(Date.now() - DAY)) }, { id: In(known) }]);
     const closed: SeckillVoucher[] = [];
     for (const voucher of vouchers) {
-      const gateStock = await this.gate.stockOf(voucher);
+      const gateStock = await this.gate.readStock(voucher);
       if (gateStock === undefined) closed.push(voucher);
-      // Somebody has sold what the gate doesn't know of, such as a worker whose job Redis has forgotten.
-      else if (gateStock > voucher.stock) await this.gate.lower(voucher, fencingToken);
+      // A voucher was sold without the gate's knowledge, for example by a worker whose job Redis has lost.
+      else if (gateStock > voucher.stock) await this.gate.lowerStock(voucher, fencingToken);
     }
     await this.openGates(closed, fencingToken);
     const existing = new Set(vouchers.map(({ id }) => id));
     for (const id of known) if (!existing.has(id)) await this.gate.remove(id);
   }
 
-  /** Stock and buyer come back with the gate, which opens again with what the database has. */
+  /** Closes the gate too. Reopening it from the database returns the stock and lets the user buy again. */
   private async refuseFailed(fence: number): Promise<void> {
-    for (const job of await this.queue.getFailed(0, AT_ONCE - 1)) {
+    for (const job of await this.queue.getFailed(0, BATCH_SIZE - 1)) {
       const known = Object.values<string>(refusals).includes(job.failedReason);
       await this.refuse(job.data, known ? job.failedReason : 'It could not be processed', fence);
       if (!(await this.gate.close(job.data.voucherId, fence))) return;
-      await this.reservations.settled(job.data.id);
+      await this.reservations.settle(job.data.id);
       await job.remove();
     }
   }
@@ -69,32 +70,32 @@ export class Reconciler {
     try {
       await this.orders.insert({ ...reservation, status: 'refused', reason, fence });
     } catch (error) {
-      // It was persisted, though its worker had no answer, or refused before.
+      // The order was already refused, or it was persisted although its worker received no reply.
       if (!isDuplicateKey(error)) throw error;
     }
   }
 
-  /** Gives the queue what it has lost. A worker that finds the order persisted settles the reservation. */
+  /** Requeues reservations whose jobs were lost. If the order is already persisted, the worker just settles it. */
   private async moveOverdue(): Promise<void> {
-    for (const id of await this.reservations.olderThan(OVERDUE, AT_ONCE)) {
-      if (!(await this.queue.getJob(id))) await this.reservations.moveAgain(id);
+    for (const id of await this.reservations.listOlderThan(OVERDUE_MS, BATCH_SIZE)) {
+      if (!(await this.queue.getJob(id))) await this.reservations.returnToOutbox(id);
     }
   }
 
-  /** Closes them first: what is sold while we count would be sold twice. */
+  /** Closes the gates first, because anything sold during the count would be sold twice. */
   private async openGates(vouchers: SeckillVoucher[], fence: number): Promise<void> {
     const closed: number[] = [];
     for (const { id } of vouchers) if (await this.gate.close(id, fence)) closed.push(id);
     if (closed.length === 0) return;
     const jobs = await this.queue.getJobs(UNFINISHED);
-    const reserved = new Set([...(await this.reservations.all()), ...jobs.map(({ data }) => data.id)]);
-    const all = [...reserved].map(reservationOf);
+    const reserved = new Set([...(await this.reservations.list()), ...jobs.map(({ data }) => data.id)]);
+    const all = [...reserved].map(parseReservation);
     for (const id of closed) await this.openGate(id, all, fence);
   }
 
   private async openGate(voucherId: number, all: Reservation[], fence: number): Promise<void> {
     const reserved = all.filter((reservation) => reservation.voucherId === voucherId);
-    // One snapshot: what is an order there is no longer in stock there.
+    // Reads the stock and the orders from one snapshot, so that no voucher is counted twice.
     const [voucher, orders] = await this.orders.manager.transaction('REPEATABLE READ', async (tx) => [
       await tx.findOneByOrFail(SeckillVoucher, { id: voucherId }),
       await tx.findBy(VoucherOrder, { voucherId }),
