@@ -9,7 +9,7 @@ describeWithRedisServer('The Redlock store', () => {
   describe.each([
     [3, true],
     [5, false],
-  ])('with %d nodes, fencing: %p', (count, fencing) => {
+  ])('with %d servers, fencing: %p', (count, fencing) => {
     const servers = RedlockServers.use(count);
     const open = async (): Promise<StoreUnderTest> =>
       opened(

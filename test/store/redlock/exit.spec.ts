@@ -6,7 +6,7 @@ import { RedlockServers } from './servers.js';
 describeWithRedisServer('A process that has used Redlock', () => {
   const servers = RedlockServers.use(3);
 
-  test.each(['lives', 'is dead', 'hangs'])('ends by itself when a node %s', async (how) => {
+  test.each(['is up', 'is dead', 'hangs'])('exits by itself when a server %s', async (how) => {
     const last = servers.servers[2];
     if (how === 'is dead') await last?.kill();
     if (how === 'hangs') last?.pause();

@@ -1,5 +1,5 @@
-// A process that takes and releases locks over several nodes, one of which may be dead or hang, and then ends by itself:
-// no process.exit, so a timer or a socket that was left would keep it alive.
+// A process that acquires and releases locks on several servers, one of which may be dead or hang, and then exits by
+// itself. It doesn't call process.exit, so a leaked timer or socket would keep it alive.
 import { createLockClient } from 'nestjs-redis-lock';
 
 const { nodes, prefix } = JSON.parse(process.argv[2] ?? '{}');

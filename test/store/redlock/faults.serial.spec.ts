@@ -7,10 +7,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { RedlockServers } from './servers.js';
 
-describeWithRedisServer('Redlock with nodes that fail', () => {
+describeWithRedisServer('Redlock with failing servers', () => {
   const servers = RedlockServers.use();
 
-  test('case 44: one of five hangs: obtained and released without waiting for it, and it is free when it wakes', async () => {
+  test('case 44: acquires and releases without waiting for one hung server of five, which is free when it resumes', async () => {
     const client = await servers.connectedClient({ nodeTimeout: '5s' });
     servers.servers[4]?.pause();
     for (let round = 0; round < 10; round++) {
@@ -23,7 +23,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     await servers.expectNothingLeft();
   });
 
-  test('case 44: two of five are dead: obtained; the log says which went away and came back', async () => {
+  test('case 44: acquires with two of five servers dead, and logs which ones failed and recovered', async () => {
     const client = await servers.connectedClient();
     await Promise.all(servers.servers.slice(3).map(async (server) => server.kill()));
     try {
@@ -40,7 +40,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     expect(servers.warnings.toSorted()).toEqual([...back, away, away]);
   });
 
-  test('three of five hang: unavailable, which says how many answered, and everything is undone', async () => {
+  test('rejects with the number of replies if three of five servers hang, and undoes the attempt', async () => {
     const store = await servers.store();
     for (const server of servers.servers.slice(2)) server.pause();
     const error = await rejection(store.acquire({ key: 'k', member: 'm#1', leaseMs: 60_000, withinMs: 60_000 }));
@@ -50,7 +50,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     await servers.expectNothingLeft();
   });
 
-  test('three of five hang: a single attempt is resent, gives up, and leaves nothing', async () => {
+  test('resends a single attempt if three of five servers hang, then gives up and leaves nothing', async () => {
     const client = await servers.connectedClient({ commandTimeout: '3s' });
     for (const server of servers.servers.slice(2)) server.pause();
     const error = await rejection(client.acquire('k', { wait: 0 }));
@@ -61,7 +61,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     await servers.expectNothingLeft();
   });
 
-  test.each(['before it is sent', 'on its way'])('a release that a node misses %s is resent', async (when) => {
+  test.each(['before it is sent', 'on its way'])('resends a release that a server misses %s', async (when) => {
     const proxy = await Network.to(servers.servers[0]!.port);
     servers.closeLater(async () => proxy.close());
     const client = await servers.connectedClient({ nodes: [proxy.url, ...servers.urls.slice(1)] });
@@ -82,7 +82,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     await servers.expectNothingLeft();
   });
 
-  test('case 45: slow nodes: never obtained without validity, and freed everywhere', async () => {
+  test('case 45: never returns a lock whose lease expired while slow servers replied, and frees it everywhere', async () => {
     const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
     try {
       const store = await servers.store({ nodes: proxies.map(({ url }) => url), nodeTimeoutMs: 1_000 });
@@ -101,7 +101,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     }
   });
 
-  test('case 45: nodes whose commands arrive after the node timeout are freed by what goes behind them', async () => {
+  test('case 45: frees servers that receive the acquire after "nodeTimeout", through the undo that follows it', async () => {
     const proxies = await Promise.all(servers.servers.map(async ({ port }) => Network.to(port)));
     try {
       const store = await servers.store({ nodes: proxies.map(({ url }) => url) });
@@ -117,7 +117,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     }
   });
 
-  test('case 45: a node that did not know the script grants it behind the release, and is freed when it says so', async () => {
+  test('case 45: frees a server that lacked the script, and so granted the lock after the release', async () => {
     const store = await servers.store();
     await servers.redis[4]?.script('FLUSH');
     const acquired = store.acquire({ key: 'k', member: 'm#1', leaseMs: 60_000, withinMs: 1_000 });
@@ -126,7 +126,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     await servers.expectNothingLeft();
   });
 
-  test('a node that grants late has the lock as the others', async () => {
+  test('gives a server that grants late the same hold as the others', async () => {
     const client = await servers.connectedClient({ nodeTimeout: 20 });
     servers.servers[0]?.pause();
     const lock = await client.acquire('k');
@@ -141,7 +141,7 @@ describeWithRedisServer('Redlock with nodes that fail', () => {
     await servers.expectNothingLeft();
   });
 
-  test('a command that the servers get too late for their clocks is sent once more', async () => {
+  test('resends a command once if the servers refuse it as late by their clocks', async () => {
     const store = await servers.store();
     for (const { clock } of store['deps'].servers.all) clock.sync(0, performance.now());
     const reply = await store.acquire({ key: 'k', member: 'm#1', leaseMs: 5_000, withinMs: 1_000 });

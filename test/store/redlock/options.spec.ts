@@ -19,33 +19,33 @@ function refusal(options: unknown): Error {
 
 describe('The option "nodes"', () => {
   test.each([
-    ['none', [], 'odd number'],
-    ['one', [url(1)], 'odd number'],
-    ['two', [url(1), url(2)], 'odd number'],
-    ['four', [...three, url(4)], 'odd number'],
-    ['a text', url(1), 'odd number'],
+    ['no server', [], 'odd number'],
+    ['one server', [url(1)], 'odd number'],
+    ['two servers', [url(1), url(2)], 'odd number'],
+    ['four servers', [...three, url(4)], 'odd number'],
+    ['a string', url(1), 'odd number'],
     ['null', null, 'odd number'],
     ['the same URL twice', [url(1), url(2), url(1)], 'twice'],
     ['a Cluster', [url(1), url(2), { cluster: [{ host: '127.0.0.1', port: 1 }] }], 'Cluster'],
-    ['a node that is none', [url(1), url(2), 'localhost:6379'], 'must be a URL'],
-  ])('is refused with %s', (_, nodes, what) => {
+    ['an invalid address', [url(1), url(2), 'localhost:6379'], 'must be a URL'],
+  ])('is rejected with %s', (_, nodes, what) => {
     expect(refusal({ nodes }).message).toContain(what);
   });
 
-  test('is refused with the same client twice', () => {
+  test('is rejected with the same client twice', () => {
     const client = new Redis({ lazyConnect: true });
     expect(refusal({ nodes: [client, url(1), client] }).message).toContain('twice');
   });
 
   test.each([{ nodes: three, connection: url(1) }, { nodes: three, store: 'memory' }, {}])(
-    'stands alone: %j',
+    'must be the only source of servers: %j',
     (options) => {
       expect(refusal(options).message).toContain('exactly one of "connection", "nodes" and "store"');
     },
   );
 
   test.each([{ nodeTimeout: 0 }, { nodeTimeout: 'soon' }, { fencing: 1 }])(
-    'has options that are checked: %j',
+    'validates its related options: %j',
     (more) => {
       expect(refusal({ nodes: three, ...more }).message).toContain(`"${Object.keys(more)[0]}"`);
     },
@@ -54,15 +54,15 @@ describe('The option "nodes"', () => {
   test.each([
     [{ fair: true }, /"fair" must be false.*\(got true\)/],
     [{ replicas: { ack: 1 } }, /"replicas" must be false.*\(got \{/],
-  ])('goes without %j', (more, what) => {
+  ])('is rejected together with %j', (more, what) => {
     expect(refusal({ nodes: three, ...more }).message).toMatch(what);
   });
 });
 
-describeWithRedisServer('A client with nodes', () => {
+describeWithRedisServer('A Redlock client', () => {
   const servers = RedlockServers.use(3);
 
-  test('refuses a call that wants what is not there, and no other', async () => {
+  test('rejects only the calls that need an unsupported feature', async () => {
     const client = await servers.connectedClient();
     await expect(client.acquire('k', { fair: true })).rejects.toThrow(
       'must be false, because this store has no wait queue',
@@ -72,7 +72,7 @@ describeWithRedisServer('A client with nodes', () => {
     expect(await lock.release()).toBe('released');
   });
 
-  test('says on how many nodes a lock is', async () => {
+  test('reports how many servers hold a lock', async () => {
     const client = await servers.connectedClient();
     await using lock = await client.acquire('k');
     expect(lock.nodes).toBeGreaterThanOrEqual(2);

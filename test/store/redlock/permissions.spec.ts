@@ -4,10 +4,10 @@ import { waitFor } from '../../support/wait-for.js';
 import { documentedRights, makeUser, refusals } from '../../support/acl.js';
 import { RedlockServers } from './servers.js';
 
-describeWithRedisServer('Redlock of a user with the documented rights', () => {
+describeWithRedisServer('Redlock as a user with the documented permissions', () => {
   const servers = RedlockServers.use(3);
 
-  test('case 47: everything works, and nothing is refused', async () => {
+  test('case 47: works without a single refused command', async () => {
     await makeUser(servers.servers, 'locks', documentedRights(servers.prefix));
     const nodes = servers.servers.map(({ port }) => ({
       host: '127.0.0.1',
@@ -29,7 +29,7 @@ describeWithRedisServer('Redlock of a user with the documented rights', () => {
     const next = await waiting;
     expect(next.fencingToken).toBeGreaterThan(lock.fencingToken);
     expect(await next.release()).toBe('released');
-    // A second round for the token: a node that is ahead.
+    // A server whose counter is ahead may force a second round for the token.
     await servers.redis[0]?.set(servers.fence, next.fencingToken + 10_000_000);
     const ahead = await one.acquire('order');
     expect(ahead.fencingToken).toBeGreaterThan(next.fencingToken);

@@ -9,80 +9,82 @@ import { waitFor } from '../../support/wait-for.js';
 const PROCESSES = 10;
 const LEASES = [500, 900];
 const FLAWLESS = { violations: [], failed: [], errors: '', neverLocked: false, left: [] };
-/** What a node had granted is over then. */
-const OVER = 2 * Math.max(...LEASES);
+/** After this long, every lease that a server had granted has expired. */
+const LEASES_EXPIRED_MS = 2 * Math.max(...LEASES);
 
-/** Servers that know nothing of each other, and processes that contend for locks on all of them. */
+/** Independent servers, and processes that contend for locks on all of them. */
 class Trial {
   private constructor(
-    private readonly nodes: readonly RedisServer[],
+    private readonly servers: readonly RedisServer[],
     private readonly counters: RedisServer,
     private readonly prefix: string,
     private readonly crowd: Crowd,
   ) {}
 
-  /** @param clockOffset of the last node */
+  /** @param clockOffset the clock offset of the last server */
   static async start(count: number, clockOffset?: string): Promise<Trial> {
     const right = Array.from({ length: clockOffset ? count : count + 1 }, async () => startRedis());
     const wrong = clockOffset ? [startRedis({ clockOffset })] : [];
-    const [counters, ...nodes] = (await Promise.all([...right, ...wrong])) as [RedisServer, ...RedisServer[]];
-    const servers = { nodes: nodes.map(({ url }) => url) };
+    const [counters, ...servers] = (await Promise.all([...right, ...wrong])) as [RedisServer, ...RedisServer[]];
+    const options = { nodes: servers.map(({ url }) => url) };
     const prefix = uniquePrefix();
-    const common = { servers: () => servers, prefix, counterUrl: counters.url };
+    const common = { servers: () => options, prefix, counterUrl: counters.url };
     const crowd = new Crowd({ ...common, processes: PROCESSES, callers: 2, ttls: LEASES });
-    return new Trial(nodes, counters, prefix, crowd);
+    return new Trial(servers, counters, prefix, crowd);
   }
 
-  /** Every process holds a lock twice more. */
-  async goesOn(): Promise<void> {
+  /** Waits until every process has held a lock twice more. */
+  async waitForProgress(): Promise<void> {
     await this.crowd.progress(2, 50, this.crowd.alive, 120_000);
   }
 
-  /** Kills nodes, which come back empty. */
+  /** Kills servers, and restarts them empty. */
   async replace(...numbers: number[]): Promise<void> {
-    const replaced = numbers.flatMap((number) => this.nodes[number] ?? []);
-    await Promise.all(replaced.map(async (node) => node.kill()));
-    await Promise.all([this.goesOn(), pause(OVER)]);
-    await Promise.all(replaced.map(async (node) => node.start()));
-    await Promise.all(replaced.map(async (node) => untilConnected(node)));
-    await this.goesOn();
+    const replaced = numbers.flatMap((number) => this.servers[number] ?? []);
+    await Promise.all(replaced.map(async (server) => server.kill()));
+    await Promise.all([this.waitForProgress(), pause(LEASES_EXPIRED_MS)]);
+    await Promise.all(replaced.map(async (server) => server.start()));
+    await Promise.all(replaced.map(async (server) => untilConnected(server)));
+    await this.waitForProgress();
   }
 
-  /** A node answers nothing for longer than every lease, and then all that it was asked meanwhile. */
+  /** Pauses a server for longer than every lease, after which it runs all commands that it received meanwhile. */
   async hang(number: number): Promise<void> {
-    this.nodes[number]?.pause();
-    await Promise.all([this.goesOn(), pause(OVER)]);
-    this.nodes[number]?.resume();
-    await this.goesOn();
+    this.servers[number]?.pause();
+    await Promise.all([this.waitForProgress(), pause(LEASES_EXPIRED_MS)]);
+    this.servers[number]?.resume();
+    await this.waitForProgress();
   }
 
-  /** Ends the processes, and tells what became of them. */
+  /** Ends the processes, and returns their outcome. */
   async finish(): Promise<object> {
     const outcome = await this.crowd.finish();
-    await waitFor(async () => (await this.left()).length === 0).catch(() => undefined);
-    return { ...outcome, neverLocked: this.crowd.longestGap() > 30_000, left: await this.left() };
+    await waitFor(async () => (await this.leftoverKeys()).length === 0).catch(() => undefined);
+    return { ...outcome, neverLocked: this.crowd.longestGap() > 30_000, left: await this.leftoverKeys() };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.crowd.kill();
-    await Promise.all([this.counters, ...this.nodes].map(async (server) => server.stop()));
+    await Promise.all([this.counters, ...this.servers].map(async (server) => server.stop()));
   }
 
-  /** What is on the nodes beside the counters. */
-  private async left(): Promise<string[]> {
-    const names = this.nodes.map(async (node) => ask(node, async (redis) => redis.keys(`${this.prefix}*`)));
+  /** The keys that remain on the servers, except the token counters. */
+  private async leftoverKeys(): Promise<string[]> {
+    const names = this.servers.map(async (server) =>
+      withConnection(server, async (redis) => redis.keys(`${this.prefix}*`)),
+    );
     return (await Promise.all(names)).flat().filter((name) => !name.endsWith(':fence'));
   }
 }
 
-async function ask<T>({ url }: RedisServer, question: (redis: Redis) => Promise<T>): Promise<T> {
+async function withConnection<T>({ url }: RedisServer, use: (redis: Redis) => Promise<T>): Promise<T> {
   const redis = newRedis(url);
-  return question(redis).finally(() => redis.disconnect());
+  return use(redis).finally(() => redis.disconnect());
 }
 
-/** Until every process is connected to a node. */
-async function untilConnected(node: RedisServer): Promise<void> {
-  await ask(node, async (redis) =>
+/** Waits until every process is connected to a server. */
+async function untilConnected(server: RedisServer): Promise<void> {
+  await withConnection(server, async (redis) =>
     waitFor(async () => {
       const [, clients] = /connected_clients:(\d+)/.exec(await redis.info('clients')) ?? [];
       return Number(clients) > PROCESSES;
@@ -90,20 +92,20 @@ async function untilConnected(node: RedisServer): Promise<void> {
   );
 }
 
-describeWithRedisServer('Ten processes and Redlock', () => {
-  test('of three: one dies and comes back empty, then another hangs → nobody overlaps, tokens grow, all go on', async () => {
+describeWithRedisServer('Ten processes on three Redlock servers', () => {
+  test('never overlap, get growing tokens and keep working while one server restarts empty and then another hangs', async () => {
     await using trial = await Trial.start(3);
-    await trial.goesOn();
+    await trial.waitForProgress();
     await trial.replace(0);
     await trial.hang(1);
     expect(await trial.finish()).toEqual(FLAWLESS);
   }, 300_000);
 });
 
-describeWithFaketime('Ten processes and Redlock with a node whose clock is off', () => {
-  test('of five: one hangs, then it dies with another one, and both come back empty → nobody overlaps, tokens grow, all go on', async () => {
+describeWithFaketime('Ten processes on five Redlock servers, one with a wrong clock', () => {
+  test('never overlap, get growing tokens and keep working while one server hangs and then two restart empty', async () => {
     await using trial = await Trial.start(5, '+30s');
-    await trial.goesOn();
+    await trial.waitForProgress();
     await trial.hang(2);
     await trial.replace(3, 4);
     expect(await trial.finish()).toEqual(FLAWLESS);

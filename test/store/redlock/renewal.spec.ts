@@ -4,16 +4,16 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { RedlockServers } from './servers.js';
 
-describeWithRedisServer('Renewals of Redlock', () => {
+describeWithRedisServer('Redlock renewals', () => {
   const servers = RedlockServers.use();
 
-  test('give a node that was restarted its lock again', async () => {
+  test('restore the lock on a server that was restarted', async () => {
     const client = await servers.connectedClient();
     const lock = await client.acquire('k', { ttl: 3_000 });
     await waitFor(() => lock.nodes === 5);
     await servers.servers[1]?.restart();
     await waitFor(async () => (await servers.redis[1]?.exists(servers.redisKey('k')).catch(() => 0)) === 1, {
-      what: 'the node has it again',
+      what: 'the server has the lock again',
     });
     await waitFor(() => lock.nodes === 5);
     expect(lock.held).toBe(true);
@@ -23,7 +23,7 @@ describeWithRedisServer('Renewals of Redlock', () => {
     await servers.expectNothingLeft();
   });
 
-  test('do not count nodes that have forgotten the lock: a majority of them, and it is lost', async () => {
+  test('report the lock as lost if a majority of the servers no longer has it', async () => {
     const client = await servers.connectedClient();
     const lock = await client.acquire('k', { ttl: '2s' });
     await waitFor(() => lock.nodes === 5);
@@ -33,7 +33,7 @@ describeWithRedisServer('Renewals of Redlock', () => {
     await servers.expectNothingLeft();
   });
 
-  test('that too few nodes answer are tried again until the lease is over', async () => {
+  test('are retried until the lease expires if too few servers reply', async () => {
     const client = await servers.connectedClient();
     const lock = await client.acquire('k', { ttl: 900 });
     for (const server of servers.servers.slice(0, 3)) server.pause();
@@ -43,7 +43,7 @@ describeWithRedisServer('Renewals of Redlock', () => {
     await servers.expectNothingLeft();
   });
 
-  test('leave a reply as it was given, while nodes that follow are counted', async () => {
+  test('count servers that reply late without mutating the reply', async () => {
     const store = await servers.store();
     const hold = { key: 'k', member: 'm#1', leaseMs: 60_000 };
     const acquired = await store.acquire({ ...hold, withinMs: 1_000 });

@@ -8,13 +8,13 @@ import { ClientFixture } from '../../support/client-fixture.js';
 import { newRedis, PATIENT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
-/** Private servers of Redis for the tests of one `describe`, and clients and stores on them that end with each test. */
+/** Private Redis servers for the tests of one `describe`, with clients and stores that are closed after each test. */
 export class RedlockServers extends ClientFixture {
   servers: RedisServer[] = [];
   redis: Redis[] = [];
 
   private constructor() {
-    // The nodes have longer to answer than they have by default.
+    // The servers get more time to reply than by default.
     super(() => ({ nodes: this.urls, nodeTimeout: '1s', commandTimeout: PATIENT }));
   }
 
@@ -36,7 +36,7 @@ export class RedlockServers extends ClientFixture {
     return this.servers.map(({ url }) => url);
   }
 
-  /** A client whose nodes are all connected. */
+  /** A client that is connected to all servers. */
   async connectedClient(options: Partial<LockClientOptions> = {}): Promise<LockClient> {
     const client = this.client(options);
     const areConnected = async (): Promise<boolean> => {
@@ -72,12 +72,12 @@ export class RedlockServers extends ClientFixture {
     return `${this.prefix}:fence`;
   }
 
-  /** The holds of a key, node by node. */
+  /** The holds of a key on each server. */
   async holds(key: string): Promise<string[][]> {
     return Promise.all(this.redis.map(async (redis) => redis.hkeys(this.redisKey(key))));
   }
 
-  /** Everything of this test but the counters, on all nodes. */
+  /** This test's keys on all servers, except the token counters. */
   async left(): Promise<string[]> {
     const names = await Promise.all(this.redis.map(async (redis) => redis.keys(`${this.prefix}*`)));
     return names.flat().filter((name) => name !== this.fence);

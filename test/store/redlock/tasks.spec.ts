@@ -7,7 +7,7 @@ import { internalsOf } from '../../support/internals.js';
 describeWithRedisServer('Scheduled tasks on Redlock', () => {
   const servers = RedlockServers.use(3);
 
-  test.each(['a tick', 'an interval'])('%s runs once although the vote was split', async (kind) => {
+  test.each(['a tick', 'an interval'])('run %s once although the vote was split', async (kind) => {
     const locks = await servers.connectedClient();
     const { store } = internalsOf(locks).deps;
     const acquire = store.acquire.bind(store);
@@ -28,7 +28,7 @@ describeWithRedisServer('Scheduled tasks on Redlock', () => {
     expect([await guarded.call(job), await guarded.call(job)]).toEqual(['ran', undefined]);
   });
 
-  test('catchUp is refused', () => {
+  test('reject catchUp, which needs stored records', () => {
     expect(() => servers.client().guard('report', () => 'ran', { catchUp: '1h' })).toThrow('need a store');
   });
 });

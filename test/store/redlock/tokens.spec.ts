@@ -4,10 +4,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { RedlockServers } from './servers.js';
 
-describeWithRedisServer('Fencing tokens of Redlock', () => {
+describeWithRedisServer('Redlock fencing tokens', () => {
   const servers = RedlockServers.use();
 
-  test('grow, over clients and keys', async () => {
+  test('grow across clients', async () => {
     const clients = [await servers.connectedClient(), await servers.connectedClient()];
     let highest = 0;
     for (let round = 0; round < 20; round++) {
@@ -20,23 +20,26 @@ describeWithRedisServer('Fencing tokens of Redlock', () => {
     }
   });
 
-  test.each([1, 2, 3, 5])('are above what %d nodes know, and the same on all of them', async (ahead) => {
-    const client = await servers.connectedClient();
-    const far = Date.now() * 1_000 + 3_600_000_000;
-    await Promise.all(servers.redis.slice(0, ahead).map(async (redis) => redis.set(servers.fence, String(far))));
-    const lock = await client.acquire('k');
-    expect(lock.fencingToken).toBeGreaterThan(ahead >= 3 ? far : 0);
-    await waitFor(() => lock.nodes === 5);
-    const field = (await servers.holds('k'))[0]?.[0];
-    expect(field).toMatch(new RegExp(`/${lock.fencingToken}$`));
-    await waitFor(async () => (await servers.holds('k')).every(([hold]) => hold === field));
-    const fences = await Promise.all(servers.redis.map(async (redis) => Number(await redis.get(servers.fence))));
-    for (const fence of fences) expect(fence).toBeGreaterThanOrEqual(lock.fencingToken + RESERVED_TOKENS);
-    expect(await lock.release()).toBe('released');
-    await servers.expectNothingLeft();
-  });
+  test.each([1, 2, 3, 5])(
+    'are the same on all servers and raise every counter when %d counters are ahead',
+    async (ahead) => {
+      const client = await servers.connectedClient();
+      const far = Date.now() * 1_000 + 3_600_000_000;
+      await Promise.all(servers.redis.slice(0, ahead).map(async (redis) => redis.set(servers.fence, String(far))));
+      const lock = await client.acquire('k');
+      expect(lock.fencingToken).toBeGreaterThan(ahead >= 3 ? far : 0);
+      await waitFor(() => lock.nodes === 5);
+      const field = (await servers.holds('k'))[0]?.[0];
+      expect(field).toMatch(new RegExp(`/${lock.fencingToken}$`));
+      await waitFor(async () => (await servers.holds('k')).every(([hold]) => hold === field));
+      const fences = await Promise.all(servers.redis.map(async (redis) => Number(await redis.get(servers.fence))));
+      for (const fence of fences) expect(fence).toBeGreaterThanOrEqual(lock.fencingToken + RESERVED_TOKENS);
+      expect(await lock.release()).toBe('released');
+      await servers.expectNothingLeft();
+    },
+  );
 
-  test('grow when another majority gives the next one', async () => {
+  test('grow when a different majority issues the next one', async () => {
     const first = await servers.store();
     const far = Date.now() * 1_000 + 3_600_000_000;
     for (const redis of servers.redis.slice(0, 3)) await redis.set(servers.fence, String(far));
@@ -55,7 +58,7 @@ describeWithRedisServer('Fencing tokens of Redlock', () => {
     await servers.expectNothingLeft();
   });
 
-  test('that nobody has agreed upon are not given out by an acquire that is repeated', async () => {
+  test('are not reused by a repeated acquire unless a majority has agreed on them', async () => {
     const store = await servers.store();
     const [old, far] = [Date.now() * 1_000, Date.now() * 1_000 + 3_600_000_000];
     for (const redis of servers.redis) {
@@ -70,14 +73,14 @@ describeWithRedisServer('Fencing tokens of Redlock', () => {
     await servers.expectNothingLeft();
   });
 
-  test('are not to be had with "fencing: false", which says so', async () => {
+  test('are unavailable with "fencing: false", and the error names that option', async () => {
     const client = await servers.connectedClient({ fencing: false });
     await using lock = await client.acquire('k');
     expect(() => lock.fencingToken).toThrow(LockArgumentError);
     expect(() => lock.fencingToken).toThrow('fencing: false');
   });
 
-  test('with "fencing: false" a node that is ahead costs no second round', async () => {
+  test('cost no second round with "fencing: false", even if the counters are ahead', async () => {
     const store = await servers.store({ fencing: false });
     for (const redis of servers.redis) await redis.set(servers.fence, String(Date.now() * 1_000 + 3_600_000_000));
     const sent = async (): Promise<number> => {

@@ -5,13 +5,13 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { RedlockServers } from './servers.js';
 
-/** Without a word from anybody, a waiter would come back this late. */
+/** Unless it's woken, a waiter would retry only after this long. */
 const SLOW = { backoff: { initial: 20_000, max: 20_000 } };
 
-describeWithRedisServer('Waiting for a lock of Redlock', () => {
+describeWithRedisServer('A Redlock waiter', () => {
   const servers = RedlockServers.use();
 
-  /** A client whose inboxes are open on all nodes. */
+  /** A client whose inboxes are open on all servers. */
   async function listening(): Promise<LockClient> {
     const client = await servers.connectedClient(SLOW);
     const blocker = await servers.connectedClient();
@@ -42,7 +42,7 @@ describeWithRedisServer('Waiting for a lock of Redlock', () => {
     });
   }
 
-  test('who waits is woken by the release', async () => {
+  test('is woken by the release', async () => {
     const [a, b] = [await listening(), await listening()];
     for (let round = 0; round < 5; round++) {
       const lock = await a.acquire('k');
@@ -58,7 +58,7 @@ describeWithRedisServer('Waiting for a lock of Redlock', () => {
     await servers.expectNothingLeft();
   });
 
-  test('several clients pass it on', async () => {
+  test('takes turns with the waiters of other clients', async () => {
     const clients = [await listening(), await listening(), await listening()];
     let inside = 0;
     let done = 0;
@@ -83,7 +83,7 @@ describeWithRedisServer('Waiting for a lock of Redlock', () => {
     await servers.expectNothingLeft();
   });
 
-  test('who gives up leaves nothing behind', async () => {
+  test('leaves nothing behind when it times out', async () => {
     const [a, b] = [await servers.connectedClient(), await listening()];
     const lock = await a.acquire('k');
     await expect(b.acquire('k', { wait: 200 })).rejects.toBeInstanceOf(LockTimeoutError);

@@ -1,14 +1,14 @@
 import { LockArgumentError } from '../shared/lock.errors.js';
 
-/** Makes a cursor of a list of locks: some texts as one, which is safe in a URL. */
+/** Encodes some strings as one URL-safe cursor for a list of locks. */
 export function encodeCursor(parts: readonly string[]): string {
   return Buffer.from(JSON.stringify(parts)).toString('base64url');
 }
 
 /**
- * Reads a cursor.
- * @param isValid whether the texts can come from this store.
- * @throws LockArgumentError for a text that {@link encodeCursor} didn't return.
+ * Decodes a cursor.
+ * @param isValid checks whether the strings can come from this store.
+ * @throws LockArgumentError for a string that {@link encodeCursor} didn't return.
  */
 export function decodeCursor(cursor: string, isValid: (parts: readonly string[]) => boolean): readonly string[] {
   const parts = parse(cursor);

@@ -6,15 +6,15 @@ const protocol = readFileSync(new URL('../../../../docs/protocol.md', import.met
 
 describe('docs/protocol.md', () => {
   const { BEFORE_NUMBER, BEFORE_TOKEN, BEFORE_PERMITS, USED_FIELD, ...others } = layout;
-  // What stands in the hash of a lock; the counter of permits is in the members of one with shares.
+  // The fields of a lock's hash. The counter of permits is left out, since it's in the members hash.
   const fields = Object.values(others).filter((mark) => typeof mark === 'string' && mark.startsWith('@'));
   const names = [`<client>${BEFORE_NUMBER}<n>`, `<member>${BEFORE_TOKEN}<token>`, `${BEFORE_PERMITS}<permits>`];
 
-  test.each([...fields, ...names])('names %s', (mark) => {
+  test.each([...fields, ...names])('documents %s', (mark) => {
     expect(protocol).toContain(`\`${String(mark)}`);
   });
 
-  test('there are such fields', () => {
+  test('is checked against the fields of the lock hash only', () => {
     expect(fields).toContain('@until');
     expect(fields).not.toContain(USED_FIELD);
   });

@@ -1,6 +1,6 @@
 /**
- * The layout: how holds, members and grants are written in Redis and in replies. Every mark used in a name, a field or
- * a number is defined here, for the scripts, the code that reads their answers, and the memory store. The names of keys
+ * The layout of holds, members and grants in Redis and in replies. Every separator and marker in a name, a field or a
+ * number is defined here, for the scripts, the code that parses their replies, and the memory store. The names of keys
  * are in `redis/physical-key.ts`; docs/protocol.md has everything in one table.
  */
 
@@ -17,7 +17,10 @@ export const PROTOCOL_VERSION = 1;
 /** `<client>#<n>`: a member, which identifies one acquisition by a client. */
 export const BEFORE_NUMBER = '#';
 
-/** `<client>#0<n>`: a member that hands over only under an even token; see `RationingStore`. */
+/**
+ * `<client>#0<n>`: a member that accepts rationed tokens, and hands over locally only under an even token; see
+ * `RationingStore`.
+ */
 export const RATIONED = '0';
 
 /** `<member>/<token>`: a hold, as a field of the lock's hash, or in its sorted set if the lock has shares. */
@@ -27,48 +30,48 @@ export const BEFORE_TOKEN = '/';
 export const BEFORE_PERMITS = '*';
 
 /**
- * The field of a hold that has ended but rests until `minHold` is over. Nobody can adopt, renew or release it. With
- * shares: `@rest#<n>`.
+ * The field of a released lock during its `minHold` cooldown. No member can adopt, renew or release it. With shares,
+ * it's `@rest#<n>`.
  */
 export const COOLDOWN_FIELD = '@rest';
 
-/** The field that says when an unconfirmed grant becomes void, in ms of the server's clock. */
+/** The field that holds the deadline of an unconfirmed grant, in ms of the server's clock. */
 export const UNTIL_FIELD = '@until';
 
 /** The field that counts the holds of a joined lock. Such a lock has one field per hold, each with its own expiry. */
 export const HOLDS_FIELD = '@holds';
 
-/** Replaces the member that handed the lock off. The lock stays closed until somebody joins it or it expires. */
+/** Replaces the member that handed the lock off. The key stays locked until a member joins it or it expires. */
 export const HANDED_OFF = '@handed';
 
 /**
- * The field that counts the taken permits, among the members of a lock with shares. If it is missing, they are counted
- * again, for example because a script failed right after removing a holder.
+ * The field that counts the taken permits, in the members hash of a lock with shares. If it's missing, for example
+ * because a script failed right after removing a holder, the permits are counted again.
  */
 export const USED_FIELD = '@used';
 
 /**
- * The field that keeps how many permits there are, among the members of a lock with shares, as the latest caller saw
- * it. It looks like a member, because version 0.1 takes a hash with any other field for somebody else's.
+ * The field that holds the total number of permits as the latest caller specified it, in the members hash of a lock
+ * with shares. It looks like a member, because version 0.1 treats a hash with any other field as foreign data.
  */
 export const LIMIT_FIELD = '@limit#0';
 
-/** Begins the message that tells a member what was taken away from it. The message of a grant begins with a digit. */
+/** Begins the inbox message for a holder that was force-released. The message of a grant begins with a digit. */
 export const FORCED = 'forced';
 
-/** The same for a member that was removed from the queue. */
+/** Begins the inbox message for a waiter that was removed from the queue. */
 export const REMOVED = 'removed';
 
-/** Follows a queued member whose inbox the store can't see, and which isn't passed over for that. */
+/** Follows a queued member whose inbox the store can't detect, so that the store doesn't skip it. */
 export const UNSEEN = '!';
 
-/** Ends the expiry of a share that was granted but not confirmed. At that time, the grant becomes void. */
+/** Ends the expiry of a share that was granted but not confirmed. That expiry is the deadline for confirming it. */
 export const UNCONFIRMED = '.5';
 
-/** Precedes the expiry of a hold on a Redlock node that hasn't accepted its token. */
+/** Precedes the expiry of a hold on a Redlock server that hasn't accepted its token. */
 export const NOT_ACCEPTED = '-';
 
-/** The holder named in replies after a hand-off, until somebody joins the lock. */
+/** The holder that replies name after a hand-off, until a member joins the lock. */
 export const HANDED_OFF_HOLDER = 'whoever it was handed to';
 
 /** Returns `<member>/<token>`. */

@@ -22,17 +22,25 @@ export * from './port/traces.js';
 export * from './port/command-observer.js';
 
 /**
- * Where locks live. A store knows keys, members, tokens, leases and queues, but no callers, timers or async contexts of
- * the client. Test your own store with `storeContract` from `nestjs-redis-lock/testing`.
+ * The storage behind the locks. A store knows keys, members, tokens, leases and queues, but none of the client's
+ * callers, timers or async contexts. Test your own store with `storeContract` from `nestjs-redis-lock/testing`.
  *
- * A *member* is the ID of one acquisition, `<instance>#<n>`, where the instance stands for the client. The client
- * creates it without white space, and never uses one twice. Every method rejects with LockUnavailableError if the store
- * can't be reached, and the command may have run anyway.
+ * A *member* is the ID of one acquisition, `<instance>#<n>`, where the instance identifies the client. The client
+ * creates it without white space, and never uses one twice. A *grant* makes a queued member the owner; the store
+ * announces it through the client's *inbox*, and the member confirms it by renewing. Every method rejects with
+ * LockUnavailableError if the store can't be reached, in which case the command may still have run.
  *
- * Every store has `acquire`, `release`, `renew`, `inspect`, `grants` and `close`. The rest is optional, but comes in
- * groups that you implement completely or not at all: `holders` and `reduce` for semaphores and read/write locks,
- * `join` and `handOff` for locks that others can join, `ping` and `problems` for health checks, `keepTrace` and `readTrace`
- * for tracing, `observe`, `raiseFence`, `answers`, `admin`, and `peers`.
+ * Every store has `acquire`, `release`, `renew`, `inspect`, `grants` and `close`. The rest is optional, in groups that
+ * you implement completely or not at all:
+ * - `holders` and `reduce`: semaphores and read/write locks
+ * - `join` and `handOff`: locks that other processes can join
+ * - `ping` and `problems`: health checks
+ * - `keepTrace` and `readTrace`: tracing
+ * - `observe`: metrics of commands
+ * - `raiseFence`: checking fencing tokens
+ * - `answers`: stored results of idempotent calls, and the records of tasks
+ * - `admin`: listing and force-releasing locks
+ * - `peers`: messages between clients
  */
 export interface LockStore
   extends
@@ -47,8 +55,8 @@ export interface LockStore
     PeerStore,
     ObservableStore {
   /**
-   * What this store doesn't support. Callers that ask for it are refused. A store without a queue must list `fair`.
-   * Absent means that everything is supported.
+   * The features that this store doesn't support. The client rejects calls that need them. A store without a queue must
+   * list `fair`. Absent means that everything is supported.
    */
   readonly unsupported?: readonly LockFeature[];
   /**

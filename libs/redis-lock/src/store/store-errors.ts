@@ -1,6 +1,6 @@
 import { LockUnavailableError } from '../shared/lock.errors.js';
 
-/** The caller of an acquire has stopped waiting, so the store doesn't run it. */
+/** The error for an acquire that the store skips because its caller has stopped waiting. */
 export function notWantedError(key: string): LockUnavailableError {
   return new LockUnavailableError(key, 'the caller is no longer waiting', { mayHaveRun: false });
 }
@@ -14,9 +14,9 @@ export function otherKindError(key: string): LockUnavailableError {
 }
 
 /**
- * A key of the locks contains data that this library didn't write.
+ * The error for a Redis key of ours that contains data that this library didn't write.
  * @param what describes what is stored, and where.
- * @param alternative what the user can change instead.
+ * @param alternative what the user can change instead of deleting the data.
  */
 export function foreignDataError(
   key: string,

@@ -3,19 +3,20 @@ import { RESERVED_SHARE_TOKENS, RESERVED_TOKENS, type LockStore, type Share } fr
 
 /**
  * A store whose keys share one token counter. If it reserved numbers after every token, a high rate of locks would push
- * that counter ahead of the clock, and tokens would fall if the counter were then lost. So it reserves none while the
- * counter is ahead, but only for members whose names say that they expect this. Such a token is odd.
+ * that counter ahead of the clock, and tokens would decrease if the counter were then lost. So it *rations* them: it
+ * reserves none while the counter is ahead, but only for members whose names show that they accept this. A token
+ * without reserved numbers is odd.
  */
 export interface RationingStore {
   readonly rationsTokens: true;
 }
 
-/** What stands between a client's name and the number of each of its members. */
+/** The separator between a client's name and the number of each of its members. */
 export function memberSeparator(store: LockStore & Partial<RationingStore>): string {
   return store.rationsTokens ? BEFORE_NUMBER + RATIONED : BEFORE_NUMBER;
 }
 
-/** Whether a member's name says that it expects rationed tokens. */
+/** Whether a member's name shows that it accepts rationed tokens. */
 export function acceptsRationing(member: string): boolean {
   return member.includes(BEFORE_NUMBER + RATIONED);
 }

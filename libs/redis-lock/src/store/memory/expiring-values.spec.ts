@@ -5,7 +5,7 @@ const DAY = 86_400_000;
 
 afterEach(() => void jest.useRealTimers());
 
-test('a value outlasts the longest timer, and still expires', () => {
+test('ExpiringValues keeps a value for longer than the longest timer, and still expires it', () => {
   jest.useFakeTimers();
   const values = new ExpiringValues<string>();
   values.set('key', 'value', 60 * DAY);

@@ -8,7 +8,7 @@ interface Entry<Value> {
   readonly timer: NodeJS.Timeout;
 }
 
-/** One value per key, each with its own expiry: results of idempotent calls, and the highest fencing tokens seen. */
+/** A map whose values expire. It holds the results of idempotent calls, and the highest fencing tokens. */
 export class ExpiringValues<Value> {
   private readonly entries = new Map<string, Entry<Value>>();
 
@@ -25,7 +25,7 @@ export class ExpiringValues<Value> {
   set(key: string, value: Value, keepMs: number): void {
     time.clearTimeout(this.entries.get(key)?.timer);
     const endsAt = leaseNow() + keepMs;
-    // A value may outlast the longest timer.
+    // `keepMs` may exceed the longest delay that a timer supports.
     const timer =
       keepMs > MAX_DURATION_MS
         ? time.setTimeout(() => this.set(key, value, Math.max(0, endsAt - leaseNow())), MAX_DURATION_MS)

@@ -1,8 +1,9 @@
 import { time } from '../../shared/time.js';
 
 /**
- * Ms on the clock by which leases end in memory. Nobody sets it: the store has the clocks of its clients, and a lease that
- * ended while the wall clock was wrong would be there again for its holder once the clock is right.
+ * The time in ms on the monotonic clock by which leases expire in memory. The store shares its clocks with its clients.
+ * If it used the wall clock, a lease that expired while that clock was wrong would look valid to its holder again once
+ * the clock was corrected.
  */
 export function leaseNow(): number {
   return Math.floor(time.now());

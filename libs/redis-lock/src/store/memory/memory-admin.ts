@@ -27,7 +27,7 @@ interface MemoryAdminDeps {
   readonly grantNext: (key: string) => void;
 }
 
-/** Shows who holds what in memory, and takes locks away. */
+/** Lists, describes and force-releases the locks in memory. */
 export class MemoryAdmin implements LockAdmin {
   constructor(private readonly deps: MemoryAdminDeps) {}
 
@@ -94,7 +94,7 @@ interface Page {
   readonly cursor: string | undefined;
 }
 
-/** In the order of the keys, so that the last one says where to continue. */
+/** Pages are sorted by key, so that the last key can serve as the cursor. */
 function toPage(all: Iterable<string>, { match = '*', limit, cursor }: ListCommand): Page {
   const [after] = cursor === undefined ? [] : decodeCursor(cursor, (parts) => parts.length === 1);
   const found = [...new Set(all)]

@@ -1,23 +1,23 @@
 import { time } from '../../shared/time.js';
 import { leaseNow } from './lease-clock.js';
 
-/** Who holds a key, under which token and until when. */
+/** The holder of a key, with its token and expiry. */
 export interface StoredHold {
-  /** Undefined while the key rests until `minHold` is over. */
+  /** Undefined during the `minHold` cooldown. */
   readonly member: string | undefined;
   readonly token: number;
   readonly expiresAt: number;
-  /** When an unconfirmed grant becomes void, which is before its lease ends. */
+  /** The deadline of an unconfirmed grant, which is before its lease ends. */
   readonly voidAt?: number;
-  /** Who joined the lock, and when each lease ends. Undefined if nobody ever joined it. */
+  /** The members that joined the lock, and when each lease ends. Undefined if no member ever joined. */
   readonly others?: ReadonlyMap<string, number>;
 }
 
-/** The held locks. Expired ones are removed, whether or not anybody asks for them. */
+/** The held locks. A timer removes each expired hold, even if its key is never accessed again. */
 export class MemoryHolds {
   private readonly entries = new Map<string, StoredHold & { readonly timer: NodeJS.Timeout }>();
 
-  /** @param onGrantExpired called when a grant that nobody confirmed is removed. */
+  /** @param onGrantExpired called when an unconfirmed grant is removed. */
   constructor(private readonly onGrantExpired: (key: string, member: string | undefined) => void) {}
 
   find(key: string): StoredHold | undefined {
@@ -51,7 +51,7 @@ export class MemoryHolds {
   }
 }
 
-/** When a hold ends: an unconfirmed grant when it becomes void, any other hold with its last lease. */
+/** When a hold ends: an unconfirmed grant at its deadline, any other hold with its last lease. */
 export function endOf({ expiresAt, voidAt, others }: StoredHold): number {
   return voidAt ?? Math.max(expiresAt, ...(others?.values() ?? []));
 }
@@ -62,7 +62,7 @@ export function ownersOf({ member, expiresAt, others }: StoredHold): Map<string,
   return new Map(owners.filter(([, ends]) => ends > leaseNow()));
 }
 
-/** Returns the same hold with other owners, or undefined if nobody is left. */
+/** Returns the same hold with other owners, or undefined if there are none. */
 export function withOwners({ token }: StoredHold, owners: ReadonlyMap<string, number>): StoredHold | undefined {
   const [first, ...others] = owners;
   return first && { member: first[0], token, expiresAt: first[1], others: new Map(others) };

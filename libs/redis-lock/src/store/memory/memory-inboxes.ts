@@ -3,7 +3,7 @@ import { clientOf } from '../layout.js';
 import type { ForcedNotice, Grant, GrantInbox, GrantListener, HeldReply, QueuePlace } from '../lock-store.js';
 import { time } from '../../shared/time.js';
 
-/** The open inboxes of one store's clients. Messages arrive later, as they do over a network. */
+/** The open inboxes of one store's clients. Messages arrive asynchronously, as they do over a network. */
 export class MemoryInboxes {
   private readonly listeners = new Map<string, GrantListener>();
 
@@ -25,7 +25,7 @@ export class MemoryInboxes {
     return this.listeners.has(clientOf(member));
   }
 
-  /** Whether a waiting member can be granted the lock. If not, it is passed over. */
+  /** Whether a grant can be delivered to a waiting member. If not, the member is skipped. */
   canNotify({ member, unseen }: { readonly member: string; readonly unseen: boolean }): boolean {
     return unseen || this.isOpen(member);
   }
@@ -39,7 +39,7 @@ export class MemoryInboxes {
     this.deliverLater(clientOf(grant.member), (open) => open.granted(grant));
   }
 
-  /** Tells a member what was taken away from it. Returns whether its inbox is open. */
+  /** Notifies a member that it was removed by force. Returns whether its inbox is open. */
   notifyForced(notice: ForcedNotice): boolean {
     this.deliverLater(clientOf(notice.member), (open) => open.forced?.(notice));
     return this.isOpen(notice.member);

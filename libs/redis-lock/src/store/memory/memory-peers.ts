@@ -2,7 +2,7 @@ import { runOutsideContext } from '../../shared/async-context.js';
 import type { LockPeers, PeerListener, PeerSubscription } from '../lock-store.js';
 import { time } from '../../shared/time.js';
 
-/** Passes messages between the clients of one store. They arrive later, as they do over a network. */
+/** Passes messages between the clients of one store. They arrive asynchronously, as they do over a network. */
 export class MemoryPeers implements LockPeers {
   private readonly listeners = new Map<PeerListener, readonly string[]>();
 

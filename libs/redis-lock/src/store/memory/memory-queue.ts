@@ -6,20 +6,20 @@ import { time } from '../../shared/time.js';
 export interface Waiter extends HeapEntry {
   readonly member: string;
   readonly arrival: number;
-  /** The member is granted the lock even though the store can't see its inbox. */
+  /** The member is granted the lock even though the store can't detect its inbox. */
   unseen: boolean;
-  /** Undefined for the whole lock. */
+  /** Undefined for a plain lock. */
   share: Share | undefined;
 }
 
 interface Queue {
   readonly waiters: Map<string, Waiter>;
   readonly byArrival: MinHeap<Waiter>;
-  /** Deletes the queue when nobody has asked for long enough. */
+  /** Deletes the queue when no member has polled for long enough. */
   readonly timer: NodeJS.Timeout;
 }
 
-/** The queues of all keys. A queue exists only while somebody waits. */
+/** The queues of all keys. A queue exists only while it has waiters. */
 export class MemoryQueues {
   private readonly queues = new Map<string, Queue>();
 
@@ -32,7 +32,7 @@ export class MemoryQueues {
     return [...(this.queues.get(key)?.waiters.values() ?? [])].sort((one, other) => one.arrival - other.arrival);
   }
 
-  /** Queues a member. One that already waits keeps its place. */
+  /** Queues a member. A member that is already queued keeps its place. */
   join(
     key: string,
     member: string,
@@ -66,7 +66,7 @@ export class MemoryQueues {
     return head;
   }
 
-  /** Removes a member, if it waits. */
+  /** Removes a member from the queue, if it's there. */
   drop(key: string, member: string | undefined): void {
     const queue = this.queues.get(key);
     const waiter = member === undefined ? undefined : queue?.waiters.get(member);

@@ -25,30 +25,30 @@ import { leaseNow } from './lease-clock.js';
 
 /** One member's share of a lock. */
 interface Holder extends HeapEntry {
-  /** Undefined while its permits rest until `minHold` is over. */
+  /** Undefined while its permits are in their `minHold` cooldown. */
   readonly member: string | undefined;
   readonly token: number;
   permits: number;
-  /** How many permits there were when it got its own. */
+  /** The total number of permits that this holder specified. */
   readonly limit: number;
-  /** When the lease ends, or when an unconfirmed grant becomes void. */
+  /** When the lease ends, or the deadline of an unconfirmed grant. */
   expiresAt: number;
   confirmed: boolean;
   timer?: NodeJS.Timeout;
 }
 
-/** A lock that somebody holds. */
+/** A lock with at least one holder. */
 export interface SharedLock {
-  /** By member. Permits that rest have none, and are their own key. */
+  /** The holders by member. Permits in cooldown have no member, so the entry is its own key. */
   readonly holders: Map<string | Holder, Holder>;
   readonly byExpiry: MinHeap<Holder>;
-  /** How many permits they have together. */
+  /** How many permits are taken in total. */
   used: number;
 }
 
 type Acquire = AcquireCommand & { readonly share: Share };
 
-/** Locks that several members can hold together. */
+/** The semaphores and read/write locks in memory. */
 export class MemoryShares {
   private readonly locks = new Map<string, SharedLock>();
   readonly queues = new MemoryQueues();
@@ -58,7 +58,7 @@ export class MemoryShares {
     private readonly tokens: MemoryTokens,
   ) {}
 
-  /** Whether anybody holds or waits for a lock with shares under this key. */
+  /** Whether a lock with shares has holders or waiters under this key. */
   has(key: string): boolean {
     return this.current(key) !== undefined || this.queues.size(key) > 0;
   }
@@ -134,7 +134,7 @@ export class MemoryShares {
     return { holders, restMs: restMs > 0 ? restMs : undefined, handedOff: false, limit };
   }
 
-  /** Removes a member, or all holders and the permits that rest, and serves the queue. */
+  /** Removes a member, or all holders and the permits in cooldown, and serves the queue. */
   force({ key, member }: ForceCommand): void {
     for (const holder of this.holdersOf(key)) {
       if (member === undefined || holder.member === member) this.remove(key, holder);
@@ -143,7 +143,7 @@ export class MemoryShares {
     this.serveQueue(key);
   }
 
-  /** Names the holder whose lease ends first. Undefined if nobody holds the lock. */
+  /** Returns the holder whose lease ends first, or undefined if the lock has no holders. */
   state(key: string): HeldReply | undefined {
     const first = this.current(key)?.byExpiry.first;
     if (!first) return undefined;
@@ -163,7 +163,7 @@ export class MemoryShares {
     this.queues.clear();
   }
 
-  /** The lock without the holders whose time is over. Undefined if none is left. */
+  /** Removes the expired holders and returns the lock, or undefined if no holder is left. */
   private current(key: string): SharedLock | undefined {
     const byExpiry = this.locks.get(key)?.byExpiry;
     while (byExpiry?.first && byExpiry.first.expiresAt <= leaseNow()) this.expire(key, byExpiry.first);

@@ -8,15 +8,15 @@ import { MemoryLockStore } from './memory.store.js';
 describe('MemoryLockStore', () => {
   let store: MemoryLockStore;
   let inbox: GrantInbox;
-  const told: Grant[] = [];
+  const delivered: Grant[] = [];
   const key = 'order';
 
   beforeEach(() => {
     jest.useFakeTimers();
-    told.length = 0;
+    delivered.length = 0;
     store = new MemoryLockStore();
     const ignore = (): void => undefined;
-    inbox = store.grants('one', { granted: (grant) => told.push(grant), opened: ignore, refused: ignore });
+    inbox = store.grants('one', { granted: (grant) => delivered.push(grant), opened: ignore, refused: ignore });
     inbox.open();
     jest.runOnlyPendingTimers();
   });
@@ -31,7 +31,7 @@ describe('MemoryLockStore', () => {
   const release = async (member: string): Promise<string> =>
     (await store.release({ key, member, minHoldMs: 0 })).status;
 
-  test('a queue that nobody asks for is gone after five times the longest pause between two polls', async () => {
+  test('deletes a queue that is not polled for five times the longest pause between two polls', async () => {
     await acquire('holder');
     await acquire('one#1', {});
     const almost = 5 * POLL_CAP_MS - 1;
@@ -44,7 +44,7 @@ describe('MemoryLockStore', () => {
   });
 
   test.each([undefined, { permits: 1, limit: 5 }])(
-    'tokens stay near the clock at any rate (share: %j)',
+    'keeps tokens near the clock at any rate (share: %j)',
     async (share) => {
       let token = 0;
       for (let n = 1; n <= 10_000; n++) {
@@ -61,7 +61,7 @@ describe('MemoryLockStore', () => {
     },
   );
 
-  test('a client hands nothing over under a rationed token', async () => {
+  test('issues rationed tokens, under which a client does not hand over locally', async () => {
     const locks = createLockClient({ store });
     await locks.run('other', () => undefined);
     jest.setSystemTime(Date.now() - 1_000);
@@ -71,7 +71,7 @@ describe('MemoryLockStore', () => {
     await locks.close();
   });
 
-  test('a call costs the same however many hold and wait for permits', async () => {
+  test('does the same work per call however many members hold or wait for permits', async () => {
     const clockReadsOf = async (count: number): Promise<number> => {
       const share = { permits: 1, limit: count };
       const members = Array.from({ length: 2 * count }, (_, n) => `one#${n + 1}`);
@@ -88,7 +88,7 @@ describe('MemoryLockStore', () => {
     expect(await clockReadsOf(200)).toBeLessThan(12 * (await clockReadsOf(20)));
   });
 
-  test('nothing is left when a key is free and nobody waits', async () => {
+  test('leaves no timer behind for a free key without waiters', async () => {
     await acquire('holder');
     await acquire('one#1', {});
     await acquire('one#2', {});
@@ -96,11 +96,11 @@ describe('MemoryLockStore', () => {
     expect(await release('holder')).toBe('released');
     expect(await release('one#1')).toBe('released');
     jest.advanceTimersToNextTimer();
-    expect(told).toHaveLength(1);
+    expect(delivered).toHaveLength(1);
     expect(jest.getTimerCount()).toBe(0);
   });
 
-  test('nothing is left of a grant that nobody confirmed, whether or not anybody asks', async () => {
+  test('removes an unconfirmed grant even if the key is never accessed again', async () => {
     await acquire('holder');
     await acquire('one#1', {});
     await acquire('one#2', {});
@@ -109,7 +109,7 @@ describe('MemoryLockStore', () => {
     expect(jest.getTimerCount()).toBe(0);
   });
 
-  test('nothing is left of what is held and of who waits when the store is closed', async () => {
+  test('removes all holds and waiters when it is closed', async () => {
     await acquire('holder');
     await acquire('one#1', {});
     await store.close();
@@ -117,26 +117,26 @@ describe('MemoryLockStore', () => {
     expect(await store.inspect(key)).toEqual({ status: 'free' });
   });
 
-  test('a lease that ends grants nothing by itself', async () => {
+  test('grants nothing when a lease merely expires', async () => {
     await store.acquire({ key, member: 'holder', leaseMs: 100, withinMs: 1_000 });
     await acquire('one#1', {});
     jest.advanceTimersByTime(1_000);
-    expect(told).toEqual([]);
+    expect(delivered).toEqual([]);
     expect(await store.inspect(key)).toEqual({ status: 'free' });
   });
 
-  test('a grant is told after the call, and to an inbox that is still open', async () => {
+  test('delivers a grant asynchronously, and only to an inbox that is still open', async () => {
     await acquire('holder');
     await acquire('one#1', {});
     await release('holder');
-    expect(told).toEqual([]);
+    expect(delivered).toEqual([]);
     jest.advanceTimersByTime(0);
-    expect(told).toMatchObject([{ key, member: 'one#1' }]);
+    expect(delivered).toMatchObject([{ key, member: 'one#1' }]);
 
     await acquire('one#2', {});
     await release('one#1');
     await inbox.close();
     jest.advanceTimersByTime(0);
-    expect(told).toHaveLength(1);
+    expect(delivered).toHaveLength(1);
   });
 });

@@ -215,7 +215,10 @@ export class MemoryLockStore implements LockStore {
     return { status: 'released' };
   }
 
-  /** Grants a free key to the first in the queue that can be told. Undefined if it's the caller's turn, or nobody's. */
+  /**
+   * Grants a free key to the first waiter that can be notified. Returns undefined if it's the caller's turn, or if
+   * there is no such waiter.
+   */
   private grantNext(key: string, caller?: string): StoredHold | undefined {
     for (let head = this.queues.shift(key); head; head = this.queues.shift(key)) {
       const { member } = head;

@@ -22,10 +22,10 @@ import {
 } from '../lock-store.js';
 import { time } from '../../shared/time.js';
 
-/** What is left of a lease that never ends, in ms. */
+/** The remaining time of a lease that never ends, in ms. */
 const FOREVER_MS = Number.MAX_SAFE_INTEGER;
 
-/** Grants every lock, for `enabled: false`. Tokens grow, but nothing is stored and nobody is excluded. */
+/** Grants every lock, for `enabled: false`. Tokens grow, but nothing is stored and no caller is excluded. */
 export class PassThroughLockStore
   implements LockStore, Required<ShareStore & JoinStore & FenceStore & AdminStore & HealthStore>
 {

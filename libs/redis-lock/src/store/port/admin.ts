@@ -1,53 +1,54 @@
 import type { Share } from './shares.js';
 
-/** The optional part of a store for the people who look after an application. */
+/** The optional part of a store that operators use, through the dashboard, the command line or the client. */
 export interface AdminStore {
-  /** Shows who holds which locks, and takes them away. */
+  /** Lists and describes locks, and force-releases them. */
   readonly admin?: LockAdmin;
 }
 
-/** Who holds which locks, and taking them away. */
+/** Lists and describes locks, and force-releases them. */
 export interface LockAdmin {
-  /** Returns everything about one key, without changing anything. */
+  /** Returns the holders and waiters of one key, without changing anything. */
   describe(key: string): Promise<LockDescription>;
 
   /**
-   * Returns some of the keys that are locked, in no particular order. A page may be shorter than asked for, and even
-   * empty. Only a missing cursor means that it was the last one.
+   * Returns one page of the locked keys, in no particular order. A page may be shorter than `limit`, or even empty.
+   * Only a missing cursor marks the last page.
    * @throws LockArgumentError for a cursor that isn't from an earlier page.
    */
   list(command: ListCommand): Promise<ListReply>;
 
   /**
-   * Like {@link list}, for the keys that have a stored result or a trace. A key may come twice. `listTasks` needs it.
+   * Like {@link list}, but for the keys that have a stored result or a trace. A key may appear twice. `listTasks` needs
+   * this method.
    * @throws LockArgumentError for a cursor that isn't from an earlier page.
    */
   listStored?(command: ListCommand): Promise<{ readonly keys: readonly string[]; readonly cursor: string | undefined }>;
 
   /**
-   * Takes the lock away from its holders, or from one member, and grants it to the next in the queue in the same step.
-   * The inbox of each member that loses something hears about it (`forced`), if it's open.
+   * Removes all holders of a lock, or one member, and grants the lock to the next waiter in the same atomic step. The
+   * store calls `forced` on the listener of each removed member whose inbox is open.
    */
   force(command: ForceCommand): Promise<ForceReply>;
 }
 
-/** How many waiting members a {@link LockDescription} names. */
+/** The maximum number of waiters that a {@link LockDescription} lists. */
 export const DESCRIBED_WAITERS = 100;
 
-/** Who holds a key, and who waits for it. */
+/** The holders and waiters of a key. */
 export interface LockDescription {
   readonly key: string;
-  /** Everybody who holds it. Empty if the key is free, if only `minHold` keeps it closed, or after a hand-off. */
+  /** All holders. Empty if the key is free, in its `minHold` cooldown, or handed off. */
   readonly holders: readonly DescribedHolder[];
   /** The first {@link DESCRIBED_WAITERS} members in the queue, in order. */
   readonly waiters: readonly DescribedWaiter[];
-  /** How many members are queued in all. */
+  /** The total number of queued members. */
   readonly queued: number;
-  /** How many permits there are, as the latest caller saw it. Undefined for a plain lock, or if nobody knows. */
+  /** The total number of permits, as the latest caller specified it. Undefined for a plain lock, or if unknown. */
   readonly limit: number | undefined;
-  /** How long only `minHold` keeps the key closed, in ms; undefined if that isn't the case. */
+  /** The remaining `minHold` cooldown, in ms. Undefined unless the cooldown alone keeps the key locked. */
   readonly restMs: number | undefined;
-  /** Whether the holder has left the lock to whoever joins it, and nobody has yet. */
+  /** Whether the holder has handed the lock off, and no member has joined it yet. */
   readonly handedOff: boolean;
 }
 
@@ -56,61 +57,61 @@ export interface DescribedHolder {
   readonly member: string;
   readonly token: number;
   readonly remainingMs: number;
-  /** Whether it's more than a grant that the member hasn't confirmed yet. */
+  /** False for a grant that the member hasn't confirmed yet. */
   readonly confirmed: boolean;
-  /** How many permits it has of a lock with shares; undefined for a plain lock. */
+  /** How many permits the member holds of a semaphore or read/write lock; undefined for a plain lock. */
   readonly permits: number | undefined;
-  /** How many servers name it, in a store that asks several. */
+  /** How many servers report this holder, in a store with several servers. */
   readonly nodes?: number;
 }
 
 /** A member that waits for a lock. */
 export interface DescribedWaiter {
   readonly member: string;
-  /** When it was queued, in ms since the epoch by the store's clock. */
+  /** When the member was queued, in ms since the epoch by the store's clock. */
   readonly since: number;
-  /** The share that it waits for; undefined for a plain lock. */
+  /** The share that the member waits for; undefined for a plain lock. */
   readonly share: Share | undefined;
-  /** Whether its inbox is open; undefined if the store can't tell. */
+  /** Whether the member's inbox is open; undefined if the store can't tell. */
   readonly listening: boolean | undefined;
 }
 
 /** The arguments of {@link LockAdmin.list}. */
 export interface ListCommand {
-  /** What the whole key must look like. `*` stands for any text, `?` for one character. Absent means all keys. */
+  /** A pattern for the whole key: `*` matches any text, and `?` one character. Absent means all keys. */
   readonly match?: string | undefined;
-  /** The most locks to return. */
+  /** The maximum number of locks to return. */
   readonly limit: number;
-  /** The cursor of the page before. Absent for the first page. */
+  /** The cursor of the previous page. Absent for the first page. */
   readonly cursor?: string | undefined;
 }
 
-/** Some of the locks. */
+/** One page of locks. */
 export interface ListReply {
   readonly locks: readonly LockDescription[];
-  /** Continues the list. It has only characters that are safe in a URL. */
+  /** The cursor for the next page, with URL-safe characters only; undefined on the last page. */
   readonly cursor: string | undefined;
-  /** How many commands that took, so that whoever asks all the time can pace itself. Absent means one. */
+  /** How many commands the page took, so that a caller that polls can pace itself. Absent means one. */
   readonly commands?: number;
 }
 
 /** The arguments of {@link LockAdmin.force}. */
 export interface ForceCommand {
   readonly key: string;
-  /** The holder or waiting member to remove. Absent means all holders, and what else keeps the key closed. */
+  /** The holder or waiter to remove. Absent removes all holders, and also ends a cooldown or a hand-off. */
   readonly member?: string | undefined;
-  /** Who does it. */
+  /** The operator or process that forces the release. */
   readonly by: string;
 }
 
-/** What {@link LockAdmin.force} has taken away. */
+/** What {@link LockAdmin.force} has removed. */
 export interface ForceReply {
-  /** Who has lost the lock. `told`: the member's inbox was open when the notice was sent. */
+  /** The holders that lost the lock. `told` is true if the member's inbox was open when the store sent the notice. */
   readonly released: readonly (DescribedHolder & { readonly told: boolean })[];
   /** The waiting members that were removed from the queue. */
   readonly removed: readonly string[];
   /** As in {@link LockDescription}. */
   readonly limit: number | undefined;
-  /** Whether the key was closed by `minHold`, or handed off, and no longer is. */
+  /** Whether the command ended a `minHold` cooldown or a hand-off. */
   readonly reopened: boolean;
 }

@@ -1,15 +1,15 @@
 import type { StoreCommand } from '../../shared/telemetry.js';
 
-/** The optional part of a store that says how long its commands take. */
+/** The optional part of a store that reports how long its commands take, for metrics. */
 export interface ObservableStore {
-  /** Sets who hears about the commands. Called once, by the client that uses the store. */
+  /** Sets the observer of the commands. The client that uses the store calls this once. */
   observe?(observer: CommandObserver): void;
 }
 
-/** Hears about the commands of a store. */
+/** Receives the duration and outcome of a store's commands. */
 export interface CommandObserver {
-  /** Whether anybody wants to know right now. If not, the store doesn't have to measure anything. */
+  /** Whether measurements are wanted right now. If not, the store doesn't have to measure anything. */
   readonly isWanted: boolean;
-  /** A command was answered, or has failed. */
+  /** Call this when a command has received its reply, or has failed. */
   answered(command: StoreCommand): void;
 }

@@ -1,11 +1,11 @@
 /**
- * The optional part of a store that remembers which fencing tokens it has seen. This takes a single place that all
- * clients share.
+ * The optional part of a store that records the highest fencing token presented for a name. All clients must share one
+ * record, so this needs a single place to store it.
  */
 export interface FenceStore {
   /**
-   * Remembers the highest token seen for a name, including this one, and returns it. This has nothing to do with who
-   * holds the lock of that name.
+   * Records the token if it's the highest so far for this name, and returns the highest token. The record is
+   * independent of the lock with the same name.
    */
   raiseFence?(command: FenceCommand): Promise<number>;
 }
@@ -14,6 +14,6 @@ export interface FenceStore {
 export interface FenceCommand {
   readonly key: string;
   readonly token: number;
-  /** How long to remember the highest token after it was seen, in ms. */
+  /** How long to keep the highest token after it was last presented, in ms. */
   readonly keepMs: number;
 }

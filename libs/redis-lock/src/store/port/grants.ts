@@ -1,18 +1,18 @@
 import type { Share } from './shares.js';
 
-/** How long a member has to confirm a grant by renewing it, in ms. After that, the grant is void. */
+/** How long a member has to confirm a grant by renewing it, in ms. An unconfirmed grant then expires. */
 export const GRANT_CONFIRM_MS = 3_000;
 
 /** The lease of a grant until it's confirmed, in ms. */
 export const GRANT_LEASE_MS = 8_000;
 
 /**
- * A waiting member asks again after this long at the latest, in ms. A queue is removed when nobody has asked for five
- * times as long.
+ * The longest pause between two polls of a waiting member, in ms. A store deletes a queue that no member has polled for
+ * five times as long.
  */
 export const POLL_CAP_MS = 1_500;
 
-/** Says that a member of the instance has just become the owner of the key. */
+/** The message that tells a client that one of its waiting members has become the owner of a key. */
 export interface Grant {
   readonly key: string;
   readonly member: string;
@@ -21,51 +21,56 @@ export interface Grant {
   readonly share?: Share | undefined;
 }
 
-/** Says that somebody has taken a lock, or a place in the queue, away from a member of the instance. */
+/** The message that tells a client that one of its members was removed from a lock or a queue by force. */
 export interface ForcedNotice {
   readonly key: string;
   readonly member: string;
-  /** Who did it. */
+  /** The operator or process that forced the release. */
   readonly by: string;
-  /** Whether the member was removed from the queue. If not, it had the lock, and may not have known it yet. */
+  /** True if the member was removed from the queue. Otherwise it held the lock, perhaps without knowing it yet. */
   readonly wasQueued: boolean;
 }
 
-/** The client, as the inbox of a store sees it. */
+/** The callbacks through which an inbox delivers messages to its client. The client implements them. */
 export interface GrantListener {
-  /** A member of the instance has just become the owner of a key. */
+  /** Call this when a member of the client has become the owner of a key. */
   granted(grant: Grant): void;
-  /** A key that the member waits for may be free, so it has to ask. Only inboxes with `wakes` call this. */
+  /** Call this when a key that the member waits for may be free, so that it retries. Only for inboxes with `wakes`. */
   freed?(hint: Pick<Grant, 'key' | 'member'>): void;
   /**
-   * A member of the instance no longer has what it held or waited for, because somebody took it away. It may be told
+   * Call this when a member of the client was removed from a lock or a queue by force. The same notice may be delivered
    * more than once.
    */
   forced?(notice: ForcedNotice): void;
-  /** The inbox is open, maybe again. Earlier messages may not have arrived. */
+  /** Call this each time the inbox opens or reopens. Messages from before may have been lost. */
   opened(): void;
-  /** The inbox can't be opened. No grants are delivered, and waiting members must come back by themselves. */
+  /** Call this if the inbox can't be opened. No grants will be delivered, so waiting members fall back to polling. */
   refused(): void;
 }
 
 /** Delivers grants to the members of a client. */
 export interface GrantInbox {
-  /** False once it's known that the inbox can't be opened. Nobody queues in the store then. */
+  /**
+   * False once the inbox is known to be unavailable. The client's members then poll instead of queuing in the store.
+   */
   readonly usable: boolean;
   /**
-   * Whether the inbox grants nothing, and only tells members when to ask. The store then remembers members that acquire
-   * with `queue`, although they get no place. They also come back by themselves. Absent means false.
+   * True if the inbox delivers no grants, and only tells members when to retry. The store then records the members that
+   * acquire with `queue`, but gives them no place in a queue. They still poll as well. Absent means false.
    */
   readonly wakes?: boolean;
-  /** Changes with every connection to the store. What was sent before says nothing about what is delivered after. */
+  /**
+   * Changes whenever a connection to the store is replaced. A reply from an earlier generation doesn't prove that
+   * grants are delivered in this one.
+   */
   readonly generation: number;
-  /** Opens the inbox, or makes sure that it's open. */
+  /** Opens the inbox, or checks that it's still open. */
   open(): void;
-  /** Closes the inbox. Nothing is delivered any more. */
+  /** Closes the inbox, and stops delivering messages. */
   close(): Promise<void>;
 }
 
-/** The inbox of a store that can't deliver grants. Its clients come back by themselves. */
+/** The inbox of a store that can't deliver grants. Its clients poll instead. */
 export const NO_INBOX: GrantInbox = {
   usable: false,
   generation: 0,

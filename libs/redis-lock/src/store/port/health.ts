@@ -1,24 +1,23 @@
 import type { LockProblem } from '../../shared/health.js';
 
-/** The optional part of a store that knows what is wrong with it. Implement both methods or neither. */
+/** The optional part of a store that supports health checks. Implement both methods or neither. */
 export interface HealthStore {
   /**
-   * Finds out whether locks can be acquired, without changing anything. It never rejects, and resolves after `withinMs`
-   * at the latest.
+   * Checks whether locks can be acquired, without changing anything. It never rejects, and resolves within `withinMs`.
    */
   ping?(withinMs: number): Promise<PingReply>;
 
-  /** Returns what the store knows to be wrong. Doesn't ask the servers. */
+  /** Returns the problems that the store already knows of, without contacting a server. */
   problems?(): readonly LockProblem[];
 }
 
-/** The answer of {@link LockStore.ping}. */
+/** The reply of {@link LockStore.ping}. */
 export interface PingReply {
-  /** How long the slowest server that answered took, in ms; undefined if none did. */
+  /** The round trip of the slowest server that replied, in ms; undefined if no server replied. */
   readonly roundTripMs: number | undefined;
-  /** What is wrong, including what `problems()` returns. */
+  /** All problems, including those that `problems()` returns. */
   readonly problems: readonly LockProblem[];
 }
 
-/** The answer of a store without servers. */
+/** The ping reply of a store without servers. */
 export const ALWAYS_UP: PingReply = { roundTripMs: 0, problems: [] };

@@ -1,20 +1,20 @@
 import type { RenewReply } from './locks.js';
 
 /**
- * The optional part of a store whose locks can be joined by others who know the token. Implement both methods or
- * neither.
+ * The optional part of a store for shared holds: locks that other members can join if they know the token. Implement
+ * both methods or neither.
  */
 export interface JoinStore {
   /**
-   * Makes `member` another owner of a lock that is held under this token. It gets its own lease and the same token, and
-   * a grant counts as confirmed. The lock is free when its last owner has left. Joining again extends the lease. The
-   * answer is `gone` if nobody holds the lock under this token.
+   * Makes `member` an additional owner of the lock that is held under this token. The member gets its own lease and the
+   * same token. Joining confirms an unconfirmed grant, and joining again extends the lease. The lock is free once its
+   * last owner has left. Returns `gone` if the lock isn't held under this token.
    */
   join?(command: JoinCommand): Promise<RenewReply>;
 
   /**
-   * Ends a hold that nobody has joined, and keeps the lock closed until somebody does. Returns false, and changes
-   * nothing, if somebody has joined already or if the member doesn't own the lock.
+   * Ends a hold that no other member has joined, and keeps the key locked until one does. Returns false, and changes
+   * nothing, if another member has already joined or if this member doesn't own the lock.
    */
   handOff?(command: HandOffCommand): Promise<boolean>;
 }
@@ -33,6 +33,6 @@ export interface HandOffCommand {
   readonly key: string;
   readonly member: string;
   readonly token: number;
-  /** How long the lock stays closed, in ms. */
+  /** How long the key stays locked if no member joins, in ms. */
   readonly keepMs: number;
 }

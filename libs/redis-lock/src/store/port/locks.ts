@@ -4,33 +4,33 @@ import type { Share } from './shares.js';
 /** The part that every store must implement. */
 export interface CoreStore {
   /**
-   * Tries to make `member` the owner. If somebody else comes first and `queue` is set, the member is queued. An owner
-   * that asks again gets the same token, so a command whose answer was lost can be repeated. If the key is free but
-   * others are queued for it, the store grants it to the first of them that it can notify.
+   * Tries to make `member` the owner. If the key is held or others are ahead, and `queue` is set, it queues the member.
+   * An owner that acquires again gets the same token, so a command whose reply was lost can safely be repeated. If the
+   * key is free but has a queue, the store grants it to the first queued member that it can notify.
    */
   acquire(command: AcquireCommand): Promise<AcquireReply>;
 
   /**
-   * Ends the member's hold on the key, and grants the lock to the next member in the queue. A lock that somebody else
-   * owns is never touched. Without a token, the member *leaves*: whatever it owns is released, and it's no longer
-   * queued.
+   * Ends the member's hold on the key, and grants the lock to the next member in the queue. It never touches another
+   * member's hold. Without a token, the member *leaves*: the store releases whatever it holds, and removes it from the
+   * queue.
    */
   release(command: ReleaseCommand): Promise<ReleaseReply>;
 
   /**
-   * Extends leases that are still owned. It never shortens a lease, and never revives one. The first renewal confirms a
-   * grant. Returns one promise per command.
+   * Extends leases that are still held. It never shortens a lease, and never revives an expired one. The first renewal
+   * confirms a grant. Returns one promise per command.
    */
   renew(commands: readonly RenewCommand[]): Promise<RenewReply>[];
 
   /**
-   * Returns who holds a key right now. For a semaphore or read/write lock, that's the holder whose lease ends first.
+   * Returns the current holder of a key. For a semaphore or read/write lock, that's the holder whose lease ends first.
    */
   inspect(key: string): Promise<LockState>;
 
   /**
-   * Returns the inbox of a client, which tells the listener what members of this instance are granted. It's closed at
-   * first.
+   * Creates the inbox of a client, which calls the listener when a member of `instance` is granted a lock. The inbox
+   * starts closed.
    */
   grants(instance: string, listener: GrantListener): GrantInbox;
 
@@ -39,8 +39,8 @@ export interface CoreStore {
 }
 
 /**
- * How many numbers after each token are reserved for it. The client uses them when it hands the lock over within its
- * process.
+ * How many numbers after each token are reserved for its owner. The client uses them as tokens for hand-overs within
+ * its process.
  */
 export const RESERVED_TOKENS = 16;
 
@@ -52,23 +52,24 @@ export interface AcquireCommand {
   readonly leaseMs: number;
   /** The share to take of a semaphore or read/write lock; absent for a plain lock, which has one owner. */
   readonly share?: Share | undefined;
-  /** How late the store may still run the command, in ms from now. After that, it must refuse. */
+  /** The deadline for running the command, in ms from now. The store must refuse a command that arrives later. */
   readonly withinMs: number;
-  /** Queues the member if it isn't its turn. Absent means a single attempt, which leaves nothing behind. */
+  /** Queues the member if it can't have the lock now. Absent means a single attempt, which leaves nothing behind. */
   readonly queue?: QueueRequest | undefined;
   /**
-   * Called each time, right before the command is run or sent. If it returns false, nobody wants the lock any more, and
-   * the store must reject without having done anything. Absent means that it's wanted.
+   * Call this right before each time that you run or send the command. If it returns false, the caller has given up,
+   * and the store must reject without changing anything. Absent means that the lock is still wanted.
    */
   readonly stillWanted?: (() => boolean) | undefined;
 }
 
-/** How a member queues. */
+/** The request to queue a member. */
 export interface QueueRequest {
-  /** The arrival number from an earlier answer. A member that has lost its place gets it back. */
+  /** The arrival number from an earlier reply. A member that was dropped from the queue gets that place back. */
   readonly arrival?: number | undefined;
   /**
-   * Whether the store can't see the inbox of this member. It must then not skip the member for having no open inbox.
+   * True if the member's inbox is open although the store can't detect it. The store must then grant to the member,
+   * instead of skipping it for having no open inbox.
    */
   readonly unseen?: boolean | undefined;
   /**
@@ -78,7 +79,7 @@ export interface QueueRequest {
   readonly uncountable?: boolean | undefined;
 }
 
-/** The answer of {@link LockStore.acquire}. */
+/** The reply of {@link LockStore.acquire}. */
 export type AcquireReply = AcquiredReply | HeldReply;
 
 /** The member owns the lock. */
@@ -86,40 +87,37 @@ export interface AcquiredReply {
   readonly status: 'acquired';
   /**
    * The fencing token, a safe integer. It's the time of the acquisition in µs since the epoch, by the store's clock. If
-   * that isn't larger than every earlier token of this key and the {@link RESERVED_TOKENS} after it, it's the next
-   * number. `heldSince` is computed from it. An owner that asks again gets the same one.
+   * that time doesn't exceed every earlier token of this key and the {@link RESERVED_TOKENS} after it, use the next
+   * number that does. `heldSince` is computed from the token. An owner that acquires again gets the same token.
    */
   readonly token: number;
-  /**
-   * How much of the lease was left when the store answered, in ms. For a grant that isn't confirmed, it's the time
-   * until it's void.
-   */
+  /** The remaining lease when the store replied, in ms. For an unconfirmed grant, it's the time left to confirm it. */
   readonly remainingMs: number;
-  /** Whether this is a grant that the member has been told about, but hasn't confirmed. */
+  /** True if the member owns the lock through a grant that it hasn't confirmed yet. */
   readonly granted?: boolean;
   /**
-   * How many servers hold the lock: a `number`, or a `() => number` if more of them may follow after the answer. Absent
-   * means one.
+   * How many servers hold the lock: a `number`, or a `() => number` if more servers may grant it after the reply.
+   * Absent means one.
    */
   // oxlint-disable-next-line typescript/no-explicit-any -- with a union, code that reads either form wouldn't compile
   readonly nodes?: any;
 }
 
-/** Somebody else has the lock, or comes first. */
+/** Another member holds the lock, or is ahead in the queue. */
 export interface HeldReply {
   readonly status: 'held';
   readonly holder: string;
   /**
-   * The holder's token; 0 if only `minHold` keeps the key closed and nobody works under it. For a semaphore or
-   * read/write lock, it's the highest number issued so far.
+   * The holder's token, or 0 if the key is only in its `minHold` cooldown. For a semaphore or read/write lock, it's the
+   * highest number issued so far.
    */
   readonly token: number;
   /**
-   * The token of the work that `minHold` still protects. A waiting member ignores grants that aren't above it. Absent
-   * means that `token` is the highest one.
+   * During a `minHold` cooldown, the token of the hold that started it. A waiting member ignores grants whose token
+   * isn't higher. Absent means that `token` is the highest.
    */
   readonly lastToken?: number;
-  /** When the holder acquired it, in ms since the epoch by the store's clock. */
+  /** When the holder acquired the lock, in ms since the epoch by the store's clock. */
   readonly heldSince: number | undefined;
   readonly remainingMs: number;
   /** How many members are queued. */
@@ -130,11 +128,11 @@ export interface HeldReply {
 
 /** A place in the queue of a key. */
 export interface QueuePlace {
-  /** The arrival number. Smaller ones come first. */
+  /** The arrival number. Members are served in ascending order. */
   readonly arrival: number;
-  /** Whether the member had this place before, but was no longer in the queue. */
+  /** True if the member had been dropped from the queue, and has now got its place back. */
   readonly rejoined: boolean;
-  /** Whether the store sees that the member's inbox is open; undefined if it can't tell. */
+  /** Whether the member's inbox is open; undefined if the store can't tell. */
   readonly listening: boolean | undefined;
 }
 
@@ -142,36 +140,36 @@ export interface QueuePlace {
 export interface ReleaseCommand {
   readonly key: string;
   readonly member: string;
-  /** The token to release. Undefined releases whatever the member has, including its place in the queue. */
+  /** The token to release. Undefined releases whatever the member holds, and removes it from the queue. */
   readonly token?: number;
   /** The share that was acquired. */
   readonly share?: Share | undefined;
   /**
-   * Keeps the key closed until this long after its acquisition, in ms by the store's clock, but never for longer than
-   * the rest of the lease. 0 frees it at once.
+   * Keeps the key locked until this long after its acquisition, in ms by the store's clock, but never beyond the end of
+   * the lease. 0 frees the key at once.
    */
   readonly minHoldMs: number;
   /**
-   * The member to queue in the same step, unless the lock was lost. If it's first in the queue, the answer makes it the
-   * owner. Not used with shares.
+   * A member to queue in the same atomic step, unless the lock was lost. If it's first in the queue, the store makes it
+   * the owner and says so in the reply. Not used with shares.
    */
   readonly successor?: Successor | undefined;
 }
 
-/** The next member of the releasing process. */
+/** The releasing client's next member that wants the same key. */
 export interface Successor extends QueueRequest {
   readonly member: string;
   readonly leaseMs: number;
 }
 
-/** The answer of {@link LockStore.release}. */
+/** The reply of {@link LockStore.release}. */
 export interface ReleaseReply {
   /**
-   * `kept`: the holder is gone, but the key stays closed until `minHold` is over. `lost`: the member didn't own the
+   * `kept`: the hold has ended, but the key stays locked for its `minHold` cooldown. `lost`: the member didn't own the
    * lock.
    */
   readonly status: 'released' | 'kept' | 'lost';
-  /** What an acquire would have answered the successor. Absent after `lost`, because it wasn't queued. */
+  /** The reply that `acquire` would give the successor. Absent after `lost`, because the successor wasn't queued. */
   readonly successor?: AcquireReply;
 }
 
@@ -184,9 +182,9 @@ export interface RenewCommand {
   /** The share that was acquired. */
   readonly share?: Share | undefined;
   /**
-   * How many replicas must have the lock before the store answers. If too few have it in time, the store releases the
-   * lock and rejects with a LockUnavailableError that has `acknowledged`. A store without replicas has nothing to wait
-   * for.
+   * How many replicas must have the lock before the store replies. If too few acknowledge it in time, the store
+   * releases the lock and rejects with a LockUnavailableError that has `acknowledged`. A store without replicas has
+   * nothing to wait for.
    */
   readonly replicas?: ReplicaDemand | undefined;
 }
@@ -198,8 +196,7 @@ export interface ReplicaDemand {
 }
 
 /**
- * `remainingMs` is the lease, counted from when the store answered. `gone` means that the member no longer owns the
- * key.
+ * `remainingMs` is the lease, counted from when the store replied. `gone` means that the member no longer owns the key.
  */
 export type RenewReply =
   | {
@@ -210,5 +207,5 @@ export type RenewReply =
     }
   | { readonly status: 'gone' };
 
-/** Whether a key is free, or who holds it. */
+/** The state of a key: free, or held. */
 export type LockState = { readonly status: 'free' } | HeldReply;

@@ -1,30 +1,30 @@
-/** The optional part of a store that lets its clients talk to each other. No lock depends on it. */
+/** The optional part of a store that lets its clients exchange messages. No lock depends on it. */
 export interface PeerStore {
-  /** Passes messages between the clients. */
+  /** Publish/subscribe between the clients. */
   readonly peers?: LockPeers;
 }
 
-/** Passes messages between clients. They may get lost or arrive twice, and whoever listens later doesn't get them. */
+/** Publish/subscribe between clients. A message may get lost or arrive twice, and isn't kept for later subscribers. */
 export interface LockPeers {
-  /** Listens to some channels, until the subscription is closed. */
+  /** Subscribes to some channels, until the subscription is closed. */
   listen(channels: readonly [string, ...string[]], listener: PeerListener): PeerSubscription;
 
-  /** Sends a message to everybody who listens to a channel, the sender included. */
+  /** Publishes a message to all subscribers of a channel, including the sender. */
   say(channel: string, message: string): Promise<void>;
 }
 
-/** Whoever listens to others. */
+/** The callbacks of a subscription. */
 export interface PeerListener {
-  /** A message has arrived. */
+  /** Call this with each message that arrives. */
   heard(message: string): void;
-  /** The subscription is open, maybe again. Earlier messages may not have arrived. */
+  /** Call this each time the subscription opens or reopens. Messages from before may have been lost. */
   opened?(): void;
-  /** The store may not pass messages, so nothing will ever arrive. */
+  /** Call this if the store isn't allowed to pass messages, so that none will ever arrive. */
   refused?(): void;
 }
 
-/** What {@link LockPeers.listen} has opened. */
+/** A subscription that {@link LockPeers.listen} has opened. */
 export interface PeerSubscription {
-  /** Stops listening. */
+  /** Unsubscribes. */
   close(): Promise<void>;
 }

@@ -1,18 +1,21 @@
 /** The optional part of a store that keeps the results of idempotent calls and the records of scheduled tasks. */
 export interface ResultStore {
-  /** Needed for idempotent calls, and for the records of tasks: `catchUp`, `attempts`, `listTasks` and `pauseTask`. */
+  /**
+   * The stored results. Needed for idempotent calls, and for the records of tasks: `catchUp`, `attempts`, `listTasks`
+   * and `pauseTask`.
+   */
   readonly answers?: LockAnswers;
 }
 
-/** One stored result per key. It outlives the lock, which never reads it. */
+/** Stores one result per key, as text. The result outlives the lock, and locking never reads it. */
 export interface LockAnswers {
-  /** Returns the text that is stored for a key; undefined if there is none, or if its time is over. */
+  /** Returns the text that is stored for a key; undefined if there is none, or if it has expired. */
   read(key: string): Promise<string | undefined>;
 
   /**
-   * Stores a text in place of the previous one, if the member owns the lock. The check and the write must be one atomic
-   * step, so that a caller that has lost its lock can't replace its successor's result. Returns false, and changes
-   * nothing, if the member doesn't own the lock.
+   * Replaces the stored text, if the member owns the lock. The check and the write must be one atomic step, so that a
+   * caller that has lost its lock can't overwrite its successor's result. Returns false, and changes nothing, if the
+   * member doesn't own the lock.
    */
   keep(command: KeepCommand): Promise<boolean>;
 }
@@ -23,6 +26,6 @@ export interface KeepCommand {
   readonly member: string;
   readonly token: number;
   readonly answer: string;
-  /** How long to keep it from now, in ms. */
+  /** How long to keep the result from now, in ms. */
   readonly keepMs: number;
 }

@@ -3,33 +3,35 @@
  * both methods or neither.
  */
 export interface ShareStore {
-  /** Returns everybody who holds a semaphore or read/write lock. */
+  /** Returns all holders of a semaphore or read/write lock. */
   holders?(key: string): Promise<Holders>;
 
   /**
-   * Leaves a holder with one of its permits, and grants the others. Calling it again has no effect. The holder can
-   * still be renewed and released under its new or its old share. Returns false if the member isn't a holder.
+   * Reduces a holder's share to one permit, and grants the freed permits to the queue. Calling it again has no effect.
+   * The holder can still be renewed and released under its new or its old share. Returns false if the member isn't a
+   * holder.
    */
   reduce?(command: ReduceCommand): Promise<boolean>;
 }
 
 /**
- * A part of a lock that several members hold together, for as long as there are permits left. Nobody overtakes a
- * waiting member, however many permits it wants. A member that takes all of them is alone. A plain lock and shares
- * can't use the same key at the same time: the store refuses the second kind.
+ * A member's part of a semaphore or read/write lock. Members hold the lock together as long as there are permits left,
+ * so a member that takes all permits holds it alone. No member overtakes a waiting one, however many permits that one
+ * wants. A plain lock and shares can't use the same key at the same time: the store refuses whichever comes second.
  */
 export interface Share {
   /** How many permits the member takes. */
   readonly permits: number;
   /**
-   * How many permits there are, as this member sees it. It gets its share if that's enough for itself and all holders.
+   * The total number of permits, as this member specifies it. The member gets its share if its own permits and those of
+   * all holders fit within this number.
    */
   readonly limit: number;
 }
 
 /**
- * How many numbers after the token of a share are reserved for it. There are more of them than for a plain lock,
- * because acquiring a share costs the store more.
+ * How many numbers after the token of a share are reserved for its holder. That's more than for a plain lock, because
+ * acquiring a share costs the store more.
  */
 export const RESERVED_SHARE_TOKENS = 64;
 
@@ -42,21 +44,21 @@ export interface ReduceCommand {
   readonly share: Share;
 }
 
-/** Who holds a semaphore or read/write lock. */
+/** The holders of a semaphore or read/write lock. */
 export interface Holders {
   readonly holders: readonly ShareHolder[];
-  /** How many permits they have together, including those that stay taken until a `minHold` is over. */
+  /** How many permits are taken in total, including those in a `minHold` cooldown. */
   readonly permits: number;
   /** How many members are queued. */
   readonly queued: number;
 }
 
-/** A member that has a share. */
+/** A member that holds a share. */
 export interface ShareHolder {
   readonly holder: string;
   readonly token: number;
   readonly permits: number;
-  /** When it acquired them, in ms since the epoch by the store's clock. */
+  /** When the member acquired its share, in ms since the epoch by the store's clock. */
   readonly heldSince: number;
   readonly remainingMs: number;
 }

@@ -1,12 +1,13 @@
 /**
- * The optional part of a store that tells waiting callers what their holder is doing: a text for tracing systems. It's
- * only used if the client has telemetry, and no lock depends on it. Implement both methods or neither.
+ * The optional part of a store that keeps the trace context of a lock's holder, so that the spans of waiting callers
+ * can link to it. It's only used if the client has telemetry, and no lock depends on it. Implement both methods or
+ * neither.
  */
 export interface TraceStore {
-  /** Keeps a text for a lock, in place of the previous one. */
+  /** Replaces the trace context that is stored for a lock. */
   keepTrace?(command: TraceCommand): Promise<void>;
 
-  /** Returns the text that was last kept for a lock; undefined if there is none, or if its time is over. */
+  /** Returns the trace context that was last stored for a lock; undefined if there is none, or if it has expired. */
   readTrace?(key: string): Promise<string | undefined>;
 }
 
@@ -14,6 +15,6 @@ export interface TraceStore {
 export interface TraceCommand {
   readonly key: string;
   readonly text: string;
-  /** How long to keep it from now, in ms. */
+  /** How long to keep the text from now, in ms. */
   readonly keepMs: number;
 }

@@ -4,13 +4,13 @@ import type { RedisConnection } from './connection/redis-connection.js';
 import { findSubscribedChannels, publishIfSubscribed } from './connection/subscribers.js';
 import { inboxPrefix, physicalKey } from './physical-key.js';
 
-/** The servers that have a client's inbox, and the prefix of its name. */
+/** The servers on which clients may have their inboxes, and the prefix of the inboxes' names. */
 export interface Inboxes {
   readonly servers: Iterable<RedisConnection>;
   readonly prefix: string;
 }
 
-/** Adds who of the waiting members is listening. */
+/** Fills in `listening` for each waiting member. */
 export async function withListeners(
   { servers, prefix }: Inboxes,
   locks: readonly LockDescription[],
@@ -24,8 +24,8 @@ export async function withListeners(
 }
 
 /**
- * Tells a member once more what was taken away from it, and returns whether it was listening. The script that took it
- * away has told everybody who listened then, but can't say who did.
+ * Sends a member its notice of a forced release again, and returns whether its inbox is open. The script has already
+ * published the notice, but can't report whether any client received it.
  */
 export async function resendForcedNotice({ servers, prefix }: Inboxes, notice: ForcedNotice): Promise<boolean> {
   const { key, member, by, wasQueued } = notice;

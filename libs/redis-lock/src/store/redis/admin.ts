@@ -12,7 +12,7 @@ import { shareForceScript } from './scripts/shares/force.js';
 
 export const ADMIN_SCRIPTS = [describeScript, describeAllScript, forceScript, shareForceScript];
 
-/** How many locks are described at once. With 100 waiters each, that takes Redis a few ms. */
+/** How many locks one script describes. With 100 waiters each, that takes Redis a few ms. */
 const DESCRIBE_BATCH_SIZE = 50;
 
 export interface RedisAdminDeps {
@@ -27,7 +27,7 @@ export interface RedisAdminDeps {
   ) => Promise<Reply>;
 }
 
-/** Shows who holds what in one Redis or Cluster, and takes locks away. */
+/** Lists, describes and force-releases the locks in one Redis or Cluster. */
 export class RedisAdmin implements LockAdmin {
   constructor(private readonly deps: RedisAdminDeps) {}
 
@@ -88,19 +88,19 @@ export class RedisAdmin implements LockAdmin {
       ? servers.run(describeAllScript, first, toDescribeAllKeys(prefix, keys), [])
       : undefined;
     const replies = await batchReply?.catch((error: unknown) => {
-      // Unless the database has turned out to be sharded.
+      // If the database has turned out to be sharded, describe the locks one by one instead.
       if (servers.isSingleServer) throw error;
     });
     const found = keys.map(async (key, index) => {
       const reply = replies?.[index];
-      // One by one, it's clear what was wrong with it.
+      // Describing the lock by itself reveals why it failed in the batch.
       if (!reply) return this.describeIfLocked(key);
       return isLocked(reply) ? [{ key, ...reply }] : [];
     });
     return (await Promise.all(found)).flat();
   }
 
-  /** Nothing if the lock has ended in the meantime, or if it's something that only has the name of a lock. */
+  /** Returns nothing if the lock has ended in the meantime, or if its key contains foreign data. */
   private async describeIfLocked(key: string): Promise<LockDescription[]> {
     try {
       const found = await this.deps.run(describeScript, key, []);
@@ -112,7 +112,7 @@ export class RedisAdmin implements LockAdmin {
   }
 }
 
-/** Splits keys into those that are described together. */
+/** Splits keys into the batches that one script describes. */
 export function toBatches(keys: readonly string[]): string[][] {
   const count = Math.ceil(keys.length / DESCRIBE_BATCH_SIZE);
   return Array.from({ length: count }, (_, index) =>
@@ -120,12 +120,12 @@ export function toBatches(keys: readonly string[]): string[][] {
   );
 }
 
-/** The names for {@link describeAllScript}. */
+/** The KEYS for {@link describeAllScript}. */
 export function toDescribeAllKeys(prefix: string, keys: readonly string[]): [string, ...string[]] {
   return keys.flatMap((key) => toScriptKeys(describeAllScript.keys, physicalKey(prefix, key))) as [string];
 }
 
-/** Whether anything keeps others out. */
+/** Whether the key is held, in cooldown, or handed off. */
 export function isLocked({ holders, restMs, handedOff }: ServerDescription): boolean {
   return holders.length > 0 || restMs !== undefined || handedOff;
 }

@@ -31,12 +31,12 @@ export interface FencedSetOptions {
 }
 
 /**
- * Writes or deletes a value, unless a later holder of the lock has written it. The highest fencing token that wrote it is
- * kept beside it.
+ * Writes or deletes a value, unless a later holder of the lock has written it. The highest fencing token that wrote the
+ * value is stored beside it.
  *
- * ARGV  1 fencing token, 2 how long to keep it, 3 how long to keep the value, both in ms, '' forever, 4 the value; if
- *       it is absent, the value is deleted
- * Answer: nothing, or the higher token, or '' if something else is stored in place of the fencing token
+ * ARGV  1 fencing token, 2 how long to keep the token, 3 how long to keep the value (both in ms, or '' for forever), 4
+ *       the value; without it, the value is deleted
+ * Reply: nil on success, the higher token, or '' if foreign data is stored in place of the fencing token
  */
 export const fencedWriteScript = defineScript<
   readonly [token: number, keepTokenMs: string, keepMs: string, value?: string | Buffer],

@@ -18,10 +18,10 @@ export interface RedisGrantInboxOptions {
 /** `<token> <member> <name of the lock>`. With shares, `*<permits>` may follow the token. */
 const GRANT = new RegExp(`^(\\d+)(?:\\${BEFORE_PERMITS}(\\d+))? (\\S+) (.*)$`, 's');
 
-/** `forced <member> <who did it> <name of the lock>`, or `removed` for a member that was waiting. */
+/** `forced <member> <who forced it> <name of the lock>`, or `removed` for a member that was waiting. */
 const FORCED_NOTICE = new RegExp(`^(${FORCED}|${REMOVED}) (\\S+) (\\S*) (.*)$`, 's');
 
-/** One client's channel, which opens when somebody waits for the first time. */
+/** The pub/sub channel on which one client receives grants. It opens when a caller first has to wait. */
 export class RedisGrantInbox implements GrantInbox {
   usable = true;
   private readonly subscription: Subscription;

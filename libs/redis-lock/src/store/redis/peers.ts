@@ -10,7 +10,7 @@ export interface RedisPeersDeps {
   readonly commandTimeoutMs: number;
 }
 
-/** Passes messages by pub/sub. With several servers, each message goes through all that are within reach. */
+/** Passes messages by pub/sub. With several servers, each message goes through all that are reachable. */
 export class RedisPeers implements LockPeers {
   private readonly opened = new Set<Subscription>();
 
@@ -27,7 +27,7 @@ export class RedisPeers implements LockPeers {
         channels: names,
         onMessage: (message) => listener.heard(message),
         onOpened: () => listener.opened?.(),
-        // What one server refuses may arrive through the others.
+        // If one server refuses, messages may still arrive through the others.
         onRefused: () => --notRefused === 0 && listener.refused?.(),
       });
       this.opened.add(subscription);
@@ -53,7 +53,10 @@ export class RedisPeers implements LockPeers {
     );
   }
 
-  /** Under the names of inboxes, which every user of the locks may subscribe to. No client's name begins with `@`. */
+  /**
+   * Channels share the prefix of the inboxes, which every user of the locks may subscribe to. No client's name begins
+   * with `@`, so they can't collide.
+   */
   private nameOf(channel: string): string {
     return `${inboxPrefix(this.deps.prefix)}@${channel}`;
   }

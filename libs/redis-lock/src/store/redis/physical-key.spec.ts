@@ -1,7 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { tokenCounterKey, keyOf, physicalKey } from './physical-key.js';
 
-/** What Redis Cluster hashes: from the first `{` to the next `}`, unless nothing is between; else the whole key. */
+/**
+ * The part that Redis Cluster hashes: from the first `{` to the next `}` if that isn't empty, or else the whole key.
+ */
 function hashed(key: string): string {
   const open = key.indexOf('{');
   const close = key.indexOf('}', open + 1);
@@ -16,25 +18,25 @@ const keys = alphabet.flatMap((a) => [
 ]);
 
 describe('physicalKey', () => {
-  test('a plain key stands in braces', () => {
+  test('wraps a plain key in braces', () => {
     expect(physicalKey('lock', 'order:1')).toBe('lock:{order:1}');
   });
 
-  test('no two keys share a name, nor a name of what belongs to another key', () => {
+  test('gives each key and each of its parts a unique name', () => {
     expect(new Set(keys).size).toBe(keys.length);
     const names = keys.flatMap((key) => ['', ':queue', ':waiters'].map((part) => physicalKey('lock', key) + part));
     names.push(tokenCounterKey('lock'));
     expect(new Set(names).size).toBe(names.length);
   });
 
-  test('the key can be read from the name', () => {
+  test('is reversed by keyOf', () => {
     expect(keys.map((key) => keyOf('my:lock', physicalKey('my:lock', key)))).toEqual(keys);
     for (const key of ['', '{tag}x', 'x{tag}', '{tag}', '{a}{b}', 'a{}b', '订单:\n{']) {
       expect(keyOf('lock', physicalKey('lock', key))).toBe(key);
     }
   });
 
-  test('no two prefixes share a name', () => {
+  test('never gives two prefixes the same name', () => {
     const prefixes = ['lock', 'lock:a', 'lock:', 'a', 'lock:fence'];
     const names = prefixes.flatMap((prefix) => [
       tokenCounterKey(prefix),
@@ -43,7 +45,7 @@ describe('physicalKey', () => {
     expect(new Set(names).size).toBe(names.length);
   });
 
-  test('all names of one key share a slot, whatever the key is', () => {
+  test('puts all names of one key in the same slot, whatever the key is', () => {
     for (const key of keys) {
       const name = physicalKey('lock', key);
       expect({ key, hashed: hashed(`${name}:queue`) }).toEqual({ key, hashed: hashed(name) });
@@ -51,7 +53,7 @@ describe('physicalKey', () => {
     }
   });
 
-  test('a non-empty tag of the key stays its tag', () => {
+  test('preserves a non-empty hash tag in the key', () => {
     expect(hashed(physicalKey('lock', '{user1}:order'))).toBe('user1');
     expect(hashed(physicalKey('lock', 'order:{user1}'))).toBe('user1');
     expect(hashed(physicalKey('lock', 'order:{}:{user1}{b}'))).toBe('user1');

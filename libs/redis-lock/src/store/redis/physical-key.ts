@@ -14,7 +14,7 @@ export function physicalKey(prefix: string, key: string): string {
   return `${prefix}:${tag ?? '{'}${escape(key)}}`;
 }
 
-/** Reads the user's key from the name of its lock. */
+/** Extracts the user's key from the name of its lock. */
 export function keyOf(prefix: string, name: string): string {
   const [, , key = ''] = /^\{([^}]*)\}(.+)\}$/s.exec(name.slice(prefix.length + 1)) ?? [
     '',
@@ -24,18 +24,18 @@ export function keyOf(prefix: string, name: string): string {
   return key.replace(/\\(.)/gs, (_, char: string) => ({ '(': '{', ')': '}' })[char] ?? char);
 }
 
-/** What the names of a lock's keys end with, by their names in scripts. */
+/** The suffixes of a lock's Redis keys, by the names that scripts use for them. */
 const SUFFIXES = {
   lock: '',
   /** The waiting members. */
   queue: ':queue',
-  /** What each holder and each waiting member of a lock with shares has, or wants. */
+  /** The share that each holder of a lock with shares has, and that each waiter wants. */
   members: ':members',
-  /** The highest fencing token seen for a name. */
+  /** The highest fencing token presented for a name. */
   highest: ':highest',
   /** The stored result of an idempotent call under the lock. */
   answer: ':answer',
-  /** What the holder tells those who wait. */
+  /** The holder's trace context, for the spans of waiting callers. */
   trace: ':trace',
 } as const;
 
@@ -48,7 +48,7 @@ export function toScriptKeys(keys: readonly string[], lock: string, fence = ''):
   return keys.map((key) => (key === 'fence' ? fence : partOf(lock, key as keyof typeof SUFFIXES))) as [string];
 }
 
-/** How the channel of every inbox begins. The instance follows. */
+/** The prefix of every inbox channel. The instance follows it. */
 export function inboxPrefix(prefix: string): string {
   return `${prefix}:inbox:`;
 }
@@ -57,7 +57,7 @@ export function tokenCounterKey(prefix: string): string {
   return `${prefix}:fence`;
 }
 
-/** A key that never exists. In a Cluster, its tag stands for a slot. */
+/** A key that never exists. In a Cluster, its tag selects the slot. */
 export function scratchKey(prefix: string, slotTag?: string): string {
   return slotTag === undefined ? `${prefix}:ping` : `${prefix}:ping:{${slotTag}}`;
 }

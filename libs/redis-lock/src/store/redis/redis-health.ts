@@ -21,7 +21,7 @@ export interface RedisHealthDeps {
   readonly acks?: readonly Ack[] | undefined;
 }
 
-/** Knows what is wrong with one Redis or Cluster. */
+/** The health check of one Redis or Cluster. */
 export class RedisHealth implements Required<HealthStore> {
   readonly replicas: ConnectedReplicas;
 
@@ -31,7 +31,7 @@ export class RedisHealth implements Required<HealthStore> {
 
   async ping(withinMs: number): Promise<PingReply> {
     const { servers, prefix } = this.deps;
-    // A Cluster has to name its servers first.
+    // A Cluster has to discover its nodes first.
     const left = await pollUntil(
       TIMEOUT_FRACTION * withinMs,
       () => this.lockServers().length > 0 || servers.failure !== undefined,
@@ -62,7 +62,7 @@ export class RedisHealth implements Required<HealthStore> {
     return this.deps.servers.lockServers(this.deps.prefix);
   }
 
-  /** Problems that don't keep anybody from getting a lock. */
+  /** Problems that don't prevent acquiring a plain lock: polling, and missing replicas. */
   private otherProblems(lockServers: readonly LockServer[]): readonly LockProblem[] {
     const isPolling = [...this.deps.inboxes].some(({ usable }) => !usable);
     const reachable = lockServers.flatMap(({ server }) => (server.failure ? [] : [server]));

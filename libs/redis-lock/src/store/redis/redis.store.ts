@@ -64,9 +64,9 @@ export interface RedisLockStoreOptions {
   readonly prefix: string;
   readonly commandTimeoutMs: number;
   readonly warnings: Notices;
-  /** How many replicas locks will wait for, as far as is known. If set, we check at the start whether they can. */
+  /** The replica counts that locks will wait for, as far as they are known. If set, WAIT is checked at the start. */
   readonly acks?: readonly Ack[];
-  /** The client's option of that name. */
+  /** The client's `watchdog` option. */
   readonly watchdog?: 'main' | 'thread';
 }
 
@@ -147,7 +147,7 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
 
   renew(commands: readonly RenewCommand[]): Promise<RenewReply>[] {
     const replies = commands.map(this.renewOne);
-    // The next callback may block the event loop.
+    // Send the renewals now, because the next callback may block the event loop.
     this.servers.flush?.();
     return replies;
   }
@@ -220,7 +220,7 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
     ]);
   }
 
-  /** If a command is refused as late, learns the server's clock and sends it once more, with the time that is left. */
+  /** If the server refuses the command as late, resynchronizes its clock and resends once, with the remaining time. */
   private sendAcquire(
     command: AcquireCommand,
     calledAt: Moment,
@@ -235,7 +235,7 @@ export class RedisLockStore implements LockStore, RationingStore, Required<Omit<
     if (!server?.isReady) {
       return this.servers.untilReady(key, left, lock).then(() => this.sendAcquire(command, calledAt, now(), wasLate));
     }
-    // In whole ms, so that the calls of a batch can share their arguments.
+    // Round to whole ms, so that the calls of a batch can share their arguments.
     const notAfter = Math.ceil(server.clock.timeAfter(left, at) / 1_000) * 1_000;
     const place = queue ? ([toArrivalArg(queue), toUnseenArg(queue)] as const) : ([] as const);
     const request = share

@@ -11,7 +11,7 @@ export interface ReplicatedRenewalsDeps {
   readonly prefix: string;
   readonly commandTimeoutMs: number;
   readonly servers: Servers;
-  /** Hears how many replicas there are. */
+  /** Records how many replicas acknowledge each lock. */
   readonly replicas: ConnectedReplicas;
   readonly release: LockStore['release'];
 }
@@ -20,7 +20,7 @@ export interface ReplicatedRenewalsDeps {
 export class ReplicatedRenewals {
   constructor(private readonly deps: ReplicatedRenewalsDeps) {}
 
-  /** Waits for replicas on a connection that nobody else is using, and releases the lock if they are too few. */
+  /** Waits for replicas on a dedicated connection, and releases the lock if too few acknowledge it. */
   async renew(command: RenewCommand, { ack, timeoutMs }: ReplicaDemand): Promise<RenewReply> {
     const { key, member, token, share, leaseMs } = command;
     const { prefix, commandTimeoutMs, servers, replicas, release } = this.deps;

@@ -15,29 +15,29 @@ import { TokenWriteBack } from './token-write-back.js';
 import { time } from '../../shared/time.js';
 
 /**
- * One attempt to get a lock on a majority of the nodes. The lease counts from before the first command was sent. If the
- * attempt fails, it is undone on every node, however late that node answers.
+ * One attempt to acquire a lock on a majority of the servers. The lease counts from before the first command was sent.
+ * If the attempt fails, it is undone on every server, however late that server replies.
  * @see https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/
  */
 export class Acquisition extends Vote<ServerReply, AcquireReply> {
   private readonly owned: { readonly server: RedisConnection; readonly token: number; readonly agreed: boolean }[] = [];
   private readonly held: HeldReply[] = [];
-  /** Nodes that certainly did nothing. */
+  /** The servers that replied `held` or `late`, and so have nothing to undo. */
   private readonly untouched: RedisConnection[] = [];
-  /** How many nodes granted the lock and knew only numbers below the proposed token. */
+  /** How many servers granted the lock and knew only numbers below the proposed token. */
   private accepted = 0;
-  /** The highest number that a node has reported. */
+  /** The highest number that a server has reported. */
   private fence = 0;
-  /** Whether the member already owned the lock on some node. */
+  /** Whether the member already owned the lock on some server. */
   private wasOwner = false;
   private lateServers = 0;
   private proposal = 0;
-  /** The token that the nodes agreed on. */
+  /** The token that the servers agreed on. */
   private token = 0;
   private sentAt!: Moment;
   private resentBefore = 0;
-  private state: 'asking' | 'writing' | 'obtained' | 'undone' = 'asking';
-  /** The nodes that have the lock under its token. If the token had to be written, TokenWriting counts them instead. */
+  private state: 'voting' | 'writing' | 'obtained' | 'undone' = 'voting';
+  /** Counts the servers that hold the lock under its token. After a write-back, TokenWriteBack counts them instead. */
   private count: ServerCount | undefined;
   private cancellation: Cancellation | undefined;
 
@@ -82,7 +82,7 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
     }
     const isNew = reply.status === 'granted';
     const token = isNew ? this.proposal : reply.token;
-    if (this.state !== 'asking') return this.onLateGrant(server, token);
+    if (this.state !== 'voting') return this.onLateGrant(server, token);
     const agreed = isNew ? reply.fence < token : reply.agreed;
     this.owned.push({ server, token, agreed });
     if (reply.fence > this.fence) this.fence = reply.fence;
@@ -90,31 +90,31 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
     else if (agreed) this.accepted++;
   }
 
-  protected decide(lost: number): void {
+  protected decide(missing: number): void {
     const { all, majority } = this.servers;
     const { owned, held } = this;
-    const missing = lost + this.lateServers;
-    const outstanding = all.length - owned.length - held.length - missing;
-    // The nodes may already have agreed on a token that the member owns, so hear the others too.
+    const unusable = missing + this.lateServers;
+    const outstanding = all.length - owned.length - held.length - unusable;
+    // The servers may already have agreed on a token that the member owns, so wait for the other replies too.
     if (owned.length >= majority) return this.wasOwner && outstanding > 0 ? undefined : this.onMajority();
-    if (missing > all.length - majority) {
+    if (unusable > all.length - majority) {
       const what = `Redis received the command more than ${Math.round(this.command.withinMs)} ms after it was sent`;
       this.onTooFewReplies(new LockUnavailableError(this.key, what, { late: true }));
-    } else if (owned.length + held.length >= majority && all.length - missing - held.length < majority) {
+    } else if (owned.length + held.length >= majority && all.length - unusable - held.length < majority) {
       this.undo();
       this.settle(mergeHeldReplies(repliesForTopHolder(held), majority - owned.length));
     }
   }
 
-  /** Tries once more if a clock was wrong, because it is right now. */
+  /** Retries once if a server refused the command as late, because its clock has been resynchronized since. */
   protected override onTooFewReplies(error: LockUnavailableError): void {
     this.undo();
     if (this.lateServers === 0 || this.wasLate) return this.fail(error);
-    const { deps: parts, command, keys, calledAt } = this;
+    const { deps, command, keys, calledAt } = this;
     const left = command.withinMs - (time.now() - calledAt);
     if (left <= 0) return this.fail(error);
     this.postpone();
-    new Acquisition(parts, command, keys, calledAt, true).start().then(
+    new Acquisition(deps, command, keys, calledAt, true).start().then(
       (reply) => this.settle(reply),
       (reason: LockUnavailableError) => this.fail(reason),
     );
@@ -126,26 +126,26 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
   }
 
   private onMajority(): void {
-    const { deps: parts, servers, accepted, owned } = this;
-    if (this.pending > 0) this.cancellation = parts.cancellations.watch(this.command.member);
-    const isSettled = !this.wasOwner && (accepted >= servers.majority || !parts.fencing);
+    const { deps, servers, accepted, owned } = this;
+    if (this.pending > 0) this.cancellation = deps.cancellations.watch(this.command.member);
+    const isSettled = !this.wasOwner && (accepted >= servers.majority || !deps.fencing);
     if (isSettled) {
       this.count = new ServerCount(owned.length);
       return this.obtain(this.command.leaseMs, this.count);
     }
     this.state = 'writing';
-    this.token = this.findAgreedToken() ?? parts.tokens.above(this.fence);
+    this.token = this.findAgreedToken() ?? deps.tokens.above(this.fence);
     this.writeBackToken();
   }
 
-  /** The token that a majority has from an earlier attempt whose answer nobody heard. */
+  /** The token that a majority has agreed on in an earlier attempt whose reply was lost. */
   private findAgreedToken(): number | undefined {
     const agreed = this.owned.filter((owned) => owned.agreed);
     return agreed.find((one) => agreed.filter(({ token }) => token === one.token).length >= this.servers.majority)
       ?.token;
   }
 
-  /** Writes the token to a majority, and learns on how many nodes, and for how long, the lock is still ours. */
+  /** Writes the token to a majority, which also tells on how many servers, and for how long, the lock is still ours. */
   private writeBackToken(): void {
     const writeBack = new TokenWriteBack(this.servers, this.command, this.keys, this.token);
     this.postpone();
@@ -168,7 +168,7 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
     this.settle({ status: 'acquired', token: this.token, remainingMs, nodes: count.read });
   }
 
-  /** Handles a node that granted the lock after the decision. */
+  /** Handles a server that granted the lock after the decision. */
   private onLateGrant(server: RedisConnection, token: number): void {
     if (this.state === 'undone' || this.cancellation?.cancelled) {
       // The undo or the release was sent after the command, and so ran after it, unless the command was resent.
@@ -180,8 +180,8 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
   }
 
   /**
-   * Also undoes nodes that haven't answered yet: the command is on its way there, and this one follows it. If an
-   * unknown script was resent, {@link onLateGrant} looks at the answer as well.
+   * Also undoes the attempt on servers that haven't replied yet, since the undo follows the acquire on the same
+   * connection. If the acquire was resent because the server lacked the script, {@link onLateGrant} undoes it again.
    */
   private undo(): void {
     const before = this.state;

@@ -14,7 +14,7 @@ import { forceScript } from './scripts/force.js';
 
 export const ADMIN_SCRIPTS = [describeScript, describeAllScript, forceScript];
 
-/** Shows who holds what on a majority of the nodes, or on fewer, and takes locks away on all of them. */
+/** Lists and describes the locks on a majority of the servers, or on fewer, and force-releases them on all. */
 export class RedlockAdmin implements LockAdmin {
   constructor(
     private readonly servers: ServerGroup,
@@ -29,7 +29,7 @@ export class RedlockAdmin implements LockAdmin {
     return description;
   }
 
-  /** The cursor names the nodes that have been read, since others may come back while somebody turns the pages. */
+  /** The cursor names the servers that have been scanned, since others may come back between two pages. */
   async list({ cursor, ...command }: ListCommand): Promise<ListReply> {
     const [from, ...names] = cursor === undefined ? [] : decodeCursor(cursor, (parts) => parts.length > 1);
     await this.untilReady(command.match ?? '*');
@@ -42,7 +42,7 @@ export class RedlockAdmin implements LockAdmin {
     return {
       locks: await withListeners(this.inboxes, found.flat()),
       cursor: page.cursor && encodeCursor([page.cursor, ...read, page.server]),
-      // Each node counts its own.
+      // Counted per server.
       commands: page.scans + toBatches(page.keys).length + 1,
     };
   }
@@ -83,13 +83,16 @@ export class RedlockAdmin implements LockAdmin {
     return mergeDescriptions(key, [...replies.values()], this.servers.majority);
   }
 
-  /** Describes locks that were found on a node, but for those that one that was read earlier has: they're listed already. */
+  /**
+   * Describes the locks that were found on one server. Skips those that an `earlier` server has, as they're already
+   * listed.
+   */
   private async describeAll(earlier: readonly RedisConnection[], keys: readonly string[]): Promise<LockDescription[]> {
     const survey = new Survey<(ServerDescription | undefined)[]>(this.servers, keys[0] ?? '');
     const all = await survey.start(describeAllScript, toDescribeAllKeys(this.prefix, keys));
     const found = keys.map(async (key, index) => {
       const replies = new Map([...all].map(([server, reply]) => [server, reply[index]] as const));
-      // One by one, it's clear what was wrong with it.
+      // Describing the lock by itself reveals why it failed in the batch.
       const described = isComplete(replies) ? replies : await this.describeUnlessForeign(key);
       const isListed = earlier.some((server) => {
         const reply = described?.get(server);
@@ -100,7 +103,7 @@ export class RedlockAdmin implements LockAdmin {
     return (await Promise.all(found)).flat();
   }
 
-  /** Nothing if it's something that only has the name of a lock. */
+  /** Returns undefined if the key contains foreign data. */
   private async describeUnlessForeign(key: string): Promise<Replies | undefined> {
     try {
       return await this.describeOnAll(key);
@@ -111,7 +114,7 @@ export class RedlockAdmin implements LockAdmin {
   }
 }
 
-/** What the nodes say about a lock. */
+/** Each server's description of a lock. */
 type Replies = ReadonlyMap<RedisConnection, ServerDescription>;
 
 function isComplete(replies: ReadonlyMap<RedisConnection, ServerDescription | undefined>): replies is Replies {

@@ -1,10 +1,13 @@
-/** What a member has under way. `cancelled`: it has released the lock since, so nothing may be done in its name. */
+/**
+ * Shared by a member's votes in flight. `cancelled`: the member has released the lock since, so they must not restore
+ * it.
+ */
 export interface Cancellation {
   watchers: number;
   cancelled: boolean;
 }
 
-/** Tells votes that still expect answers that their member has released the lock. */
+/** Tells votes that still expect replies that their member has released the lock. */
 export class Cancellations {
   private readonly byMember = new Map<string, Cancellation>();
 
@@ -19,7 +22,7 @@ export class Cancellations {
     return cancellation;
   }
 
-  /** Call this when a vote has had its last answer. */
+  /** Call this when a vote has received its last reply. */
   unwatch(member: string, cancellation: Cancellation): void {
     if (--cancellation.watchers === 0 && !cancellation.cancelled) this.byMember.delete(member);
   }

@@ -17,8 +17,8 @@ function heldBy(member: string, waiting: readonly string[] = []): ServerDescript
   return { ...FREE, holders: [holder], waiters, queued: waiters.length };
 }
 
-function merged(...nodes: ServerDescription[]): object {
-  const { holders, waiters, queued } = mergeDescriptions('order', nodes, 2);
+function merged(...servers: ServerDescription[]): object {
+  const { holders, waiters, queued } = mergeDescriptions('order', servers, 2);
   return {
     holders: holders.map(({ member, nodes: count }) => [member, count]),
     waiters: waiters.map(({ member }) => member),
@@ -26,13 +26,13 @@ function merged(...nodes: ServerDescription[]): object {
   };
 }
 
-describe('What three nodes say about a lock', () => {
-  test('a caller that waits, and has the one node that missed the lock → it waits, and does not hold', () => {
-    const said = merged(heldBy('a', ['b']), heldBy('a', ['b']), heldBy('b'));
-    expect(said).toEqual({ holders: [['a', 2]], waiters: ['b'], queued: 1 });
+describe('mergeDescriptions with three servers', () => {
+  test('lists a member as waiting if it holds only the one server that missed the lock', () => {
+    const description = merged(heldBy('a', ['b']), heldBy('a', ['b']), heldBy('b'));
+    expect(description).toEqual({ holders: [['a', 2]], waiters: ['b'], queued: 1 });
   });
 
-  test('a holder that a node remembers as waiting → it holds', () => {
+  test('does not list a holder as waiting although one server still does', () => {
     expect(merged(heldBy('b'), heldBy('b'), heldBy('a', ['b']))).toEqual({
       holders: [['b', 2]],
       waiters: [],
@@ -40,7 +40,7 @@ describe('What three nodes say about a lock', () => {
     });
   });
 
-  test('nobody has a majority → all that are named, with the number of their nodes', () => {
+  test('lists every reported holder with its number of servers if none has a majority', () => {
     expect(merged(heldBy('a'), heldBy('b'), FREE)).toEqual({
       holders: [
         ['a', 1],

@@ -4,7 +4,7 @@ import type { ServerDescription } from '../redis/scripts/describe.js';
 import type { Script } from '../redis/scripts/script.js';
 import { Vote } from './vote.js';
 
-/** Asks all nodes the same. A majority has to answer, and the others have until the time of the nodes is over. */
+/** Collects the replies of all servers to one script. A majority must reply; the others have until the timeout. */
 export class Survey<Reply> extends Vote<Reply, ReadonlyMap<RedisConnection, Reply>> {
   private readonly replies = new Map<RedisConnection, Reply>();
 
@@ -16,12 +16,12 @@ export class Survey<Reply> extends Vote<Reply, ReadonlyMap<RedisConnection, Repl
     if (!this.decided) this.replies.set(server, reply);
   }
 
-  protected decide(lost: number): void {
-    if (this.replies.size + lost >= this.servers.all.length) this.settle(this.replies);
+  protected decide(missing: number): void {
+    if (this.replies.size + missing >= this.servers.all.length) this.settle(this.replies);
   }
 }
 
-/** Merges what the nodes say about a lock. */
+/** Merges the servers' descriptions of a lock. */
 export function mergeDescriptions(key: string, all: readonly ServerDescription[], majority: number): LockDescription {
   const holders = mergeHolders(
     all.flatMap((each) => each.holders),
@@ -32,7 +32,7 @@ export function mergeDescriptions(key: string, all: readonly ServerDescription[]
     const known = waiters.get(waiter.member);
     if (!known || waiter.since < known.since) waiters.set(waiter.member, waiter);
   }
-  // A node still remembers that a holder has waited.
+  // A server may still list a holder as waiting.
   for (const { member } of holders) waiters.delete(member);
   const waiting = [...waiters.values()].sort((one, other) => one.since - other.since);
   const longest = Math.max(...all.map(({ queued }) => queued));
@@ -49,10 +49,11 @@ export function mergeDescriptions(key: string, all: readonly ServerDescription[]
 }
 
 /**
- * Merges the holders that the nodes name. Whoever a majority names holds the lock, and others are only trying to get it.
- * If nobody has a majority, all are returned: each is trying to get it, or a node missed its release.
+ * Merges the holders that the servers report. A member that a majority reports holds the lock, and the others are only
+ * trying to acquire it. If no member has a majority, all are returned: each is trying to acquire the lock, or a server
+ * has missed its release.
  *
- * The lease of a holder lasts until so many nodes are free that others can have a majority.
+ * A holder's lease lasts until enough servers are free for another member to get a majority.
  */
 export function mergeHolders(reported: readonly DescribedHolder[], majority: number): DescribedHolder[] {
   const byMember = new Map<string, DescribedHolder[]>();

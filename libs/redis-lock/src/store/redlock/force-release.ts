@@ -3,7 +3,7 @@ import type { ForceOutcome } from '../redis/scripts/replies.js';
 import { forceScript } from './scripts/force.js';
 import { Vote } from './vote.js';
 
-/** Takes a lock away on every node. A majority has to answer, or it may still be held. */
+/** Force-releases a lock on every server. A majority must reply, or the lock may still be held. */
 export class ForceRelease extends Vote<ForceOutcome, readonly ForceOutcome[]> {
   private readonly replies: ForceOutcome[] = [];
 
@@ -15,7 +15,7 @@ export class ForceRelease extends Vote<ForceOutcome, readonly ForceOutcome[]> {
     if (!this.decided) this.replies.push(outcome);
   }
 
-  protected decide(lost: number): void {
-    if (this.replies.length + lost >= this.servers.all.length) this.settle(this.replies);
+  protected decide(missing: number): void {
+    if (this.replies.length + missing >= this.servers.all.length) this.settle(this.replies);
   }
 }

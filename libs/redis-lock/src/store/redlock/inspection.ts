@@ -4,7 +4,7 @@ import { mergeHeldReplies, repliesForTopHolder } from './majority-holder.js';
 import { Vote } from './vote.js';
 import { inspectScript } from './scripts/inspect.js';
 
-/** Finds out who holds a lock on a majority of the nodes, or may do so. */
+/** Finds the member that holds a lock on a majority of the servers, or that may do so, counting the missing replies. */
 export class Inspection extends Vote<LockState, LockState> {
   private readonly held: HeldReply[] = [];
   private replies = 0;
@@ -18,12 +18,12 @@ export class Inspection extends Vote<LockState, LockState> {
     if (state.status === 'held') this.held.push(state);
   }
 
-  protected decide(lost: number): void {
+  protected decide(missing: number): void {
     const { all, majority } = this.servers;
     const most = repliesForTopHolder(this.held);
-    const outstanding = all.length - this.replies - lost;
-    if (most.length >= majority || (outstanding <= 0 && most.length > 0 && most.length + lost >= majority)) {
+    const outstanding = all.length - this.replies - missing;
+    if (most.length >= majority || (outstanding <= 0 && most.length > 0 && most.length + missing >= majority)) {
       this.settle(mergeHeldReplies(most, majority));
-    } else if (most.length + outstanding + lost < majority || outstanding <= 0) this.settle({ status: 'free' });
+    } else if (most.length + outstanding + missing < majority || outstanding <= 0) this.settle({ status: 'free' });
   }
 }

@@ -1,6 +1,6 @@
 import type { HeldReply } from '../lock-store.js';
 
-/** Returns the answers about the holder that most nodes name. */
+/** Returns the replies that name the holder that most servers report. */
 export function repliesForTopHolder(replies: readonly HeldReply[]): HeldReply[] {
   const byHolder = new Map<string, HeldReply[]>();
   let most: HeldReply[] = [];
@@ -14,7 +14,7 @@ export function repliesForTopHolder(replies: readonly HeldReply[]): HeldReply[] 
   return most;
 }
 
-/** Merges several nodes' answers about one holder. It holds the lock until `needed` of them are free. */
+/** Merges several servers' replies about one holder. It holds the lock until `needed` of those servers are free. */
 export function mergeHeldReplies(replies: readonly HeldReply[], needed: number): HeldReply {
   const sorted = [...replies].sort((a, b) => a.remainingMs - b.remainingMs);
   const last = sorted[Math.min(sorted.length, Math.max(1, needed)) - 1] as HeldReply;

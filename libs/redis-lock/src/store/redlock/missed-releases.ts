@@ -2,7 +2,7 @@ import type { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { releaseScript } from './scripts/release.js';
 
-/** How many are kept for each node. The earliest count: a node that is away grants no new locks. */
+/** How many releases are kept for each server. The earliest matter, since an unreachable server grants no new locks. */
 const MAX_PER_SERVER = 1_000;
 
 /** One call of the release script. It's safe to repeat at any time, because a member's name is never used again. */
@@ -13,8 +13,8 @@ export interface ReleaseCall {
 }
 
 /**
- * The releases that nodes have missed while they were away. Without them, a node would keep those locks until their
- * leases end, and one more failure could leave a free key without a majority.
+ * The releases that servers have missed while they were unreachable. Without them, a server would keep those locks
+ * until their leases end, and one more failure could leave a free key without a majority.
  */
 export class MissedReleases {
   private readonly byServer = new Map<RedisConnection, ReleaseCall[]>();
@@ -26,7 +26,7 @@ export class MissedReleases {
     this.byServer.set(server, missed);
   }
 
-  /** Call this when a node is ready again. */
+  /** Call this when a server is ready again. */
   resend(server: RedisConnection): void {
     const missed = this.byServer.get(server) ?? [];
     this.byServer.delete(server);

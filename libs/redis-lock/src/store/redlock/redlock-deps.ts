@@ -2,7 +2,7 @@ import type { ServerGroup } from './server-group.js';
 import type { Cancellations } from './cancellations.js';
 import type { TokenProposer } from './token-proposer.js';
 
-/** What the votes of a store share. */
+/** What all votes of a store share. */
 export interface RedlockDeps {
   readonly servers: ServerGroup;
   readonly tokens: TokenProposer;

@@ -6,7 +6,7 @@ import { scratchKey, tokenCounterKey } from '../redis/physical-key.js';
 import type { ServerGroup } from './server-group.js';
 import type { WakeInbox } from './wake-inbox.js';
 
-/** Knows what is wrong with the nodes of Redlock. */
+/** The health check of the Redlock servers. */
 export class RedlockHealth implements Required<HealthStore> {
   constructor(
     private readonly servers: ServerGroup,

@@ -51,21 +51,21 @@ import { time } from '../../shared/time.js';
 
 export interface RedlockStoreOptions {
   readonly nodes: readonly RedisConnectionSource[];
-  /** For each node whose password may change. */
+  /** A login for each server whose password may change. */
   readonly logins?: readonly (Login | undefined)[] | undefined;
   readonly prefix: string;
   readonly nodeTimeoutMs: number;
   readonly commandTimeoutMs: number;
   /** Whether tokens are guaranteed to grow, which may take a second round. */
   readonly fencing: boolean;
-  /** The client's option of that name. */
+  /** The client's `watchdog` option. */
   readonly watchdog?: 'main' | 'thread';
   readonly warnings: Notices;
 }
 
 type Keys = readonly [lock: string, queue: string, fence: string];
 
-/** What a store over several nodes can't support. */
+/** The features that a store over several independent servers can't support. */
 export const REDLOCK_UNSUPPORTED: readonly LockFeature[] = ['fair', 'replicas', 'shares'];
 
 const SCRIPTS = [
@@ -83,8 +83,8 @@ const SCRIPTS = [
 ];
 
 /**
- * Locks on a majority of N independent Redis servers, all asked at once. A lock survives the loss of any minority of
- * them.
+ * Locks on a majority of N independent Redis servers, which receive each command at the same time. A lock survives the
+ * loss of any minority of them.
  * @see https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/
  */
 export class RedlockLockStore implements LockStore, Required<AdminStore & HealthStore> {
@@ -124,10 +124,10 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   }
 
   acquire(command: AcquireCommand): Promise<AcquireReply> {
-    const { deps: parts } = this;
+    const { deps } = this;
     const keys = this.keysOf(command.key);
     const calledAt = time.now();
-    const start = (): Promise<AcquireReply> => new Acquisition(parts, command, keys, calledAt).start();
+    const start = (): Promise<AcquireReply> => new Acquisition(deps, command, keys, calledAt).start();
     return this.whenReady(command.key, command.withinMs, start);
   }
 
@@ -147,7 +147,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       const start = (): Promise<RenewReply> => new Renewal(this.deps, command, keys).start();
       return this.whenReady(command.key, this.options.commandTimeoutMs, start);
     });
-    // The next callback may block the event loop.
+    // Send the renewals now, because the next callback may block the event loop.
     for (const server of this.deps.servers.all) server.flush();
     return replies;
   }
@@ -159,7 +159,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
     return this.whenReady(key, this.options.commandTimeoutMs, start);
   }
 
-  /** Any node will do, as nothing depends on it. All clients take the first one that they reach. */
+  /** One server is enough, as no lock depends on a trace. All clients use the first server that they can reach. */
   async keepTrace({ key, text, keepMs }: TraceCommand): Promise<void> {
     await this.firstReady?.run(keepTraceScript, key, [this.traceOf(key)], [text, keepMs]);
   }

@@ -8,7 +8,7 @@ import { releaseScript } from './scripts/release.js';
 
 type Status = ReleaseReply['status'];
 
-/** Releases a lock on every node. A majority decides the outcome. */
+/** Releases a lock on every server. A majority decides the outcome. */
 export class Release extends Vote<Status, ReleaseReply> {
   private released = 0;
   private kept = 0;

@@ -12,13 +12,13 @@ import { undoScript } from './scripts/undo.js';
 import type { Cancellation } from './cancellations.js';
 
 /**
- * Extends a lease on a majority of the nodes that still have it. Nodes that don't, because they restarted or never
- * granted it, get it again if it is free there. That doesn't help this renewal, but the next ones.
+ * Extends a lease on a majority of the servers that still have it. A server that lacks the lock, because it restarted
+ * or never granted it, is repaired if the key is free there. That doesn't count for this renewal, but helps the next.
  */
 export class Renewal extends Vote<number, RenewReply> {
   private readonly leases: number[] = [];
   private readonly gone: RedisConnection[] = [];
-  /** The nodes that have the lock, once a majority does. */
+  /** Counts the servers that hold the lock, once a majority does. */
   private count: ServerCount | undefined;
   private readonly cancellation: Cancellation;
   private repairs = 0;
@@ -50,7 +50,7 @@ export class Renewal extends Vote<number, RenewReply> {
     else this.leases.push(remainingMs);
   }
 
-  protected decide(lost: number): void {
+  protected decide(missing: number): void {
     const { all, majority } = this.servers;
     if (this.leases.length >= majority) {
       this.leases.sort((a, b) => b - a);
@@ -61,7 +61,7 @@ export class Renewal extends Vote<number, RenewReply> {
     } else if (this.gone.length > all.length - majority) {
       this.releaseRemainder();
       this.settle({ status: 'gone' });
-    } else if (this.leases.length + this.gone.length + lost >= all.length) {
+    } else if (this.leases.length + this.gone.length + missing >= all.length) {
       const what = `only ${this.leases.length} of ${all.length} nodes have renewed it, ${majority} are needed`;
       this.fail(new LockUnavailableError(this.key, what));
     }
@@ -94,7 +94,7 @@ export class Renewal extends Vote<number, RenewReply> {
       });
   }
 
-  /** Too few nodes have the lock, so nobody holds it. Frees it on the others. */
+  /** Too few servers have the lock, so it's lost. Releases it on those that still have it. */
   private releaseRemainder(): void {
     const { member, token } = this.command;
     const [lock, queue] = this.keys;

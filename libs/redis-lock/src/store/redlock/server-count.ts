@@ -1,6 +1,6 @@
 /**
- * How many nodes have a lock. Nodes that follow after the reply are counted here, in the store. The reply stays as it
- * was, and has {@link read} to ask.
+ * Counts the servers that hold a lock, including those that grant it after the store has replied. The reply itself
+ * never changes: it carries {@link read}, which returns the current count.
  */
 export class ServerCount {
   constructor(private count: number) {}

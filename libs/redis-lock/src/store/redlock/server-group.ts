@@ -12,9 +12,9 @@ import { MissedReleases } from './missed-releases.js';
 
 export interface ServerGroupOptions {
   readonly sources: readonly RedisServerSource[];
-  /** For each node whose password may change. */
+  /** A login for each server whose password may change. */
   readonly logins?: readonly (Login | undefined)[] | undefined;
-  /** How long one node may take to answer, in ms. */
+  /** How long one server may take to reply, in ms. */
   readonly timeoutMs: number;
   readonly commandTimeoutMs: number;
   readonly warnings: Notices;
@@ -23,7 +23,7 @@ export interface ServerGroupOptions {
   readonly commands: ObservedCommands;
 }
 
-/** Independent Redis servers, with one connection each. */
+/** The independent Redis servers of Redlock, with one connection each. */
 export class ServerGroup {
   readonly all: readonly RedisConnection[];
   readonly majority: number;
@@ -72,7 +72,6 @@ export class ServerGroup {
     }
   }
 
-  /** Whether a majority is ready. */
   get isMajorityReady(): boolean {
     let ready = 0;
     for (const server of this.all) if (server.isReady) ready++;
@@ -83,7 +82,7 @@ export class ServerGroup {
     return this.all.reduce((sum, { generation }) => sum + generation, 0);
   }
 
-  /** Changes whenever a command ran after others that were sent later. */
+  /** Changes whenever a command was resent, and so ran after others that were sent later. */
   get resent(): number {
     return this.all.reduce((sum, { resent }) => sum + resent, 0);
   }
@@ -108,7 +107,7 @@ export class ServerGroup {
     });
   }
 
-  /** The error for a node that isn't asked. */
+  /** The error for a server that is skipped because it isn't ready. */
   unreachableError(name: string, server: RedisConnection): LockUnavailableError {
     const what = `node ${this.all.indexOf(server) + 1} is unreachable`;
     return new LockUnavailableError(name, what, { mayHaveRun: false });

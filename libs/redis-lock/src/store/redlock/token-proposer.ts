@@ -4,14 +4,14 @@ import type { ServerGroup } from './server-group.js';
 /**
  * Proposes fencing tokens.
  *
- * A node that grants the lock under a proposal T reports the highest number that it knew, and *accepts* T if that
+ * A server that grants the lock under a proposal T reports the highest number that it knew, and *accepts* T if that
  * number was smaller. Either way, it keeps at least T + RESERVED_TOKENS. If a majority has granted and accepted T, then
- * T is larger than every earlier token of the key, because its grant was a majority read and a majority write-back in
- * one: the majority of an earlier acquisition A shares a node with it. That node was A's before, so it knew at least
- * T_A + RESERVED_TOKENS when it accepted T.
+ * T is larger than every earlier token of the key, because the grant was a majority read and a majority write-back in
+ * one. The majority of any earlier acquisition A shares a server with this majority. That server granted A first, so it
+ * knew at least T_A + RESERVED_TOKENS when it accepted T.
  *
- * If fewer nodes have accepted T, a number above all that the majority reported is written to a majority of nodes that
- * the member still owns, before anybody works under it. The same argument holds for that number.
+ * If fewer servers have accepted T, a number above all that the majority reported is written to a majority of the
+ * servers where the member still owns the lock, before any work runs under it. The same argument holds for that number.
  */
 export class TokenProposer {
   private highest = 0;
@@ -28,7 +28,7 @@ export class TokenProposer {
     return this.record(Math.max(clocks[clocks.length >> 1] ?? 0, this.next));
   }
 
-  /** Returns a number above all that nodes have reported. */
+  /** Returns a number above all that the servers have reported. */
   above(fence: number): number {
     this.record(fence);
     return this.record(this.next);

@@ -6,13 +6,13 @@ import { ServerCount } from './server-count.js';
 import type { ServerGroup } from './server-group.js';
 import { tokenScript } from './scripts/token.js';
 
-/** The nodes on which a token was written, and how long the member has the lock on a majority. */
+/** The servers on which a token was written, and how long the member holds the lock on a majority. */
 export interface WriteBackResult {
   readonly count: ServerCount;
   readonly remainingMs: number;
 }
 
-/** The second round: writes a token to all nodes where the member owns the lock. */
+/** The second round of an acquisition: writes a token to all servers where the member owns the lock. */
 export class TokenWriteBack extends Vote<number, WriteBackResult> {
   private count: ServerCount | undefined;
   private readonly leases: number[] = [];
@@ -27,7 +27,7 @@ export class TokenWriteBack extends Vote<number, WriteBackResult> {
     super(servers, command.key);
   }
 
-  /** Writes the token to one node that granted the lock later. */
+  /** Writes the token to one server that granted the lock late. */
   static writeTo(
     server: RedisConnection,
     { key, member }: AcquireCommand,
@@ -47,13 +47,13 @@ export class TokenWriteBack extends Vote<number, WriteBackResult> {
     else this.leases.push(remainingMs);
   }
 
-  protected decide(lost: number): void {
+  protected decide(missing: number): void {
     const { all, majority } = this.servers;
     if (this.leases.length >= majority) {
       this.leases.sort((a, b) => b - a);
       this.count = new ServerCount(this.leases.length);
       this.settle({ count: this.count, remainingMs: this.leases[majority - 1] ?? 0 });
-    } else if (this.gone + lost > all.length - majority) this.fail(this.goneError());
+    } else if (this.gone + missing > all.length - majority) this.fail(this.goneError());
   }
 
   private goneError(): LockUnavailableError {

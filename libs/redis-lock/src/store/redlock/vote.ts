@@ -5,12 +5,12 @@ import type { Script } from '../redis/scripts/script.js';
 import type { ServerGroup } from './server-group.js';
 
 /**
- * Asks all nodes at once. The vote is decided as soon as the answers suffice, or when the nodes' time is over. Later
- * answers still go to {@link onReply}.
+ * Sends one script to all servers at once. The vote is decided as soon as the replies suffice, or at the timeout. Later
+ * replies still go to {@link onReply}.
  */
 export abstract class Vote<Reply, Outcome> {
   protected decided = false;
-  /** How many nodes may still answer. */
+  /** How many servers may still reply. */
   protected pending: number;
   private failures = 0;
   private permanentFailures = 0;
@@ -26,19 +26,19 @@ export abstract class Vote<Reply, Outcome> {
     this.pending = servers.all.length;
   }
 
-  /** Takes an answer into account, before and after the decision. */
+  /** Records a reply, before or after the decision. */
   protected abstract onReply(server: RedisConnection, reply: Reply): void;
 
-  /** Calls {@link settle} or {@link fail} if the answers suffice. `lost`: how many answers won't come. */
+  /** Calls {@link settle} or {@link fail} if the replies suffice. `missing`: how many servers failed or timed out. */
   protected abstract decide(missing: number): void;
 
-  /** Called for a node that wasn't asked, or whose command failed. */
+  /** Called for a server that wasn't ready, or whose command failed. */
   protected onServerFailure?(server: RedisConnection, error: LockUnavailableError): void;
 
-  /** Called when no more answers can come. */
+  /** Called when every server has replied or failed. */
   protected onAllSettled(): void {}
 
-  /** Called when too few nodes have answered. */
+  /** Called when too few servers can still reply to form a majority. */
   protected onTooFewReplies(error: LockUnavailableError): void {
     this.fail(error);
   }
@@ -76,7 +76,7 @@ export abstract class Vote<Reply, Outcome> {
     this.reject(error);
   }
 
-  /** Ends the vote without an outcome yet, because something else has to be done first. */
+  /** Ends the vote without settling its promise, because another step has to run first. */
   protected postpone(): void {
     this.decided = true;
     this.deadline?.cancel();

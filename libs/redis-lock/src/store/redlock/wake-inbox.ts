@@ -5,10 +5,10 @@ import { dedupeWarnings } from '../redis/server/dedupe-warnings.js';
 import type { ServerGroup } from './server-group.js';
 import { time } from '../../shared/time.js';
 
-/** How long to wait for the other nodes after the first one reports that a lock is free, in ms. */
+/** How long to wait for the other servers after the first one reports that a lock is free, in ms. */
 const COLLECT_MS = 10;
 
-/** How many nodes have told a member that a lock is free. */
+/** How many servers have told a member that a lock is free. */
 interface Hint {
   votes: number;
   readonly timer: NodeJS.Timeout;
@@ -20,8 +20,8 @@ export interface WakeInboxOptions extends Omit<RedisGrantInboxOptions, 'servers'
 }
 
 /**
- * One client's channel on every node. It grants nothing, because one node can't know what the others say. Instead, it
- * wakes the member that a majority of the nodes names as the next one, or fewer nodes after a short wait.
+ * One client's channel on every server. It delivers no grants, because one server doesn't know the state of the others.
+ * Instead, it wakes a member once a majority of the servers has named it as next, or after a short wait if fewer have.
  */
 export class WakeInbox implements GrantInbox {
   readonly usable = false;
@@ -46,7 +46,7 @@ export class WakeInbox implements GrantInbox {
     return this.options.group.generation;
   }
 
-  /** Whether too few nodes may tell anybody anything. */
+  /** Whether so many servers refuse pub/sub that no majority can deliver messages. */
   get isRefused(): boolean {
     return this.inboxes.filter(({ usable }) => usable).length < this.options.group.majority;
   }
@@ -87,7 +87,7 @@ export class WakeInbox implements GrantInbox {
     this.hints.set(member, hint);
   }
 
-  /** Wakes a member once. What other nodes say about the same release is ignored until the time is over. */
+  /** Wakes a member once. Other servers' messages about the same release are ignored until the hint's timer fires. */
   private wake(key: string, member: string, hint: Hint): void {
     hint.votes = Math.max(hint.votes, this.options.group.majority);
     this.options.listener.freed?.({ key, member });

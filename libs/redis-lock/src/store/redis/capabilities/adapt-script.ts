@@ -5,14 +5,14 @@ import type { Capabilities } from './capabilities.js';
 /** The part of a script that is adapted. */
 export type ScriptText = Pick<Script<never, unknown>, 'lua' | 'keys'>;
 
-/** A script as one server needs it. */
+/** A script that is adapted to one server. */
 export interface AdaptedScript {
   readonly lua: string;
-  /** Publishes the messages in an answer, if any, and returns what the original script would have answered. */
+  /** Publishes the messages in a reply, if any, and returns the reply of the original script. */
   readonly unwrap: (reply: unknown, publish: (channel: string, message: string) => void) => unknown;
 }
 
-/** How every script publishes. */
+/** The call through which every script publishes. */
 const PUBLISH = "redis.pcall('PUBLISH', ";
 
 /** Adapts a script to a server. For most servers, the text stays as it is. */
@@ -32,15 +32,20 @@ export function adaptScript({ lua, keys }: ScriptText, { relays, tokenFloor }: C
 
 /** Where each slot has a token counter, replaces the prefix's counter with that of the first key's slot. */
 export function adaptKeys(
-  { keys: parts }: Pick<ScriptText, 'keys'>,
+  { keys: keyNames }: Pick<ScriptText, 'keys'>,
   keys: readonly string[],
   { perSlot, greedyTags }: Capabilities,
 ): readonly string[] {
   if (!perSlot) return keys;
-  return keys.map((key, at) => (parts[at] === 'fence' ? `${key}:{${tagOf(slotOf(keys[0] ?? '', greedyTags))}}` : key));
+  return keys.map((key, at) =>
+    keyNames[at] === 'fence' ? `${key}:{${tagOf(slotOf(keys[0] ?? '', greedyTags))}}` : key,
+  );
 }
 
-/** A token is never below the clock, so the floor matters only until the shard's clock has passed it. */
+/**
+ * Lua that raises the counter to `floor`. A token is never below the clock, so the floor matters only until the shard's
+ * clock has passed it.
+ */
 function raiseCounter(counter: string, floor: number): string {
   return `
 if tonumber(redis.call('TIME')[1]) <= ${Math.floor(floor / 1e6)} then
@@ -50,7 +55,10 @@ end
 `;
 }
 
-/** Makes a script return its messages with its answer. If one gets lost, the waiter finds its grant when it next asks. */
+/**
+ * Makes a script return its messages with its reply, instead of publishing them. If a message gets lost, the waiter
+ * finds its grant at its next poll.
+ */
 function withOutbox(lua: string): string {
   return `
 local outbox = {}

@@ -15,34 +15,34 @@ export interface Capabilities {
   readonly greedyTags: boolean;
   /** Scripts can't publish to an inbox but clients can, so the client publishes for them. */
   readonly relays: boolean;
-  /** The last token from before the database was sharded, or 0. */
+  /** The last token that was issued before the database was sharded, or 0. */
   readonly tokenFloor: number;
-  /** The server's answer if it was given as a single Redis, but has only some slots of a Cluster. */
+  /** The MOVED error of a server that was configured as a single Redis, but serves only some slots of a Cluster. */
   readonly redirects?: Error;
 }
 
-/** Where to try things out. */
+/** The server to probe. */
 export interface ProbeTarget {
   /** The prefix of the locks, so that the same permissions apply. */
   readonly prefix: string;
-  /** One of the server's slots, if it was given as part of a Cluster. */
+  /** One of the server's slots, if it was configured as part of a Cluster. */
   readonly slot: number | undefined;
   /** Sends a command, and rejects with the server's error. */
   readonly call: (command: string, ...args: readonly (string | number)[]) => Promise<unknown>;
 }
 
-/** What to assume until a server has been probed. */
+/** The capabilities to assume until a server has been probed. */
 export function assumedCapabilities(inCluster: boolean): Capabilities {
   return { perSlot: inCluster, batches: false, greedyTags: false, relays: false, tokenFloor: 0 };
 }
 
-/** Reads its keys and publishes an empty message. Answers 1 if it could publish. */
+/** Reads its keys and publishes an empty message. Returns 1 if it could publish. */
 const PROBE = `
 for i = 1, #KEYS do redis.call('EXISTS', KEYS[i]) end
 return type(redis.pcall('PUBLISH', ARGV[1], '')) == 'table' and 0 or 1
 `;
 
-/** Creates its keys, to expire soon. A server that takes no writes creates none. */
+/** Creates its keys with a short expiry. A server that accepts no writes creates none. */
 const WRITE = "for i = 1, #KEYS do redis.pcall('SET', KEYS[i], '', 'PX', 10000) end";
 
 /** Deletes its keys, and returns how many there were. */
@@ -56,14 +56,14 @@ return deleted
 const TAGS = Array.from({ length: 16 }, (_, index) => index.toString(16));
 
 /**
- * Finds out what a server lets scripts do, by trying it. Leaves nothing behind. A single Redis or a Cluster node
- * takes one round trip.
- * @throws the error that prevented an answer, such as a broken connection or a slot that is moving.
+ * Finds out what a server lets scripts do, by trying it. Leaves nothing behind. A single Redis or a Cluster node takes
+ * one round trip.
+ * @throws the error that prevented a reply, such as a broken connection or a slot that is moving.
  */
 export async function probeCapabilities({ prefix, slot, call }: ProbeTarget): Promise<Capabilities> {
   const tag = slot === undefined ? '0' : tagOf(slot);
   const key = scratchKey(prefix, tag);
-  // Like most inboxes, it's in another slot than the key.
+  // Like most inboxes, this channel is in another slot than the key.
   const channel = `${inboxPrefix(prefix)}@{${tag === '1' ? '2' : '1'}}`;
   const run = (...keys: string[]): Promise<unknown> => call('eval', PROBE, keys.length, ...keys, channel);
   const relays = async (published: unknown): Promise<boolean> =>
@@ -75,7 +75,7 @@ export async function probeCapabilities({ prefix, slot, call }: ProbeTarget): Pr
     const [published, ids] = await Promise.all([ignoringError(spansSlots, run(...spread)), serverIds(spread, call)]);
     if (published !== undefined) {
       // A proxy over independent servers routes a script by its first key and checks no others, so it would store most
-      // locks of a batch where nobody else looks for them.
+      // locks of a batch on a server where other clients don't look for them.
       const batches = ids.has(undefined) ? await sharesData(spread, call) : ids.size === 1;
       return { ...assumedCapabilities(false), batches, relays: await relays(published) };
     }
@@ -92,13 +92,15 @@ export async function probeCapabilities({ prefix, slot, call }: ProbeTarget): Pr
   return { perSlot: true, batches: false, greedyTags, tokenFloor, relays: await relays(published ?? (await run(key))) };
 }
 
-/** The servers that run the scripts on these keys. Undefined stands for one that doesn't tell a script. */
+/**
+ * The IDs of the servers that run scripts on these keys. Undefined stands for a server that hides its ID from scripts.
+ */
 async function serverIds(keys: readonly string[], call: ProbeTarget['call']): Promise<Set<string | undefined>> {
   const infos = keys.map((key) => call('eval', "return redis.call('INFO', 'server')", 1, key).catch(() => ''));
   return new Set((await Promise.all(infos)).map((info) => /^run_id:(\w+)/m.exec(String(info))?.[1]));
 }
 
-/** Whether each key that one script has written is found by a script on that key alone. */
+/** Whether the keys are on one server: one script writes them all, and a separate script for each key must find it. */
 async function sharesData(spread: readonly string[], call: ProbeTarget['call']): Promise<boolean> {
   // Other clients may be probing too.
   const suffix = time.random().toString(36).slice(2);
@@ -112,14 +114,17 @@ async function sharesData(spread: readonly string[], call: ProbeTarget['call']):
   return false;
 }
 
-/** The answer, or undefined after an expected error. */
+/** Resolves to the reply, or to undefined after an expected error. */
 async function ignoringError(isExpected: (error: unknown) => boolean, reply: Promise<unknown>): Promise<unknown> {
   return reply.catch((error: unknown) => {
     if (!isExpected(error)) throw error;
   });
 }
 
-/** Some proxies route a script by its first key, and leave it to the shard to refuse the others. */
+/**
+ * Whether a script failed because its keys are in several slots. Some proxies route a script by its first key, and
+ * leave it to the shard to refuse the others.
+ */
 export function spansSlots(error: unknown): boolean {
   return isCrossSlot(error) || /attempted to access (a non local key|keys that do not hash)/.test(String(error));
 }

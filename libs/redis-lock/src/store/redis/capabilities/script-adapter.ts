@@ -6,7 +6,7 @@ import { sha1, type Script } from '../scripts/script.js';
 import { adaptScript, type ScriptText } from './adapt-script.js';
 import { assumedCapabilities, probeCapabilities, type Capabilities, type ProbeTarget } from './capabilities.js';
 
-/** What a {@link ScriptAdapter} needs of its connection. */
+/** What a {@link ScriptAdapter} needs from its connection. */
 export interface ScriptAdapterOptions {
   /** The prefix of the locks. Without it, the server isn't probed and scripts run as they are. */
   readonly prefix?: string;
@@ -30,23 +30,23 @@ const BRACES =
   'the hashing policy of this Redis splits a lock whose key has a {tag} over several slots; remove the braces ' +
   'from the key';
 
-/** Keeps the capabilities of one server, and the scripts that fit them. */
+/** Tracks the capabilities of one server, and adapts the scripts to them. */
 export class ScriptAdapter {
-  /** Replaced only if something has changed. */
+  /** Replaced only if a capability has changed, so callers can compare it by identity. */
   capabilities: Capabilities;
   private adapted = new WeakMap<object, unknown>();
   private probing: Promise<unknown> | undefined;
   private shouldProbeAgain = false;
 
   constructor(private readonly options: ScriptAdapterOptions) {
-    // A Redlock node isn't probed: it has to be a single server anyway.
+    // A Redlock server isn't probed, because it has to be a single server anyway.
     this.capabilities = {
       ...assumedCapabilities(options.ownSlot !== undefined),
       batches: options.prefix === undefined,
     };
   }
 
-  /** Probes the server. If it can't tell now, what was known stays, and this resolves to the error. */
+  /** Probes the server. If the probe fails, the known capabilities stay, and this resolves to the error. */
   probe(mayRepeat = true): Promise<unknown> {
     const { prefix, ownSlot, call } = this.options;
     if (prefix === undefined) return Promise.resolve();
@@ -62,9 +62,10 @@ export class ScriptAdapter {
   }
 
   /**
-   * Call this when a script was refused for the slots of its keys: the database may have been sharded since we connected.
+   * Call this when a script was refused for the slots of its keys: the database may have been sharded since we
+   * connected.
    * @param used the capabilities that the script was adapted to
-   * @throws LockUnavailableError unless it's worth sending again.
+   * @throws LockUnavailableError unless the script is worth resending.
    */
   async recover(name: string, refusal: unknown, used: Capabilities): Promise<void> {
     const failure = this.capabilities === used ? await this.probe() : undefined;
@@ -75,12 +76,12 @@ export class ScriptAdapter {
     throw new LockUnavailableError(name, BRACES, { cause: refusal, retryable: false, mayHaveRun: false });
   }
 
-  /** Call this when a script has run: a probe that failed gets one more chance. */
+  /** A script has run, so the server responds: repeats a failed probe once. */
   onScriptRan(): void {
     if (this.shouldProbeAgain) void this.probe(false);
   }
 
-  /** The script to send in place of this one. */
+  /** Returns the script to send in place of this one. */
   script<Args extends readonly unknown[], Reply>(script: Script<Args, Reply>): Script<Args, Reply> {
     const known = this.adapted.get(script) as Script<Args, Reply> | undefined;
     if (known) return known;
@@ -106,7 +107,7 @@ export class ScriptAdapter {
     if (found.relays) warnings.warn('SCRIPTS_CANNOT_PUBLISH', RELAYS);
   }
 
-  /** For commands that only make locks faster. */
+  /** Sends a command and ignores its errors. Only for commands that merely make locks faster. */
   private send(command: string, ...args: string[]): void {
     this.options.call(command, ...args).catch(() => undefined);
   }

@@ -13,7 +13,7 @@ describe('Undocumented members of ioredis', () => {
     [new Socket(), []],
     [undefined, [warningAbout('Redis.stream')]],
     [{ write: () => true }, [warningAbout('Redis.stream')]],
-  ])('a socket is used only if it is one (%#)', (stream, warnings) => {
+  ])('Redis.stream is used only if it is a socket, and causes one warning otherwise (%#)', (stream, warnings) => {
     const warn = jest.fn<Notices['warn']>();
     const socket = createSocketGetter({ stream } as Redis, { warn });
     const found = warnings.length === 0 ? stream : undefined;
@@ -26,16 +26,19 @@ describe('Undocumented members of ioredis', () => {
     { slots: undefined, event: 'refresh', changes: 2, warnings: [warningAbout('Cluster.slots')] },
     { slots: [[{ host: 'a' }]], event: 'refresh', changes: 2, warnings: [warningAbout('Cluster.slots')] },
     { slots: [['a:1']], event: 'renamed', changes: 2, warnings: [warningAbout('"refresh"')] },
-  ])('slots $slots with the event $event', ({ slots, event, changes, warnings }) => {
-    const [warn, onChange] = [jest.fn<Notices['warn']>(), jest.fn()];
-    const cluster = new EventEmitter();
-    const refreshSlotsCache = (callback: () => void): void => {
-      cluster.emit(event);
-      callback();
-    };
-    const table = new SlotTable(Object.assign(cluster, { slots, refreshSlotsCache }) as Cluster, { warn }, onChange);
-    table.refresh();
-    table.refresh();
-    expect([onChange.mock.calls.length, warn.mock.calls]).toEqual([changes, warnings]);
-  });
+  ])(
+    'the slot table reports changes, and warns if it must, for slots $slots and the event $event',
+    ({ slots, event, changes, warnings }) => {
+      const [warn, onChange] = [jest.fn<Notices['warn']>(), jest.fn()];
+      const cluster = new EventEmitter();
+      const refreshSlotsCache = (callback: () => void): void => {
+        cluster.emit(event);
+        callback();
+      };
+      const table = new SlotTable(Object.assign(cluster, { slots, refreshSlotsCache }) as Cluster, { warn }, onChange);
+      table.refresh();
+      table.refresh();
+      expect([onChange.mock.calls.length, warn.mock.calls]).toEqual([changes, warnings]);
+    },
+  );
 });

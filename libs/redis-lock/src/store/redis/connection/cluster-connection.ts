@@ -16,14 +16,14 @@ import { SlotTable } from './slot-table.js';
 import { oneSlotPerMaster, slotOf, tagOf } from './hash-slots.js';
 import { time } from '../../../shared/time.js';
 
-/** The error of ioredis when no node returns the slots, with the error of the last node. */
+/** The error of ioredis when no node returns the slots, with the error of the last node that it tried. */
 type ClusterError = Error & { readonly lastNodeError?: Error };
 
 export interface ClusterConnectionOptions extends Omit<ServerLinkOptions, 'source' | 'onBroken'> {
   readonly source: RedisClusterSource;
 }
 
-/** How often to read the slots when nothing indicates that they changed, in ms. */
+/** How often to refresh the slot table when nothing indicates a change, in ms. */
 const SLOTS_REFRESH_MS = 5_000;
 
 /** The pause between two attempts while a slot is moving or isn't served, in ms. */
@@ -31,19 +31,19 @@ const RETRY_MS = 50;
 
 const CHECK_REMEDY = 'run redis-cli --cluster check';
 
-/** From this attempt on, there is a pause before each redirection: two nodes may point at each other. */
+/** From this attempt on, pause before following a redirection: two nodes may point at each other. */
 const PAUSE_FROM_ATTEMPT = 3;
 
 /**
- * Our own connections to the masters of a Cluster. An ioredis Cluster finds out which node has which slot. Nothing else
- * goes through it, because it resends commands when the connection breaks.
+ * Our own connections to the masters of a Cluster. An ioredis Cluster only discovers which node serves which slot. No
+ * commands go through it, because it resends them when a connection breaks.
  */
 export class ClusterConnection implements Servers {
   readonly isSingleServer = false;
   private readonly cluster: Cluster;
   private readonly slots: SlotTable;
   private readonly nodes = new Map<string, RedisConnection>();
-  /** What nodes have said about slots since the table was last read. */
+  /** The MOVED redirections received since the slot table was last refreshed. */
   private readonly moved = new Map<number, string>();
   /** Nodes that are receiving a slot. A new node has none until then, so it isn't in the table. */
   private readonly importing = new Set<string>();
@@ -96,7 +96,7 @@ export class ClusterConnection implements Servers {
       const node = this.serverFor(lock);
       if (node?.isReady) return;
       if (this.closed) throw this.unreachableError(name);
-      // Before measuring the time: this opens connections, and a caller that is late here never learns the reason.
+      // Refresh before checking the time: it opens the connections, without which a late caller never gets a reason.
       this.refresh();
       const left = TIMEOUT_FRACTION * withinMs - (time.now() - since);
       if (left <= 0 && node && !reason) return node.untilReady(name, 0);
@@ -120,23 +120,23 @@ export class ClusterConnection implements Servers {
   ): Promise<Reply> {
     const since = time.now();
     const { commandTimeoutMs } = this.options;
-    let asking: RedisConnection | undefined;
+    let askTarget: RedisConnection | undefined;
     for (let attempt = 1; ; attempt++) {
-      if (!asking && !this.serverFor(keys[0])?.isReady) {
+      if (!askTarget && !this.serverFor(keys[0])?.isReady) {
         await this.untilReady(name, commandTimeoutMs - (time.now() - since), keys[0]);
       }
-      const node = asking ?? this.serverFor(keys[0]);
+      const node = askTarget ?? this.serverFor(keys[0]);
       try {
-        if (node) return await node.run(script, name, keys, args, stillWanted, asking !== undefined);
+        if (node) return await node.run(script, name, keys, args, stillWanted, askTarget !== undefined);
       } catch (error) {
-        asking = undefined;
+        askTarget = undefined;
         const redirection = parseRedirection(error);
         if (!redirection || this.closed) throw error;
         const { kind, address } = redirection;
         if (time.now() - since >= commandTimeoutMs) throw toSlotMovingError(name, kind, error);
         if (kind === 'ASK' && address) {
           this.importing.add(this.applyNatMap(address));
-          asking = this.connectionTo(this.applyNatMap(address));
+          askTarget = this.connectionTo(this.applyNatMap(address));
         } else {
           if (kind === 'MOVED' && address) this.moved.set(this.slotOf(keys[0]), this.applyNatMap(address));
           this.refresh();
@@ -146,7 +146,7 @@ export class ClusterConnection implements Servers {
     }
   }
 
-  /** Any node will do. */
+  /** Uses any node that is ready. */
   async checkPublishPermission(channel: string): Promise<void> {
     const node = [...this.nodes.values()].find(({ isReady }) => isReady);
     if (!node) throw this.unreachableError(channel);
@@ -197,7 +197,7 @@ export class ClusterConnection implements Servers {
     return { ...redisOptions, host: address.slice(0, end), port: Number(address.slice(end + 1)) };
   }
 
-  /** The address at which this process reaches a node, which may know itself by another one. */
+  /** Returns the address at which this process reaches a node, which may announce a different one. */
   private applyNatMap(address: string): string {
     const { natMap } = this.cluster.options;
     const mapped = typeof natMap === 'function' ? natMap(address) : natMap?.[address];
@@ -208,7 +208,7 @@ export class ClusterConnection implements Servers {
     if (!this.closed) runOutsideContext(() => this.slots.refresh());
   }
 
-  /** Connects to every master once the slots were read, and retires other nodes unless they are receiving a slot. */
+  /** Connects to every master in the slot table, and retires the other nodes unless they are receiving a slot. */
   private onSlotsChanged(): void {
     if (this.closed) return;
     this.moved.clear();
@@ -232,7 +232,7 @@ export class ClusterConnection implements Servers {
   private unreachableError(name: string, waitedMs = Infinity): LockUnavailableError {
     if (this.closed)
       return new LockUnavailableError(name, 'the client was closed', { mayHaveRun: false, retryable: false });
-    // The slots are known, but no node has this one.
+    // The slot table is known, but no node serves this slot.
     const unserved =
       this.slots.table.length > 0 ? new Error(`no node serves this key's slot; ${CHECK_REMEDY}`) : undefined;
     const { login, commandTimeoutMs } = this.options;
@@ -240,7 +240,7 @@ export class ClusterConnection implements Servers {
     return noClusterNodeError(name, noLogin ?? this.outage.reason ?? unserved);
   }
 
-  /** ioredis reports that every node failed, but gives a reason only if a node answered. */
+  /** ioredis reports that every node failed, but gives a reason only if a node replied. */
   private onClusterError({ lastNodeError }: ClusterError): void {
     const [node] = this.cluster.nodes();
     if (!node || this.options.login?.pendingReason) return;
@@ -251,7 +251,7 @@ export class ClusterConnection implements Servers {
   }
 }
 
-/** A command that is redirected again and again can safely be retried later. */
+/** A command that was only ever redirected hasn't run, so it can safely be retried later. */
 function toSlotMovingError(name: string, kind: Redirection['kind'], error: unknown): unknown {
   if (kind !== 'MOVED' && kind !== 'ASK') return error;
   const cause = error instanceof Error ? error.cause : undefined;

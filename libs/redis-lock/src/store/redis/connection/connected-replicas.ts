@@ -5,15 +5,15 @@ import type { Ack } from '../server/handshake.js';
 import type { RedisConnection } from './redis-connection.js';
 import { quorumSize } from './replica-pool.js';
 
-/** Knows whether servers have as many replicas as locks wait for. What was heard last counts. */
+/** Tracks whether servers have as many replicas as locks wait for, according to the latest count. */
 export class ConnectedReplicas {
-  /** How many replicas a server had last, and how many at most. */
+  /** Each server's latest number of replicas, and the highest number that it ever had. */
   private readonly counts = new WeakMap<RedisConnection, { readonly last: number; readonly most: number }>();
-  /** The servers that refuse a command that waiting for replicas needs. */
+  /** The error of each server that refuses a command that is needed to wait for replicas. */
   private readonly refusals = new WeakMap<RedisConnection, LockUnavailableError | undefined>();
   private readonly acks: Set<Ack>;
 
-  /** @param acks how many replicas locks will wait for, as far as is known. */
+  /** @param acks the replica counts that locks will wait for, as far as they are known at the start. */
   constructor(acks: readonly Ack[]) {
     this.acks = new Set(acks);
   }
@@ -23,17 +23,20 @@ export class ConnectedReplicas {
     return this.acks.size > 0;
   }
 
-  /** A lock waits for this many replicas. */
+  /** Records that a lock waits for this many replicas. */
   addRequirement(ack: Ack): void {
     if (!this.acks.has(ack)) this.acks.add(ack);
   }
 
-  /** A lock waited for `wanted` replicas, and this many had it in time. More may be connected than it waited for. */
+  /**
+   * Records that `count` of the `wanted` replicas acknowledged a lock in time. If they sufficed, `count` is only a
+   * lower bound, since more may be connected.
+   */
   recordAcknowledged(server: RedisConnection, count: number, wanted: number): void {
     if (count < wanted || count > (this.counts.get(server)?.last ?? Infinity)) this.record(server, count);
   }
 
-  /** Asks a server for what a lock would need. Never rejects. */
+  /** Counts a server's replicas, and tries the commands that a lock would need. Never rejects. */
   async check(server: RedisConnection): Promise<void> {
     const [counted, waited] = await Promise.allSettled([
       server.countReplicas('ping'),

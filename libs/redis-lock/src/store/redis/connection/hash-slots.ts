@@ -9,7 +9,7 @@ export function slotOf(key: string, greedyTags = false): number {
   return hashSlot(start < 0 ? key : key.slice(start + 1, key.lastIndexOf('}')));
 }
 
-/** The hash tag that stands for a slot of a Cluster: the smallest number, in base 36, that hashes to it. */
+/** A hash tag for a slot of a Cluster: the smallest number, in base 36, that hashes to the slot. */
 export function tagOf(slot: number): string {
   for (;;) {
     const known = tags[slot];

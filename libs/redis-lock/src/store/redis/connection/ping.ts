@@ -6,20 +6,20 @@ import { parseRedirection } from './redirection.js';
 import type { RedisConnection } from './redis-connection.js';
 import { time } from '../../../shared/time.js';
 
-/** How a server answered a ping. */
+/** The result of pinging one server. */
 export interface Pong {
-  /** How long it took, in ms; undefined if it didn't answer. */
+  /** The round trip in ms; undefined if the server didn't reply. */
   readonly roundTripMs: number | undefined;
-  /** Why it can't keep locks; undefined if it can. */
+  /** Why the server can't serve locks; undefined if it can. */
   readonly error: LockUnavailableError | undefined;
 }
 
-/** How often to look whether a server can be reached while we connect to it, in ms. */
+/** How often to check the state of a connection while it's being made, in ms. */
 const CHECK_INTERVAL_MS = 10;
 
 /**
- * Asks a server whether it can keep locks. Never rejects, and resolves within `withinMs`, or as soon as the server is
- * known to be out of reach.
+ * Checks whether a server can serve locks. Never rejects, and resolves within `withinMs`, or as soon as the server is
+ * known to be unreachable.
  * @param keys a key that doesn't exist, in one of the server's slots, and the token counter if locks use one.
  */
 export async function ping(server: RedisConnection, keys: readonly string[], withinMs: number): Promise<Pong> {
@@ -32,14 +32,14 @@ export async function ping(server: RedisConnection, keys: readonly string[], wit
     await withTimeout(reply, left, () => new LockUnavailableError('ping', 'Redis did not respond in time'));
   } catch (error) {
     if (!(error instanceof LockUnavailableError)) throw error;
-    // A slot that moves is no problem of the server.
+    // A moving slot doesn't mean that the server is unhealthy.
     const kind = server.isInCluster ? parseRedirection(error)?.kind : undefined;
     if (kind === undefined || kind === 'CLUSTERDOWN') return { roundTripMs: undefined, error };
   }
   return { roundTripMs: time.now() - sent, error: undefined };
 }
 
-/** Waits until something is known, and returns how much of the time is left, in ms. */
+/** Waits until `isDone` returns true or `withinMs` has passed. Returns the remaining time in ms, at least 1. */
 export async function pollUntil(withinMs: number, isDone: () => boolean): Promise<number> {
   const since = time.now();
   for (;;) {
@@ -49,7 +49,7 @@ export async function pollUntil(withinMs: number, isDone: () => boolean): Promis
   }
 }
 
-/** How long the slowest server that answered took, in ms. */
+/** The round trip of the slowest server that replied, in ms. */
 export function slowestRoundTrip(pongs: readonly Pong[]): number | undefined {
   const times = pongs.flatMap(({ roundTripMs }) => roundTripMs ?? []);
   return times.length > 0 ? Math.max(...times) : undefined;

@@ -1,9 +1,9 @@
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
 
-/** What a Cluster node answers to a command that it didn't run, but that may run elsewhere or later. */
+/** A Cluster node's reply to a command that it didn't run, but that may run elsewhere or later. */
 export interface Redirection {
   readonly kind: 'MOVED' | 'ASK' | 'TRYAGAIN' | 'CLUSTERDOWN';
-  /** `<host>:<port>` of the node that has the slot or is receiving it. Undefined if the answer names none. */
+  /** `<host>:<port>` of the node that has the slot or is receiving it. Undefined if the reply names none. */
   readonly address: string | undefined;
 }
 

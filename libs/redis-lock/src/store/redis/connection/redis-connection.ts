@@ -22,16 +22,16 @@ import { spansSlots } from '../capabilities/capabilities.js';
 /** Logs nothing, because the connection for commands reports the same problems. */
 const MUTE = { warn: (): void => undefined };
 
-/** A server that keeps locks. */
+/** A server that stores locks. */
 export interface LockServer {
   readonly server: RedisConnection;
-  /** A name that it keeps. */
+  /** Its address in a Cluster, or '' for a single server. */
   readonly name: string;
   /** A key that never exists, and that belongs to this server. */
   readonly scratch: string;
 }
 
-/** Sends lock commands to one Redis while it is ready. Earlier callers wait for that, up to a limit. */
+/** Sends lock commands to one Redis. While the server isn't ready, callers wait for it, up to the command timeout. */
 export class RedisConnection {
   private readonly link: ServerLink;
   private readonly redis: Redis;
@@ -84,15 +84,17 @@ export class RedisConnection {
     return !this.capabilities.perSlot;
   }
 
-  /** Whether it was given as part of a Cluster, so that its redirections are followed. */
+  /** Whether the server was configured as part of a Cluster, in which case its redirections are followed. */
   get isInCluster(): boolean {
     return this.options.ownSlot !== undefined;
   }
 
   /**
    * Runs a script. Rejects at once if the connection breaks, and after the command timeout if it isn't ready by then. A
-   * command that was sent has no time limit here. `stillWanted` is called each time before sending. `asking`: this
-   * Cluster node is still receiving the slot, and must be told that we know.
+   * command that was sent has no time limit here.
+   * @param name the key that errors mention.
+   * @param stillWanted called each time before sending.
+   * @param asking sends ASKING first, because this Cluster node is still receiving the slot.
    * @throws LockUnavailableError
    */
   run<Args extends readonly unknown[], Reply>(
@@ -118,7 +120,7 @@ export class RedisConnection {
     });
   }
 
-  /** Sends the calls that wait in a batch. */
+  /** Sends the pending batch now. */
   flush(): void {
     this.sender.flush();
   }
@@ -130,7 +132,7 @@ export class RedisConnection {
 
   /**
    * Publishes an empty message to find out whether the server allows publishing to a channel.
-   * @throws the server's answer.
+   * @throws the server's error.
    */
   async checkPublishPermission(channel: string): Promise<void> {
     const { commandTimeoutMs } = this.options;
@@ -140,7 +142,7 @@ export class RedisConnection {
 
   /**
    * Waits until `count` replicas have the last write of this connection, for `ms` at most.
-   * @returns how many have it.
+   * @returns how many replicas have it.
    * @throws LockUnavailableError
    */
   async waitForReplicas(name: string, count: number, ms: number): Promise<number> {
@@ -165,7 +167,7 @@ export class RedisConnection {
 
   /**
    * Runs a command that isn't about a single lock.
-   * @param consequence what follows if the server refuses it.
+   * @param consequence the error's text if the server refuses the command.
    * @throws LockUnavailableError
    */
   async call(name: string, [command, ...args]: readonly [string, ...string[]], consequence: string): Promise<unknown> {
@@ -187,12 +189,12 @@ export class RedisConnection {
     return openRedis(this.options.source, this.options.commandTimeoutMs, true, this.options.login);
   }
 
-  /** Closes the connection to a node that has no slots any more. Waiting callers may ask again, and reach another. */
+  /** Closes the connection to a node that no longer has slots. Waiting callers can retry, and reach another node. */
   async retire(): Promise<void> {
     await Promise.all([this.pool?.retire(), this.link.close(true)]);
   }
 
-  /** Makes waiting callers give up. */
+  /** Closes the connection, and rejects the callers that wait for it. */
   async close(): Promise<void> {
     this.flush();
     await Promise.all([this.pool?.close(), this.link.close(false)]);
@@ -205,7 +207,7 @@ export class RedisConnection {
       await adapter.recover(name, error, used);
       return this.run(script, name, keys, args, stillWanted, asking);
     }
-    // This script may have run in part, so only the next one is adapted.
+    // This script may have run in part, so it isn't resent. The probe adapts the scripts for later calls.
     if (!used.perSlot && spansSlots(error)) await adapter.probe();
     if (!mayBeForeignData(error) || script.sha === lookScript.sha)
       throw toUnavailable(name, error, this.link.disconnectCause);
@@ -214,7 +216,10 @@ export class RedisConnection {
     return handleForeignData(script, name, names, found, error);
   };
 
-  /** A command, not a script. `without`: what follows if it's unavailable; `logged`: that was logged at the start. */
+  /**
+   * Runs a plain command, not a script. If the server refuses it, `consequence` is the error's text, and `logged` says
+   * that a warning at the start has already reported it.
+   */
   private async runCommand<T>(
     name: string,
     command: () => Promise<T>,

@@ -3,12 +3,12 @@ import type { Redis } from 'ioredis';
 import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
 import type { Notices } from '../../../shared/warnings.js';
 
-/** What the library uses of a connection's socket. */
+/** The members of a connection's socket that the library uses. */
 export type RedisSocket = Pick<Socket, 'bytesRead' | 'cork' | 'uncork' | 'destroy'>;
 
 /**
- * Returns a function that gives the current socket of a connected client. ioredis declares `stream`, but doesn't
- * document it. Without it, the function warns once and gives undefined.
+ * Creates a function that returns the current socket of a connected client. ioredis declares `stream`, but doesn't
+ * document it. If it's missing, the function warns once and returns undefined.
  */
 export function createSocketGetter(redis: Redis, warnings: Notices): () => RedisSocket | undefined {
   let hasWarned = false;

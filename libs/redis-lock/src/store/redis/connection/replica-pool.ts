@@ -4,22 +4,22 @@ const UNCOUNTED =
   'This Redis does not report how many replicas it has, so a quorum counts as one replica. If it has more than ' +
   'two, set "ack" to a number.';
 
-/** How many locks can wait for replicas at once. A connection that waits answers nothing else. */
+/** How many locks can wait for replicas at once. A connection that is blocked in WAIT serves no other commands. */
 const SIZE = 8;
 
 interface PooledConnection {
-  /** How many replicas are connected now, if the server tells. */
+  /** How many replicas are connected now, if the server reports that. */
   countReplicas(name: string): Promise<{ readonly connected: number } | undefined>;
   retire(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** The connections on which locks wait for replicas, opened as needed, so that no other lock has to wait with them. */
+/** The connections on which locks wait for replicas, opened as needed, so that WAIT doesn't block other locks. */
 export class ReplicaPool<Connection extends PooledConnection> {
   private readonly all: Connection[] = [];
   private readonly idle: Connection[] = [];
   private readonly queue: ((connection: Connection) => void)[] = [];
-  /** The most replicas that were ever connected at the same time. */
+  /** The highest number of replicas that were ever connected at the same time. */
   private maxReplicas = 0;
 
   constructor(
@@ -38,7 +38,7 @@ export class ReplicaPool<Connection extends PooledConnection> {
     }
   }
 
-  /** How many replicas form a majority together with the master, of those seen so far. */
+  /** How many replicas form a majority together with the master, based on the highest count so far. */
   async quorum(connection: Connection, name: string): Promise<number> {
     const connected = (await connection.countReplicas(name))?.connected;
     if (connected === undefined) this.warnings.warn('REPLICA_COUNT_UNKNOWN', UNCOUNTED);
@@ -46,7 +46,7 @@ export class ReplicaPool<Connection extends PooledConnection> {
     return quorumSize(this.maxReplicas);
   }
 
-  /** For a node that has no slots any more: waiting callers may ask again, and reach another node. */
+  /** For a node that no longer has slots. Waiting callers can retry, and reach another node. */
   async retire(): Promise<void> {
     await Promise.all(this.all.map(async (connection) => connection.retire()));
   }

@@ -5,19 +5,19 @@ import type { Script } from '../scripts/script.js';
 
 /** Where a store's scripts run: one Redis, or the Cluster node that has the lock's slot. */
 export interface Servers {
-  /** Whether a script may use the keys of several locks, as far as is known: the server isn't sharded. */
+  /** Whether a script may use the keys of several locks, because the server isn't known to be sharded. */
   readonly isSingleServer: boolean;
 
-  /** How often a connection for commands has broken. */
+  /** How many times a connection for commands has broken. */
   readonly generation: number;
 
-  /** Where a lock's commands go now. Undefined until that is known. */
+  /** The server that a lock's commands go to now. Undefined until it's known. */
   serverFor(lock: string): RedisConnection | undefined;
 
-  /** The servers that keep the locks, as far as they are known. */
+  /** The servers that store the locks, as far as they are known. */
   lockServers(prefix: string): readonly LockServer[];
 
-  /** Why no server is known. */
+  /** Why the server is unavailable or, in a Cluster, why no node is known. */
   readonly failure: LockUnavailableError | undefined;
 
   /**
@@ -35,18 +35,18 @@ export interface Servers {
     stillWanted?: () => boolean,
   ): Promise<Reply>;
 
-  /** Sends the calls that wait in a batch. A Cluster has no batches. */
+  /** Sends the pending batch now. A Cluster has no batches. */
   flush?(): void;
 
   /**
    * Publishes an empty message to find out whether publishing to a channel is allowed.
-   * @throws the server's answer.
+   * @throws the server's error.
    */
   checkPublishPermission(channel: string): Promise<void>;
 
   /**
-   * Opens a connection for subscriptions. Undefined until a server is known. If another server would do, it ends
-   * instead of reconnecting.
+   * Opens a connection for subscriptions. Returns undefined until a server is known. In a Cluster, where any node will
+   * do, the connection ends instead of reconnecting.
    */
   openInbox(): Redis | undefined;
 

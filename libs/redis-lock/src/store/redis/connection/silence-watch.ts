@@ -5,15 +5,15 @@ import { time } from '../../../shared/time.js';
 import type { RedisSocket } from './redis-socket.js';
 
 /**
- * Ends a connection that owes us answers but stays silent for too long: the other end is gone, and nobody told us. Data
- * that arrived while the event loop was blocked counts, which the timer of ioredis doesn't see. The last answer doesn't
- * clear our timer: it doesn't keep the process alive, and ends by itself.
+ * Destroys a connection that has pending replies but receives nothing for too long, because the peer has vanished
+ * without closing it. Unlike the `socketTimeout` of ioredis, this counts data that arrived while the event loop was
+ * blocked. The last reply doesn't clear the timer, which doesn't keep the process alive and ends by itself.
  */
 export class SilenceWatch {
   private pendingReplies = 0;
-  /** Since when at least one answer has been due, in ms of the monotonic clock. */
+  /** Since when at least one reply has been pending, in ms of the monotonic clock. */
   private since = 0;
-  /** How many bytes had arrived by then, or by the last look. */
+  /** How many bytes had arrived by then, or by the last check. */
   private bytesRead = 0;
   private timer: NodeJS.Timeout | undefined;
 
@@ -38,7 +38,7 @@ export class SilenceWatch {
     if (!this.timer) this.startTimer(this.limitMs);
   }
 
-  /** Call this when an answer has arrived, or will never come. */
+  /** Call this when a reply has arrived, or will never arrive. */
   onReply(): void {
     if (this.pendingReplies > 0) this.pendingReplies--;
   }

@@ -3,8 +3,8 @@ import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
 import type { Notices } from '../../../shared/warnings.js';
 
 /**
- * Which nodes serve each slot, as ioredis has found out. It documents neither `slots` nor the event `refresh`, so both
- * are checked after each refresh that succeeds.
+ * The nodes that serve each slot, as ioredis has discovered them. ioredis documents neither `slots` nor the event
+ * `refresh`, so both are checked after each successful refresh.
  */
 export class SlotTable {
   private hasEvent = false;
@@ -22,7 +22,7 @@ export class SlotTable {
     });
   }
 
-  /** For each slot the addresses of its nodes, the master first. Empty until it's known. */
+  /** The addresses of each slot's nodes, the master first. Empty until the first refresh. */
   get table(): Cluster['slots'] {
     const { slots } = this.cluster;
     return Array.isArray(slots) ? slots : [];

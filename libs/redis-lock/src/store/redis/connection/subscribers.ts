@@ -3,8 +3,8 @@ import type { RedisConnection } from './redis-connection.js';
 const NO_NUMSUB = 'PUBSUB NUMSUB is unavailable, so subscribers cannot be counted; grant it to this user';
 
 /**
- * Which of some channels have a subscriber, on any of these servers. A channel is missing if nobody can tell. Each
- * server is asked, because in a Cluster a node knows only its own subscribers.
+ * Finds out which channels have a subscriber on any of these servers. A channel is left out if that is unknown. It
+ * queries every server, because a Cluster node knows only its own subscribers.
  */
 export async function findSubscribedChannels(
   servers: Iterable<RedisConnection>,
@@ -23,8 +23,8 @@ export async function findSubscribedChannels(
 }
 
 /**
- * Publishes a message again where somebody listens. Returns whether anybody did before, so that the message certainly
- * went out to it.
+ * Publishes a message on each server where the channel has a subscriber. Returns whether there was one, in which case
+ * the message was certainly sent to it.
  */
 export async function publishIfSubscribed(
   servers: Iterable<RedisConnection>,
@@ -42,7 +42,7 @@ export async function publishIfSubscribed(
   return (await Promise.all(published)).includes(true);
 }
 
-/** How many subscribers a server sees on each channel; undefined if it doesn't say. */
+/** The number of subscribers of each channel on one server; undefined if the server doesn't report it. */
 async function countSubscribers(server: RedisConnection, channels: readonly string[]): Promise<number[] | undefined> {
   if (!server.isReady) return undefined;
   const request = server.call(String(channels[0]), ['PUBSUB', 'NUMSUB', ...channels], NO_NUMSUB);

@@ -9,21 +9,21 @@ import { time } from '../../../shared/time.js';
 export interface SubscriptionOptions {
   readonly servers: Servers;
   readonly commandTimeoutMs: number;
-  /** The first one is asked for permission to publish. */
+  /** The permission to publish is checked on the first channel. */
   readonly channels: readonly [string, ...string[]];
   readonly onMessage: (message: string) => void;
-  /** It's subscribed, maybe again. Earlier messages may not have arrived. */
+  /** Called each time the subscription is established or verified. Messages from before may have been lost. */
   readonly onOpened?: () => void;
-  /** Redis refuses pub/sub, so the subscription has closed. */
+  /** Called if Redis refuses pub/sub. The subscription is closed then. */
   readonly onRefused: (error: Error) => void;
 }
 
 /** How long to wait before reopening a subscription after its connection has ended for good, in ms. */
 const RECONNECT_MS = 100;
 
-/** Some channels, on a connection of their own that is reopened whenever it ends. */
+/** A subscription to some channels, on a dedicated connection that is reopened whenever it ends. */
 export class Subscription {
-  /** How often the connection has broken. */
+  /** How many times the connection has broken. */
   generation = 0;
   private redis: Redis | undefined;
   private reconnecting: NodeJS.Timeout | undefined;
@@ -32,7 +32,7 @@ export class Subscription {
 
   constructor(private readonly options: SubscriptionOptions) {}
 
-  /** Subscribes, or makes sure that it's subscribed. */
+  /** Subscribes, or verifies the existing subscription. */
   open(): void {
     if (this.closed) return;
     if (this.redis?.status === 'ready') return void this.subscribe(this.redis);
@@ -55,12 +55,12 @@ export class Subscription {
     redis.on('ready', () => void this.subscribe(redis));
     redis.on('close', () => this.generation++);
     redis.once('end', () => this.openLater());
-    // An empty one only asks for permission to publish.
+    // An empty message only checks the permission to publish.
     redis.on('message', (_, message: string) => message !== '' && this.options.onMessage(message));
     return redis;
   }
 
-  /** If there are several servers, this may choose another one. */
+  /** If there are several servers, the new connection may go to a different one. */
   private openLater(): void {
     this.redis = undefined;
     if (this.closed) return;
@@ -73,14 +73,16 @@ export class Subscription {
     });
   }
 
-  /** Subscribes, or checks the subscription. That reveals a server that dropped it, or that is gone unnoticed. */
+  /**
+   * Subscribes, even if already subscribed: that reveals a server that has dropped the subscription, or has vanished.
+   */
   private async subscribe(redis: Redis): Promise<void> {
     if (this.opening) return;
     this.opening = true;
     const { commandTimeoutMs, servers, channels, onOpened, onRefused } = this.options;
     const { generation } = this;
     try {
-      // One command each: a server that shards its channels refuses several slots at once.
+      // One command per channel, because a server that shards its channels refuses several slots at once.
       const subscribed = Promise.all(channels.map((channel) => redis.subscribe(channel)));
       await withTimeout(subscribed, commandTimeoutMs, () => new Error('no response'));
       await servers.checkPublishPermission(channels[0]);
@@ -92,7 +94,7 @@ export class Subscription {
       } else if (redis.status === 'ready' && !this.closed) redis.disconnect(true);
     } finally {
       this.opening = false;
-      // The connection broke in the meantime, and the new one was ready before this had ended.
+      // The connection broke in the meantime, and the new one became ready before this attempt had ended.
       if (generation !== this.generation) this.open();
     }
   }

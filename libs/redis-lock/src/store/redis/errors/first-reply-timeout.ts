@@ -2,25 +2,25 @@ import type { Redis } from 'ioredis';
 import { setTimeoutAfterIo } from '../../../shared/timeout.js';
 import { time } from '../../../shared/time.js';
 
-/** How often to check a connection within the time that it has for its first answer. */
+/** How many times a connection is checked within the timeout for its first reply. */
 const CHECKS = 2;
 
-/** The least time that TLS gets, in ms. */
+/** The minimum timeout for the TLS handshake, in ms. */
 export const TLS_MS = 2_000;
 
-/** Whether a server accepted the connection but hasn't said anything yet, neither in TLS nor in the Redis protocol. */
+/** Whether a server accepted the connection but hasn't sent anything yet, in TLS or in the Redis protocol. */
 export function isAwaitingFirstReply({ status, stream }: Redis): boolean {
   if (status === 'connect') return true;
-  // Until there is a new socket, this is the previous one, or none.
+  // Until there is a new socket, `stream` is the previous one, or missing.
   return status === 'connecting' && Boolean(stream) && !stream.connecting && !stream.destroyed;
 }
 
-/** Whether a socket's error only says that the other end has closed it. */
+/** Whether a socket's error only means that the peer has closed it. */
 export function isClosedByPeer({ code }: NodeJS.ErrnoException): boolean {
   return code === 'EPIPE' || code === 'ECONNRESET';
 }
 
-/** What the current attempt to connect is waiting for. Undefined if there is none. */
+/** What the current attempt to connect is waiting for. Undefined if no attempt is in progress. */
 export function describePendingConnect(redis: Redis): Error | undefined {
   if (isAwaitingFirstReply(redis)) return silentServerError(redis);
   if (redis.status !== 'connecting') return undefined;
@@ -28,19 +28,19 @@ export function describePendingConnect(redis: Redis): Error | undefined {
   return new Error(sentinels ? 'no Sentinel has responded yet' : `no response from ${host}:${port}`);
 }
 
-/** Why a server that accepted the connection stays silent, as far as can be told from here. */
+/** The error for a server that accepts the connection but stays silent, with the likely cause. */
 export function silentServerError(redis: Redis): Error {
   return new Error(`it accepts the connection but does not respond; unless it is hung, ${tlsMismatchHint(redis)}`);
 }
 
-/** The same for a server that closes the connection again. */
+/** The error for a server that closes the connection without replying, with the likely cause. */
 export function closedWithoutReplyError(redis: Redis): Error {
   return new Error(`it closes the connection without responding; ${tlsMismatchHint(redis)}`);
 }
 
 /**
- * Ends a connection that was accepted but stays unanswered for `limitMs`, and says why; ioredis then tries another one.
- * On its own, ioredis waits for TLS as long as for a distant server, and for the first answer forever.
+ * Destroys a connection that was accepted but gets no reply for `limitMs`, with an error that gives the reason. ioredis
+ * then reconnects. By itself, ioredis waits for TLS as long as for a distant server, and for the first reply forever.
  */
 export function enforceFirstReplyTimeout(redis: Redis, limitMs: number): void {
   let timer: NodeJS.Timeout | undefined;

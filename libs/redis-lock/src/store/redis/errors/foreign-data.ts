@@ -8,12 +8,14 @@ import { FOREIGN } from '../scripts/fragments/names.js';
 const WRONG_TYPE = /\bWRONGTYPE /;
 
 /**
- * Matches the error of a script that found something this library didn't write. The number is the index of the key in
- * KEYS.
+ * Matches the error of a script that found foreign data: something that this library didn't write. The number is the
+ * index of the key in KEYS.
  */
 const FOREIGN_ERROR = new RegExp(`${WRONG_TYPE.source}|${FOREIGN} KEYS\\[(\\d)\\]`);
 
-/** Lua couldn't calculate with a value. That may be somebody else's, but the fault may also be in the script or the server. */
+/**
+ * Lua couldn't compute with a value. The value may be foreign, but the fault may also be in the script or the server.
+ */
 const LUA_ERROR = /user_script:\d+: (?:attempt to|bad argument) /;
 
 const TYPE_NAMES: Record<KeyType, string> = {
@@ -26,7 +28,7 @@ const TYPE_NAMES: Record<KeyType, string> = {
 
 const NOTHING: KeyContents = ['', '', 0, 0];
 
-/** What each of a script's KEYS can be if we wrote it, by the name of the key. */
+/** The types that each of a script's KEYS can have if we wrote it, by the name of the key. */
 const EXPECTED: Readonly<Record<string, readonly KeyType[]>> = {
   lock: ['hash', 'zset'],
   queue: ['zset'],
@@ -37,12 +39,12 @@ const EXPECTED: Readonly<Record<string, readonly KeyType[]>> = {
   trace: ['string'],
 };
 
-/** Whether a script may have failed because it found something that isn't ours. */
+/** Whether a script may have failed because it found foreign data. */
 export function mayBeForeignData(error: unknown): error is Error {
   return error instanceof Error && (FOREIGN_ERROR.test(error.message) || LUA_ERROR.test(error.message));
 }
 
-/** Whether a command is known to have failed because of that, on one server or on several. */
+/** Whether a command is known to have failed because of foreign data, on one server or on several. */
 export function isForeignDataError(error: unknown): boolean {
   return (
     error instanceof LockUnavailableError &&
@@ -51,13 +53,14 @@ export function isForeignDataError(error: unknown): boolean {
 }
 
 /**
- * Answers for a script that failed: if something else is in place of a lock that somebody holds, that lock is gone.
- * @param found what is stored under its keys.
- * @throws LockUnavailableError that names the key, what is stored there, and what to do; or with the script's own
- * error, if nothing that is stored explains it.
+ * Handles a script that may have failed on foreign data. If that data has replaced a held lock, the lock is gone, and
+ * this returns the script's `gone` reply.
+ * @param found the contents of the script's keys.
+ * @throws LockUnavailableError that names the key, its contents and the remedy; or that carries the script's own error,
+ * if the contents don't explain it.
  */
 export function handleForeignData<Reply>(
-  { gone, keys: parts }: Pick<Script<never, Reply>, 'gone' | 'keys'>,
+  { gone, keys: keyNames }: Pick<Script<never, Reply>, 'gone' | 'keys'>,
   name: string,
   keys: readonly string[],
   found: readonly KeyContents[],
@@ -65,7 +68,9 @@ export function handleForeignData<Reply>(
 ): Reply {
   const keyNumber = FOREIGN_ERROR.exec(cause.message)?.[1];
   const index =
-    keyNumber === undefined ? parts.findIndex((part, at) => !isExpected(part, found[at])) : Number(keyNumber) - 1;
+    keyNumber === undefined
+      ? keyNames.findIndex((keyName, at) => !isExpected(keyName, found[at]))
+      : Number(keyNumber) - 1;
   if (index < 0 && !WRONG_TYPE.test(cause.message)) throw toUnavailable(name, cause);
   if (index <= 0 && gone !== undefined) return gone;
   const at = Math.max(index, 0);
@@ -76,10 +81,10 @@ export function handleForeignData<Reply>(
     const what = `something else was stored as "${key}" in Redis a moment ago`;
     throw new LockUnavailableError(name, what, { cause, mayHaveRun: false });
   }
-  const part = parts[at];
-  const isToken = part === 'fence' || part === 'highest';
+  const keyName = keyNames[at];
+  const isToken = keyName === 'fence' || keyName === 'highest';
   const what = `something else is stored as "${key}" in Redis: ${describe(contents, isToken)}`;
-  throw foreignDataError(name, what, cause, part === 'fence' ? '"prefix"' : undefined);
+  throw foreignDataError(name, what, cause, keyName === 'fence' ? '"prefix"' : undefined);
 }
 
 function describe([kind, field, ttlMs, isOurs]: KeyContents, isToken: boolean): string {
@@ -88,7 +93,7 @@ function describe([kind, field, ttlMs, isOurs]: KeyContents, isToken: boolean): 
   return TYPE_NAMES[kind] + end + (field === '' ? '' : ` that contains ${JSON.stringify(field)}`);
 }
 
-function isExpected(part: string, [kind, , , isOurs]: KeyContents = NOTHING): boolean {
-  const kinds = EXPECTED[part] ?? [];
+function isExpected(keyName: string, [kind, , , isOurs]: KeyContents = NOTHING): boolean {
+  const kinds = EXPECTED[keyName] ?? [];
   return kind === '' || (kinds.includes(kind) && (kinds.length === 1 || isOurs === 1));
 }

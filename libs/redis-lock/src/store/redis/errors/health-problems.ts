@@ -9,13 +9,13 @@ export const POLLING: LockProblem = {
     'to this user, then restart the application.',
 };
 
-/** What is known of each server: why it can't keep locks, or undefined if it can. */
+/** For each server, why it can't serve locks, or undefined if it can. */
 export type ServerFailures = readonly (LockUnavailableError | undefined)[];
 
 /**
- * What is wrong with a group of servers.
- * @param needed how many of them it takes to acquire a lock.
- * @param degradedEffect what follows if some are missing, but fewer than that.
+ * Turns the failures of a group of servers into problems for a health check.
+ * @param needed how many servers it takes to acquire a lock.
+ * @param degradedEffect the consequence if some servers are unavailable, but enough remain.
  */
 export function toProblems(servers: ServerFailures, needed: number, degradedEffect: string): readonly LockProblem[] {
   const errors = servers.filter((error) => error !== undefined);
@@ -32,7 +32,7 @@ export function toProblems(servers: ServerFailures, needed: number, degradedEffe
   return [{ reason, message: `${summary}: ${message}` }];
 }
 
-/** Leaves out what the server or the socket said, because that may name an address, a user or a key. */
+/** Leaves out the message of the server or the socket, because it may contain an address, a user or a key. */
 export function toProblem(error: LockUnavailableError): LockProblem {
   const { cause, retryable, what } = error;
   const meaning = explainRedisError(cause) ?? (retryable || cause !== undefined ? undefined : withoutReply(what));
@@ -40,7 +40,7 @@ export function toProblem(error: LockUnavailableError): LockProblem {
   return { reason: 'unreachable', message: 'Redis is unreachable. Check Redis and the network; the log has details.' };
 }
 
-/** An error's `what` without the server's own words, which follow in parentheses. */
+/** An error's `what` without the server's own message, which follows in parentheses. */
 export function withoutReply(what: string): string {
   return what.replace(/ \(.*/s, '');
 }

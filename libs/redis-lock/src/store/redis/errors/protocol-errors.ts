@@ -1,10 +1,10 @@
-/** How the parsers of ioredis 5 and 6 report an answer that isn't from Redis, with its first character. */
+/** How the parsers of ioredis 5 and 6 report data that isn't in the Redis protocol, with its first character. */
 const NOT_RESP = /^(?:Protocol error, got|Unknown RESP type \d+) "(.)/s;
 
 /** The cause in an OpenSSL error, which is surrounded by file names and numbers. */
 const OPENSSL = /:SSL routines:[^:]*:([^:]+)/;
 
-/** How the answers of other servers begin. ioredis 6 keeps only one character. */
+/** How the replies of other kinds of server begin. ioredis 6 keeps only the first character. */
 const OTHER_PROTOCOLS: readonly [begins: RegExp, what: string][] = [
   [/^(HTTP|H$|<)/, 'HTTP'],
   [/^(SSH-|S$)/, 'SSH'],
@@ -18,7 +18,9 @@ function decodeBuffer(buffer: string): string {
   return Buffer.from((JSON.parse(buffer) as { data: number[] }).data).toString('latin1');
 }
 
-/** Explains an error that was written for authors of parsers or TLS. Returns any other error unchanged. */
+/**
+ * Rewrites a low-level error of the parser or of TLS so that users can act on it. Returns any other error unchanged.
+ */
 export function explainProtocolError(error: Error & { readonly buffer?: string; readonly code?: string }): Error {
   const [, first] = NOT_RESP.exec(error.message) ?? [];
   if (first !== undefined) {

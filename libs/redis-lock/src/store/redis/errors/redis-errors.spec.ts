@@ -8,14 +8,14 @@ describe('isRefusal', () => {
     "NOPERM this user has no permissions to run the 'info' command or its subcommand",
     "NOPERM User locks has no permissions to run the 'info' command",
     'NOPERM No permissions to access a channel',
-    // From services and proxies that aren't quite Redis.
+    // From Redis-compatible services and proxies.
     'ERR command role not support for normal user',
     "ERR command 'FLUSHALL' not support for normal user",
     'ERR No permission to execute this command',
     "ERR Unsupported subcommand 'INFO' for command CLIENT",
     'unknown commands [info]',
-  ])('%s → it is not to be had', (answer) => {
-    expect(isRefusal(new Error(answer))).toBe(true);
+  ])('is true for %s', (reply) => {
+    expect(isRefusal(new Error(reply))).toBe(true);
   });
 
   test.each([
@@ -27,8 +27,8 @@ describe('isRefusal', () => {
     'ERR WAIT cannot be used with replica instances. Please also note that writes to replicas are just local.',
     'connect ECONNREFUSED 127.0.0.1:6379',
     'Connection is closed.',
-  ])('%s → something else', (answer) => {
-    expect(isRefusal(new Error(answer))).toBe(false);
+  ])('is false for %s', (reply) => {
+    expect(isRefusal(new Error(reply))).toBe(false);
   });
 });
 
@@ -39,7 +39,7 @@ describe('toUnavailable', () => {
     ['@user_script: 9: Lua script attempted to access a non local key in a cluster node', 'moved while', true],
     ["-READONLY You can't write against a read only replica.", 'is a replica', true],
     ['user_script:9: no field "READONLY x"', 'refused the command', false],
-  ])('looks inside the error of a script: %s', (inner, what, retryable) => {
+  ])('unwraps the error of a script: %s', (inner, what, retryable) => {
     const error = new Error(`ERR Error running script (call to f_c78aa7): @user_script:9: ${inner}`);
     expect(toUnavailable('order', error)).toMatchObject({ what: expect.stringContaining(what), retryable });
   });
@@ -49,15 +49,15 @@ describe('toUnavailable', () => {
     "Stream isn't writeable and enableOfflineQueue options is false",
     'Command aborted due to connection close',
     'Connection is closed.',
-  ])('what ioredis says of its own doings is not passed on: %s', (words) => {
-    const error = toUnavailable('order', new Error(words), new Error('read ECONNRESET'));
+  ])('replaces the cleanup error of ioredis with the real cause: %s', (message) => {
+    const error = toUnavailable('order', new Error(message), new Error('read ECONNRESET'));
     expect(error).toMatchObject({
       what: 'Redis is unreachable (the connection was lost: read ECONNRESET)',
       cause: new Error('read ECONNRESET'),
       retryable: true,
       mayHaveRun: true,
     });
-    expect(toUnavailable('order', new Error(words)).what).toBe('Redis is unreachable (the connection was lost)');
+    expect(toUnavailable('order', new Error(message)).what).toBe('Redis is unreachable (the connection was lost)');
   });
 
   test.each([
@@ -67,8 +67,8 @@ describe('toUnavailable', () => {
     ],
     ['ERR command eval not support for normal user', /^this Redis does not support scripts/],
     ['ERR Unknown Redis command called from script script: c78aa7', /^this Redis lacks a command that locks need/],
-  ])('%s → says what that means for locks, and that it lasts', (answer, what) => {
-    const error = toUnavailable('order', new Error(answer));
+  ])('explains %s, and marks it as not retryable', (reply, what) => {
+    const error = toUnavailable('order', new Error(reply));
     expect(error).toMatchObject({ what: expect.stringMatching(what), retryable: false });
   });
 });

@@ -1,13 +1,13 @@
 import { isLockError, LockUnavailableError } from '../../../shared/lock.errors.js';
 import { unwrapScriptError } from './script-errors.js';
 
-/** One kind of error that Redis answers: how its text begins, what it means, and what follows from it. */
+/** One kind of Redis error reply: how its text begins, what it means, and how to handle it. */
 interface KnownError {
   readonly begins: RegExp;
   readonly meaning: string;
-  /** What to do about it. Undefined if you can only wait, or if nobody knows. */
+  /** Undefined if you can only wait, or if no remedy is known. */
   readonly remedy: string | undefined;
-  /** The problem passes by itself. */
+  /** The problem is transient. */
   readonly retryable: boolean;
   /** A script may have run in part. */
   readonly mayHaveRun: boolean;
@@ -60,7 +60,7 @@ const KNOWN_ERRORS: readonly KnownError[] = [
   ),
   transient(/^TRYAGAIN /, "this key's slot is moving to another Cluster node"),
   {
-    // The script deleted a key and then went on using it, which the node that gives the slot away doesn't allow.
+    // The script deleted a key and then kept using it, which a node doesn't allow while it migrates the slot away.
     ...transient(
       /^ERR (Lua s|S)cript attempted to access (a non local key|keys that do not hash)/,
       "this key's slot moved while a script was running",
@@ -118,8 +118,8 @@ const REFUSALS: readonly RegExp[] = [
 ];
 
 /**
- * Turns what a command was rejected with into our own error, with the original as its cause. `broke`: why the
- * connection broke, if it did and that is known.
+ * Converts the error of a command into our own error, with the original as its cause.
+ * @param disconnectCause why the connection broke, if it did and the reason is known.
  */
 export function toUnavailable(key: string, error: unknown, disconnectCause?: Error): LockUnavailableError {
   if (error instanceof LockUnavailableError) return error;
@@ -137,7 +137,7 @@ export function toUnavailable(key: string, error: unknown, disconnectCause?: Err
   return new LockUnavailableError(key, `${explain(known)} (${text})`, options);
 }
 
-/** The same for a missing connection. Connecting is retried forever, whatever the reason. */
+/** The error for a missing connection. It's always retryable, because connecting is retried forever. */
 export function notConnectedError(key: string, reason: unknown): LockUnavailableError {
   const text = reason === undefined ? '' : ` (${toText(reason)})`;
   const known = findKnownError(toText(reason));
@@ -145,7 +145,7 @@ export function notConnectedError(key: string, reason: unknown): LockUnavailable
   return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false });
 }
 
-/** The same if a caller's time ended before the first connection was made, and nothing points to a fault. */
+/** The error for a caller that timed out before the first connection was made, when nothing points to a fault. */
 export function stillConnectingError(key: string): LockUnavailableError {
   return new LockUnavailableError(key, 'the connection to Redis is still being made', {
     mayHaveRun: false,
@@ -153,7 +153,7 @@ export function stillConnectingError(key: string): LockUnavailableError {
   });
 }
 
-/** The same if no node of a Cluster is known. A server that refuses to name them does so until somebody changes it. */
+/** The error if no node of a Cluster is known. A server that refuses to list the nodes is a permanent failure. */
 export function noClusterNodeError(key: string, reason: Error | undefined): LockUnavailableError {
   if (!reason) return stillConnectingError(key);
   const text = toText(reason);
@@ -162,36 +162,36 @@ export function noClusterNodeError(key: string, reason: Error | undefined): Lock
   return new LockUnavailableError(key, what, { cause: reason, mayHaveRun: false, retryable: !refusal });
 }
 
-/** What an error that Redis answered means, with what to do about it. Undefined if Redis didn't answer. */
+/** Explains an error reply of Redis, with its remedy. Returns undefined if the error isn't a reply. */
 export function explainRedisError(error: unknown): string | undefined {
   const text = toText(error);
   const known = findKnownError(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
   return known && explain(known);
 }
 
-/** Whether Redis answered something that stays true until somebody changes it, such as that the password is wrong. */
+/** Whether Redis replied with an error that lasts until an operator fixes it, such as a wrong password. */
 export function isPermanent(error: unknown): boolean {
   const text = toText(isLockError(error) ? error.cause : error);
   return findKnownError(text)?.retryable === false;
 }
 
-/** The message of a server that refuses connections, for the log, with what to do about it if that is known. */
+/** The message of a server that refuses connections, for the log, with the remedy if one is known. */
 export function withRemedy({ message }: Error): string {
   const known = findKnownError(message);
   return known?.remedy ? `${message} (${explain(known)})` : message;
 }
 
 /**
- * Whether a command is unavailable: forbidden to this user, renamed, or unknown to a service that isn't quite Redis.
- * Each words that differently.
+ * Whether a command is unavailable: forbidden to this user, renamed, or unknown to a Redis-compatible service. Each of
+ * them words the error differently.
  */
 export function isRefusal(error: unknown): error is Error {
   return error instanceof Error && REFUSALS.some((begins) => begins.test(error.message));
 }
 
 /**
- * Whether ioredis is reporting its own cleanup after a lost connection. Such an error says neither what happened nor
- * what to do, but names options that we set.
+ * Whether ioredis is only reporting its own cleanup after a lost connection. Such an error gives neither the cause nor
+ * a remedy, and names options that we set.
  */
 export function isDisconnectNoise(error: unknown): boolean {
   return (
@@ -207,17 +207,17 @@ export function isCrossSlot(error: unknown): boolean {
   return CROSS_SLOT.begins.test(toText(error));
 }
 
-/** An error that Redis answered, and the command that it refused. */
+/** An error reply of Redis, with the command that caused it. */
 interface CommandError extends Error {
   readonly command?: { readonly name: string; readonly args: readonly unknown[] };
 }
 
-/** Whether the server refused the connection's database. ioredis reports that, and goes on in database 0. */
+/** Whether the server refused the connection's database. ioredis reports that, and continues in database 0. */
 export function isSelectError(error: CommandError): boolean {
   return error.command?.name === 'select';
 }
 
-/** Why this connection must not keep locks: clients in the right database wouldn't see them. */
+/** Why this connection must not be used for locks: clients in the right database wouldn't see them. */
 export function describeSelectError({ command, message }: CommandError): string | undefined {
   // A Cluster has only one database.
   if (/cluster mode/.test(message)) return undefined;

@@ -7,10 +7,10 @@ import { isClosedByPeer, isAwaitingFirstReply, silentServerError } from './first
 /** How long the probe lasts at most, in ms. */
 const PROBE_MS = 1_000;
 
-/** How long it only listens, in ms. A server that turns everybody away has said so by then. */
+/** How long the probe only listens, in ms. A server that rejects all clients has sent its error by then. */
 const LISTEN_MS = 100;
 
-/** Connects at once and only once, and sends nothing by itself. */
+/** Options for a client that connects at once, never reconnects, and sends nothing by itself. */
 const MUTE = {
   lazyConnect: false,
   username: undefined,
@@ -24,12 +24,12 @@ const MUTE = {
 };
 
 /**
- * Finds out why a server refuses connections. A full or protected server tells each new client why, and closes. A
- * client that has already sent several commands often gets a socket error instead of that message. So this connects
- * once more and listens, and only then sends commands, one at a time.
+ * Finds out why a server refuses connections. A full or protected server sends each new client an error, and closes the
+ * connection. A client that has already sent several commands often gets a socket error instead of that message. So the
+ * probe connects once more and listens, and only then sends commands, one at a time.
  */
 export class RefusalProbe {
-  /** What the server said or did, or why there was no connection. Undefined if that shows nothing. */
+  /** The server's error, or why the connection failed. Undefined if the probe found nothing. */
   readonly reason: Promise<Error | undefined>;
   /** Whether the server has replied to a command, which rules out a TLS mismatch. */
   hasReplied = false;
@@ -53,7 +53,7 @@ export class RefusalProbe {
         const info = await redis.call('info', 'replication').catch((error: unknown) => error);
         awaitsInfo = info instanceof Error && info.name !== 'ReplyError';
       };
-      // ioredis reports an answer that no command asked for as an error of its own.
+      // ioredis reports an unsolicited reply as an error of its own.
       redis.on('error', (error) => isDisconnectNoise(error) || (isSending && isClosedByPeer(error)) || resolve(error));
       redis.on('connect', () => {
         redis.stream.once('data', (chunk: Buffer) => isSending || resolve(parseErrorReply(chunk)));
@@ -73,7 +73,7 @@ export class RefusalProbe {
   }
 }
 
-/** Before it closes, a server says why, as an error in the Redis protocol. */
+/** Parses the error that a server sends in the Redis protocol before it closes the connection. */
 function parseErrorReply(chunk: Buffer): Error | undefined {
   const [, message] = /^-([^\r\n]+)/.exec(chunk.toString()) ?? [];
   return message === undefined ? undefined : new Error(message);

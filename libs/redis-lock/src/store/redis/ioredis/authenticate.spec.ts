@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { authenticate } from './authenticate.js';
 
-test('a source that keeps failing ends the old socket once', async () => {
+test('authenticate disconnects the old socket only once while the source keeps failing', async () => {
   const disconnect = jest.fn();
   const connector = { connect: async (): Promise<string> => 'socket', disconnect };
   let isDown = false;

@@ -4,12 +4,12 @@ import { hidePassword } from './hide-password.js';
 import { renewalDelayMs, type Login, type Secret } from './login.js';
 
 /**
- * Makes a client that hasn't connected yet ask for a secret each time it connects. ioredis has no option for that, so
- * its connector waits for the secret before it opens the socket.
+ * Makes a client that hasn't connected yet fetch a secret each time it connects. ioredis has no option for that, so
+ * this patches its connector to wait for the secret before it opens the socket.
  */
 export function authenticate(redis: Redis, getSecret: () => Promise<Secret | undefined>): void {
   const { connector } = redis as unknown as { connector?: AbstractConnector };
-  // A stand-in for ioredis has none.
+  // A mock of ioredis has no connector.
   if (!connector) return;
   const connect = connector.connect.bind(connector);
   const disconnect = connector.disconnect.bind(connector);
@@ -35,7 +35,8 @@ export function authenticate(redis: Redis, getSecret: () => Promise<Secret | und
       getSecret()
         .then(open)
         .catch((error: Error) => {
-          // It may still listen to Sentinels. Once is enough: each time adds a listener to the old socket.
+          // The connector may still listen to Sentinels. Disconnect only once: each call adds a listener to the old
+          // socket.
           if (!isAborted && hasOpened) {
             hasOpened = false;
             disconnect();
@@ -45,7 +46,7 @@ export function authenticate(redis: Redis, getSecret: () => Promise<Secret | und
     });
 }
 
-/** Like {@link authenticate}, and an open connection logs in again before its secret expires. */
+/** Like {@link authenticate}, but an open connection also logs in again before its secret expires. */
 export function stayAuthenticated(redis: Redis, login: Login): void {
   let used: Secret | undefined;
   let timer: NodeJS.Timeout | undefined;
@@ -60,7 +61,7 @@ export function stayAuthenticated(redis: Redis, login: Login): void {
       const secret = await login.fresh();
       if (!isOpen()) return;
       if (secret && (secret.password !== used?.password || secret.username !== used.username)) {
-        // Redis accepts no AUTH from a subscriber. Waiting callers ask again once it's back.
+        // Redis accepts no AUTH from a subscriber, so reconnect. Waiting callers poll again once it's back.
         if (redis.condition?.subscriber) return redis.disconnect(true);
         await redis.call('auth', [toAuthArgs(redis, secret)].flat());
       }

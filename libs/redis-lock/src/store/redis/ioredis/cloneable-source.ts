@@ -16,8 +16,8 @@ const REPLACED = [
 const DEFAULTS: readonly unknown[] = [lookup, resolveSrv];
 
 /**
- * The same source for another thread, as far as possible. It can't be cloned if a function is left in it that matters,
- * such as a lookup of names.
+ * Returns the same source in a form that can be posted to another thread, as far as possible. It still can't be cloned
+ * if it contains a function that matters, such as a custom DNS lookup.
  */
 export function toCloneableSource(source: RedisConnectionSource): RedisConnectionSource {
   if (typeof source === 'string') return source;

@@ -3,17 +3,17 @@ import type { ClusterNode, RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { isRedisUrl, parseRedisUrl } from './redis-url.js';
 
-/** The nodes given at the start, and the options given with them that apply to every node. */
+/** The startup nodes of a Cluster, and the options given with them that apply to every node. */
 export interface StartupNodes {
   readonly nodes: { host: string; port: number }[];
-  /** Their hosts as you named them. */
+  /** Their host names as the user wrote them. */
   readonly hosts: readonly string[];
   readonly common: RedisOptions;
 }
 
 /**
- * Separates where the nodes are from how to talk to them. ioredis applies the TLS, user and password in a node's URL to
- * that node alone, or not at all, but nodes that the Cluster names later have no URL.
+ * Separates the addresses of the nodes from their connection options. ioredis applies the TLS, user and password in a
+ * node's URL to that node alone, or not at all, but the nodes that it discovers later have no URL.
  * @throws LockArgumentError if the nodes contradict each other.
  */
 export function parseStartupNodes(given: readonly ClusterNode[]): StartupNodes {
@@ -21,7 +21,7 @@ export function parseStartupNodes(given: readonly ClusterNode[]): StartupNodes {
   const all = given.map(toNodeOptions);
   const nodes = all.map(({ host = '127.0.0.1', port = 6_379, db = 0, ...others }) => {
     if (Number(db) !== 0) {
-      // The first release ignores it, so its locks would be in database 0 and wouldn't exclude ours.
+      // The first release ignores the database, so its locks would be in database 0 and wouldn't exclude ours.
       const remedy = 'Remove it, or on Valkey 9 or later set "db" in "redisOptions"';
       throw invalidNodeError(`specifies database ${db}, but the database cannot be set per node. ${remedy}`);
     }
@@ -31,9 +31,9 @@ export function parseStartupNodes(given: readonly ClusterNode[]): StartupNodes {
     }
     return { host, port: Number(port) };
   });
-  // Only URLs say explicitly that there is no TLS.
+  // Drop `tls: false`, which only records that a URL was without TLS.
   const { tls, ...rest } = common;
-  // The options of a URL leave out the default host.
+  // The options parsed from a URL leave out the default host.
   const hosts = all.map(({ host = 'localhost' }) => host);
   return { nodes, hosts, common: tls ? { ...rest, tls } : rest };
 }

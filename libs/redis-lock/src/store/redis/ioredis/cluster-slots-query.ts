@@ -4,16 +4,16 @@ import { authenticate } from './authenticate.js';
 import { hidePassword } from './hide-password.js';
 import type { Login } from './login.js';
 
-/** A range of slots, and the nodes that have them. */
+/** A range of slots, and the nodes that serve them. */
 type Range = [first: number, last: number, ...nodes: [host: string | null, ...more: unknown[]][]];
 
 type Callback = (error: Error | null, ranges?: Range[]) => void;
 
 /**
- * Fills in what ioredis misses when it asks a node for the slots:
- * - A node may not know its own address, because it has met no other node or is behind a load balancer. Its answer then
- *   has no host, which means the node that was asked (see CLUSTER SLOTS in the Redis documentation).
- * - Something that isn't Redis may answer. ioredis then only says that the connection was closed.
+ * Patches the CLUSTER SLOTS query of ioredis, to handle three cases that it misses:
+ * - A node may not know its own address, because it has met no other node or is behind a load balancer. Its reply then
+ *   has no host, which stands for the queried node (see CLUSTER SLOTS in the Redis documentation).
+ * - A server that isn't Redis may reply. ioredis then only reports that the connection was closed.
  * - The password may have changed.
  * @param onBypassed called if ioredis has read the slots in another way
  */

@@ -4,7 +4,7 @@ import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 /**
  * The TLS options for the nodes of a Cluster. A service such as Azure Managed Redis lists its nodes by IP address, but
  * its certificate has only the host name that you connect to. So a node at an IP address may present a certificate for
- * one of the given hosts instead. Options that already say how to identify a server stay as they are.
+ * one of the given hosts instead. Options that already specify how to verify a server stay as they are.
  */
 export function clusterTls(
   given: ConnectionOptions | string | undefined,

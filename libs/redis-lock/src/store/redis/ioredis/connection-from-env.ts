@@ -19,14 +19,14 @@ type TlsOrText = Omit<ConnectionOptions, 'rejectUnauthorized'> & WithText<{ reje
 
 type AddressOrText = WithText<Pick<RedisOptions, 'host' | 'port'>>;
 
-/** ioredis options, as the environment gives them. */
+/** ioredis options whose values may be strings from environment variables. */
 type ServerOrText = Omit<RedisOptions, Converted | 'tls' | 'sentinels'> &
   WithText<Pick<RedisOptions, Converted & keyof RedisOptions>> & {
     tls?: OrText<TlsOrText> | undefined;
     sentinels?: AddressOrText[] | undefined;
   };
 
-/** One server or a Cluster, as the environment gives it. */
+/** One server or a Cluster, with values that may be strings from environment variables. */
 export type ConnectionOrText =
   | ServerOrText
   | {

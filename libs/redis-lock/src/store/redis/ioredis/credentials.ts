@@ -14,8 +14,9 @@ export interface RedisCredentials {
   /** The password or token. */
   readonly password: string;
   /**
-   * When it expires, as a date or in ms since 1970. Open connections ask again after a third of the time that is left.
-   * @default unknown: they ask once a minute
+   * When the password expires, as a date or in ms since 1970. Open connections fetch new credentials after a third of
+   * the remaining time.
+   * @default unknown: they fetch them once a minute
    */
   readonly expiresAt?: Date | number | undefined;
 }
@@ -28,7 +29,7 @@ export type RedisCredentialsProvider = (server: {
 /** A smaller `expiresAt` is in seconds, or is a duration: as ms, it would be before 1974. */
 const EARLIEST_MS = 1e11;
 
-/** The login of each source. Undefined for one whose password can't change. */
+/** Creates a login for each source, or undefined for a source whose password can't change. */
 export function createLogins(
   sources: readonly RedisConnectionSource[],
   credentials: RedisCredentialsProvider | undefined,
@@ -44,14 +45,14 @@ export function createLogins(
 
 async function callProvider(credentials: RedisCredentialsProvider, node: number): Promise<Secret> {
   const given = await withRedactedErrors('the "credentials" function', async () => {
-    // These may be getters too.
+    // These may be getters, which can throw too.
     const { username, password, expiresAt } = Object(await credentials({ node })) as RedisCredentials;
     return { username, password, expiresAt };
   });
   return validateCredentials(given);
 }
 
-/** Only the kind of an error is passed on. Its message may quote a secret, as that of `JSON.parse` does. */
+/** Passes on only the name and code of an error. Its message may quote a secret, as that of `JSON.parse` does. */
 async function withRedactedErrors<T>(label: string, read: () => T | Promise<T>): Promise<T> {
   try {
     return await read();
@@ -73,7 +74,9 @@ function validateCredentials({ username, password, expiresAt: end }: RedisCreden
   return { username, password, expiresAt };
 }
 
-/** Follows the password of the user's client, or a getter among plain options, from its first change on. */
+/**
+ * Tracks the password of the user's client, or a getter among plain options. Returns no secret until it first changes.
+ */
 function trackPassword(source: RedisConnectionSource): (() => Promise<Secret | undefined>) | undefined {
   if (typeof source !== 'object' || source === null) return undefined;
   const options = (): RedisOptions => {
@@ -88,7 +91,7 @@ function trackPassword(source: RedisConnectionSource): (() => Promise<Secret | u
     const { username, password } = options();
     return { username, password };
   };
-  // As in a copy of the options, so that the value of a getter that a copy loses counts as a change.
+  // Compare with a copy of the options, as the connection gets one: a getter that a copy loses must count as a change.
   const first = { ...options() };
   let hasChanged = false;
   return async () => {

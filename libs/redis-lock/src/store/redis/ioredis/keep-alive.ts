@@ -6,23 +6,23 @@ import { withTimeout } from '../../../shared/timeout.js';
 const IDLE_MS = { default: 30_000, min: 1_000, max: 7_200_000 };
 
 /**
- * Keeps a NAT, a load balancer or the server from dropping an idle connection, and replaces one that was dropped
- * anyway. TCP keep-alive alone wouldn't do: proxies and Redis count only commands.
- * @param limitMs how long the server may take to answer.
+ * Keeps a NAT, a load balancer or the server from dropping an idle connection, and replaces a connection that was
+ * dropped anyway. TCP keep-alive alone isn't enough, because proxies and Redis count only commands as activity.
+ * @param limitMs how long the server may take to reply.
  */
 export function keepAlive(redis: Redis, limitMs: number): void {
   const idleMs = Math.min(IDLE_MS.max, Math.max(IDLE_MS.min, Number(redis.options.keepAlive) || IDLE_MS.default));
-  // The default of ioredis 5 leaves it to the system, which waits two hours.
+  // By default, ioredis 5 leaves TCP keep-alive to the system, which waits two hours.
   if (redis.options.keepAlive === 0) redis.options.keepAlive = idleMs;
   let timer: NodeJS.Timeout | undefined;
   let read = 0;
   const checkIdle = (): void => {
     const { stream } = redis;
-    // A connection that waits for replicas answers nothing else.
+    // A connection that is blocked in WAIT replies to nothing else.
     const isIdle = stream.bytesRead === read && redis.commandQueue?.peekFront?.()?.command?.name !== 'wait';
     read = stream.bytesRead;
     if (!isIdle) return;
-    // A refusal is a sign of life too.
+    // An error reply also proves that the connection is alive.
     const reply = touch(redis).catch(() => undefined);
     withTimeout(reply, limitMs, () => new Error(`No response for ${limitMs} ms`)).catch((error: Error) =>
       stream.destroy(error),

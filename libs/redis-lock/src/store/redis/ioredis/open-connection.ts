@@ -35,7 +35,7 @@ export interface RedisClusterClientLike {
   duplicate(nodes?: never[], override?: object): unknown;
 }
 
-/** Some nodes of a Cluster, which lead to all others, and ioredis options for it. */
+/** Some nodes of a Cluster, from which all others are discovered, and ioredis options for the Cluster. */
 export interface RedisClusterNodes {
   readonly cluster: ClusterNode[];
   readonly options?: ClusterOptions;
@@ -53,13 +53,16 @@ export type RedisClusterSource = RedisClusterNodes | RedisClusterClientLike;
  */
 export type RedisConnectionSource = RedisServerSource | RedisClusterSource;
 
-/** How many command timeouts a server has for its first answer. */
+/** How long a server has for its first reply, in command timeouts. */
 const FIRST_REPLY_TIMEOUTS = 2;
 
-/** ioredis 6 would open with HELLO, which some proxies refuse in words that it doesn't know. Locks don't need RESP3. */
+/**
+ * ioredis 6 would open with HELLO, which some proxies refuse with an error that it doesn't expect. Locks don't need
+ * RESP3.
+ */
 const RESP2: object = { protocol: 2, replyMapping: 'legacy' };
 
-/** For a connection beside one that already warns. */
+/** For a secondary connection, whose main connection already logs the warnings. */
 const MUTE: Notices = { warn: () => undefined };
 
 function retryDelay(times: number): number {
@@ -67,9 +70,9 @@ function retryDelay(times: number): number {
 }
 
 /**
- * Opens a connection of ours. We set every option that could break a lock, whatever the user's options say: nothing is
- * queued or resent behind our back, keys get no prefix, numbers are numbers, and a lost server is retried forever,
- * unless `reconnects` is false.
+ * Opens one of our own connections. It overrides every user option that could break a lock: ioredis queues and resends
+ * nothing, keys get no prefix, numbers stay numbers, and a lost server is retried forever, unless `reconnects` is
+ * false.
  * @throws LockArgumentError
  */
 export function openRedis(
@@ -96,12 +99,13 @@ export function openRedis(
     readOnly: false,
     monitor: false,
     commandTimeout: undefined,
-    // It starts anew with each command, and misses what arrived while the event loop was blocked: see SilenceWatch.
+    // This timeout restarts with each command, and misses data that arrived during a blocked event loop; see
+    // SilenceWatch.
     socketTimeout: undefined,
     // ioredis waits this long for a socket to end, even for one that has already ended.
     disconnectTimeout: 50,
     reconnectOnError: (error) => {
-      // Once for each connection, however many commands it refuses: ioredis adds a listener every time.
+      // Reconnect once per socket, however many commands it refuses: ioredis adds a listener every time.
       if (!unwrapScriptError(error.message).startsWith('READONLY') || droppedSocket === redis.stream) return false;
       droppedSocket = redis.stream;
       return true;
@@ -109,7 +113,7 @@ export function openRedis(
     retryStrategy: reconnects ? retryDelay : () => null,
     sentinelRetryStrategy: retryDelay,
     sentinelCommandTimeout: Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS),
-    // Leaves a replaced master when the Sentinels say so, even if the master doesn't know it yet.
+    // Leaves a replaced master as soon as the Sentinels announce the failover, even if the master doesn't know yet.
     failoverDetector: true,
   };
   const redis = connect(source, ours);
@@ -131,7 +135,7 @@ export function isCluster(source: unknown): source is RedisClusterSource {
 }
 
 /**
- * Opens an ioredis Cluster of ours, which only finds out the slots. See {@link openRedis} for the options that we set.
+ * Opens our own ioredis Cluster, which only discovers the slots. See {@link openRedis} for the options that we set.
  * @throws LockArgumentError
  */
 export function openCluster(
@@ -143,7 +147,7 @@ export function openCluster(
   const options: ClusterOptions = source.options ?? {};
   const { nodes, hosts, common } = parseStartupNodes(nodesOf(source));
   const redisOptions = { ...options.redisOptions, ...common };
-  // TLS in the options says more than TLS in a URL.
+  // TLS options take precedence over a rediss:// URL, because they are more specific.
   const tls = clusterTls(options.redisOptions?.tls || common.tls, hosts);
   if (tls) redisOptions.tls = tls;
   const ours: ClusterOptions = {
@@ -151,12 +155,12 @@ export function openCluster(
     enableOfflineQueue: false,
     enableAutoPipelining: false,
     scaleReads: 'master',
-    // It sends CLUSTER INFO, which may be forbidden, and starts over if it doesn't like the answer.
+    // The ready check sends CLUSTER INFO, which may be forbidden, and starts over unless the state is ok.
     enableReadyCheck: false,
     keyPrefix: '',
     shardedSubscribers: false,
     slotsRefreshTimeout: commandTimeoutMs,
-    // The refresh of ioredis goes on forever if the Cluster is closed during a request.
+    // The periodic refresh of ioredis never stops if the Cluster is closed during a request.
     slotsRefreshInterval: 0,
     clusterRetryStrategy: retryDelay,
     dnsLookup: createDnsLookup(options.dnsLookup),
@@ -186,8 +190,9 @@ export function openCluster(
 }
 
 /**
- * ioredis replaces the names of nodes with addresses before it connects. A certificate is for the name, so we keep it,
- * unless the user has a lookup. ioredis doesn't report a name that can't be resolved, but the connection to it does.
+ * ioredis resolves the names of nodes to addresses before it connects. A certificate is issued for the name, so we keep
+ * the name, unless the user has a lookup. If that lookup fails, we also keep the name: ioredis wouldn't report the
+ * failure, but the connection to that name does.
  */
 function createDnsLookup(userLookup: ClusterOptions['dnsLookup']): ClusterOptions['dnsLookup'] {
   return (name, callback) => {
@@ -196,12 +201,12 @@ function createDnsLookup(userLookup: ClusterOptions['dnsLookup']): ClusterOption
   };
 }
 
-/** Closes a Cluster of ours, and waits until it has ended, for `boundMs` at most. */
+/** Closes our Cluster, and waits until it has ended, for `timeoutMs` at most. */
 export async function closeCluster(cluster: Cluster, timeoutMs: number): Promise<void> {
-  // A Cluster that has just read the slots forgets that it was told to disconnect, and connects again.
+  // A Cluster that has just read the slots ignores `disconnect()`, and would connect again.
   cluster.options.clusterRetryStrategy = () => null;
   if (cluster.status === 'end') return;
-  // Between two attempts to connect, there is nothing that could end.
+  // Between two attempts to connect, no 'end' event would follow.
   if (cluster.status === 'reconnecting') return cluster.disconnect();
   const ended = new Promise<void>((resolve) => cluster.once('end', resolve));
   cluster.once('ready', () => cluster.disconnect());
@@ -209,7 +214,7 @@ export async function closeCluster(cluster: Cluster, timeoutMs: number): Promise
   await withTimeout(ended, timeoutMs, () => new Error('the Cluster did not end')).catch(() => undefined);
 }
 
-/** Closes a connection of ours, and waits until its socket has ended, for `boundMs` at most. */
+/** Closes our connection, and waits until its socket has ended, for `timeoutMs` at most. */
 export async function closeRedis(redis: Redis, timeoutMs: number): Promise<void> {
   // Between two attempts to connect, there is no socket that could end.
   if (redis.status === 'end') return;
@@ -252,7 +257,7 @@ function isClusterClient(source: object): source is RedisClusterClientLike {
   return is === true && typeof duplicate === 'function' && typeof defineCommand === 'function';
 }
 
-/** Whether a source is somebody's own ioredis client for one server. */
+/** Whether a source is the user's own ioredis client for one server. */
 export function isClient(source: object): source is RedisClientLike {
   const { duplicate, options, defineCommand } = source as Record<string, unknown>;
   return (
@@ -263,14 +268,14 @@ export function isClient(source: object): source is RedisClientLike {
   );
 }
 
-/** An ioredis Cluster doesn't keep its nodes in its options. */
+/** Returns the startup nodes. An ioredis Cluster doesn't keep them in its options. */
 export function nodesOf(source: RedisClusterSource): ClusterNode[] {
   if (!isClusterClient(source)) return source.cluster;
   const { startupNodes } = source as { startupNodes?: ClusterNode[] };
   return startupNodes ?? [];
 }
 
-/** Describes what was given without showing it, because it may contain a password. */
+/** Describes the invalid source without showing it, because it may contain a password. */
 function invalidSourceError(source: unknown): LockArgumentError {
   const described =
     typeof source === 'object' && source !== null ? `a ${source.constructor?.name ?? 'bare object'}` : typeof source;

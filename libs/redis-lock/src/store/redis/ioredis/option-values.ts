@@ -3,16 +3,16 @@ import { MAX_DURATION_MS } from '../../../shared/duration.js';
 import { flagFromText, numberFromText } from '../../../shared/env-values.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 
-/** Receives what looks like a mistake in a connection that may work anyway. */
+/** Receives a warning about a likely mistake in a connection that may still work. */
 export type Warn = (what: string) => void;
 
-/** Reads one option. Messages never show its value: in a malformed URL, any part may be the password. */
+/** Parses one option. Messages never show its value: in a malformed URL, any part may be the password. */
 type OptionParser = (value: unknown, name: string, warn: Warn) => unknown;
 
 const host: OptionParser = (value, name, warn) => {
   const text = String(value).trim();
   if (text === '') warn(`"${name}" is empty, so localhost is used. Set it to your Redis host.`);
-  // A URL in this place is refused later, with a remedy of its own.
+  // A URL in place of a host is rejected later, with a remedy of its own.
   if (text.includes('://') || !/[\s"'$,/@]|^[^:]*:[^:]*$/.test(text)) return text;
   throw invalidValueError(name, 'one host name or IP address, without a port or quotes');
 };
@@ -32,7 +32,7 @@ const tls: OptionParser = (value, name, warn) => {
   return parseWith({ rejectUnauthorized: verification }, value as object, warn, `${name}.`);
 };
 
-/** Only a clear "false" turns the check of certificates off, never an empty variable. */
+/** Only an explicit "false" turns certificate verification off, never an empty variable. */
 const verification: OptionParser = (value) => flagFromText(value);
 
 const sentinels: OptionParser = (value, name, warn) => {
@@ -44,7 +44,7 @@ const sentinels: OptionParser = (value, name, warn) => {
   );
 };
 
-/** A number that says where the locks are, so no default can stand in for it. */
+/** A number that determines where the locks are, so an invalid value can't fall back to a default. */
 function requiredInteger(min: number, max: number): OptionParser {
   return (value, name, warn) => {
     // ioredis reads "6379 # default" as 6379.
@@ -57,7 +57,7 @@ function requiredInteger(min: number, max: number): OptionParser {
   };
 }
 
-/** A number that only tunes the connection. */
+/** A number that only tunes the connection, so an invalid value falls back to the default. */
 function tuningNumber(expected: string, isValid: (value: unknown) => boolean): OptionParser {
   return (value, name, warn) => {
     const read = numberFromText(value);
@@ -71,7 +71,7 @@ const FAMILIES: readonly unknown[] = [0, 4, 6, 'IPv4', 'IPv6'];
 const milliseconds = tuningNumber('a number of milliseconds', (value) => isBetween(value, 0, MAX_DURATION_MS));
 const trimmed: OptionParser = (value) => (typeof value === 'string' ? value.trim() : value);
 
-/** A function that was meant to rotate the password. ioredis would send its source code, or ignore it. */
+/** Warns of a function that was meant to rotate the password. ioredis would send its source code, or ignore it. */
 const misplacedCredentials: OptionParser = (value, name, warn) => {
   if (typeof value === 'function')
     warn(`"${name}" is a function, which ioredis never calls. Pass it as "credentials", next to "connection".`);
@@ -102,8 +102,8 @@ const OTHERS: Record<string, OptionParser> = {
 };
 
 /**
- * Gives ioredis options the types that ioredis expects. It checks none itself: `'false'` is true there, and `db: NaN`
- * ends in an unhandled rejection. Returns the same object if nothing has to change.
+ * Converts ioredis options to the types that ioredis expects. ioredis checks none itself: it takes `'false'` for true,
+ * and `db: NaN` ends in an unhandled rejection. Returns the same object if nothing has to change.
  * @param hasAddress whether `host` and `port` are used.
  * @throws LockArgumentError that names the option.
  */
@@ -112,12 +112,12 @@ export function parseOptionValues(
   warn: Warn,
   hasAddress = !options.path && !options.sentinels,
 ): RedisOptions {
-  // From here on, only the login calls a getter of the password. It may throw.
+  // Copy the options, so that from here on only the login calls a getter of the password, which may throw.
   const fixed = 'get' in (Object.getOwnPropertyDescriptor(options, 'password') ?? {}) ? { ...options } : options;
   return parseWith(hasAddress ? { ...ADDRESS, ...OTHERS } : OTHERS, fixed, warn);
 }
 
-/** The error for a value inside the option `connection`. */
+/** The error for an invalid value inside the option `connection`. */
 export function invalidValueError(name: string, expected: string): LockArgumentError {
   return new LockArgumentError(
     `Option "connection": "${name}" must be ${expected}. If it comes from an environment variable, check that variable.`,

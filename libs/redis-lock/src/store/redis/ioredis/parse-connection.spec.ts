@@ -43,7 +43,7 @@ describe('A connection from the environment', () => {
       { cluster: [' a:1', { host: 'b', port: '2' }], options: { redisOptions: { tls: 'no' } } },
       { cluster: ['a:1', { host: 'b', port: 2 }], options: { redisOptions: { tls: false } } },
     ],
-  ])('%j means what it says', (source, options) => {
+  ])('is parsed without warnings: %j', (source, options) => {
     expect(read(source)).toEqual({ options, warnings: [] });
   });
 
@@ -63,12 +63,12 @@ describe('A connection from the environment', () => {
     [{ host: 'a', credentials: String }, { host: 'a', credentials: String }, 'next to "connection"'],
     [{ connectTimeout: NaN }, {}, '"connectTimeout"'],
     [{ host: '' }, { host: '' }, 'localhost'],
-  ])('%j works, with a warning', (source, options, what) => {
+  ])('is accepted with a warning: %j', (source, options, what) => {
     expect(read(source)).toEqual({ options, warnings: [expect.stringContaining(what)] });
     expect(read(source).warnings.join()).not.toContain('hunter2');
   });
 
-  test("an address in a class's getter is reported", () => {
+  test("causes a warning if a class's getter supplies part of the address", () => {
     class Config {
       host = 'a';
       get db(): number {
@@ -96,7 +96,7 @@ describe('A connection from the environment', () => {
     ['"name"', { sentinels: [{ host: 'a', port: 1 }] }],
     ['"cluster"', { cluster: 'a:1,b:2' }],
     ['%3F', 'redis://locks:12?hunter2@a'],
-  ])('is refused with %s (%#)', (name, source) => {
+  ])('is rejected with an error that mentions %s (%#)', (name, source) => {
     expect(() => read(source)).toThrow(LockArgumentError);
     expect(() => read(source)).toThrow(name);
   });

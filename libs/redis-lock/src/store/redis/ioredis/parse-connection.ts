@@ -5,11 +5,11 @@ import { isRedisUrl, optionNames, parseRedisUrl } from './redis-url.js';
 import { flagFromText } from '../../../shared/env-values.js';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 
-/** The options that say where the locks are, and how they get there. */
+/** The options that determine where the locks are, and how to reach them. */
 const LOCATION_OPTIONS = ['host', 'port', 'path', 'sentinels', 'db', 'tls'];
 
 /**
- * Checks the values of a connection once, before anything is opened, and converts those that came as strings.
+ * Validates the values of a connection once, before anything is opened, and converts those that came as strings.
  * @throws LockArgumentError that names the option.
  */
 export function parseConnection(source: RedisConnectionSource, warn: Warn): RedisConnectionSource {
@@ -26,7 +26,7 @@ export function parseConnection(source: RedisConnectionSource, warn: Warn): Redi
   return isCluster(source) ? parseCluster(source, warn) : parseServer(source, warn);
 }
 
-/** Recognizes the client by its members, because its class name says nothing: `Class`, `Commander`, or none. */
+/** Recognizes a node-redis client by its members, because its class name is `Class`, `Commander`, or missing. */
 function rejectNodeRedis(source: object): void {
   if ('isOpen' in source && 'sendCommand' in source && !('defineCommand' in source)) {
     throw new LockArgumentError(
@@ -50,7 +50,7 @@ function parseServer(source: RedisOptions, warn: Warn): RedisOptions {
   return options;
 }
 
-/** The address may be under another client's name for it, such as `socket` or `hostname`. */
+/** The user may have given the address under another client's option name, such as `socket` or `hostname`. */
 function warnOfMisplacedAddress(options: RedisOptions, warn: Warn): void {
   const known = [...optionNames(), 'scripts'];
   const [unknown] = Object.entries(options).find(([name, value]) => value && !known.includes(name)) ?? [];

@@ -3,7 +3,7 @@ import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
 import type { Notices } from '../../../shared/warnings.js';
 import { isSentinelConnectorCompatible } from './sentinel-connector.js';
 
-/** A member that ioredis doesn't document, and how to tell that it's still there. */
+/** A member that ioredis doesn't document, and how to check that it still exists. */
 interface PrivateMember<Client> {
   readonly member: string;
   readonly consequence: string;
@@ -57,9 +57,9 @@ const CLUSTER_MEMBERS: readonly PrivateMember<Cluster>[] = [
   },
 ];
 
-/** Warns of each private member that a new connection lacks. */
+/** Warns about each private member that a new connection lacks. */
 export function checkPrivateMembers(redis: Redis, warnings: Notices): void {
-  // A stand-in for ioredis has only what the library calls.
+  // A mock of ioredis has only the members that the library calls.
   if (!has(redis, { pipeline: 'function' })) return;
   check(redis, SET_BY_CONSTRUCTOR, warnings);
   redis.once('connect', () => check(redis, SET_ON_CONNECT, warnings));
@@ -69,7 +69,7 @@ export function checkPrivateMembers(redis: Redis, warnings: Notices): void {
   });
 }
 
-/** The same for a Cluster. */
+/** Like {@link checkPrivateMembers}, for a Cluster. */
 export function checkPrivateClusterMembers(cluster: Cluster, warnings: Notices): void {
   check(cluster, CLUSTER_MEMBERS, warnings);
 }

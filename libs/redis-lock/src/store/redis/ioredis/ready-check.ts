@@ -4,9 +4,9 @@ import { isRefusal } from '../errors/redis-errors.js';
 type Callback = (error: Error | null | undefined, reply?: string) => void;
 
 /**
- * Lets a connection become ready even if its server doesn't answer INFO. ioredis sends INFO first, and drops the
- * connection if the command is unknown. It needs the role, by which it recognizes the master of Sentinels, and gets
- * nothing else: {@link greet} finds out whether the server is still loading its data.
+ * Lets a connection become ready even if its server refuses INFO. ioredis sends INFO first, and drops the connection if
+ * the command is unknown. The replacement passes on only the role, by which ioredis recognizes a Sentinel's master;
+ * `sendHandshake` finds out whether the server is still loading its data.
  * @param onBypassed called if ioredis has checked the connection in another way
  */
 export function relaxReadyCheck(redis: Redis, onBypassed?: () => void): void {

@@ -15,13 +15,13 @@ function refusal(attempt: () => unknown): string {
   throw new Error('It was accepted');
 }
 
-describe('A URL of a server', () => {
+describe('The URL of a server', () => {
   test.each<[string, RedisOptions]>([
     ['redis://localhost:6379', {}],
     ['rediss://10.0.0.5:7000/3', { host: '10.0.0.5', port: 7000, db: 3, tls: true as never }],
     ['redis://locks:p%2Fw%23@a?family=6&db=2', { host: 'a', username: 'locks', password: 'p/w#', family: 6, db: 2 }],
     ['/run/redis.sock?db=2', { path: '/run/redis.sock', db: 2 }],
-  ])('%s → all of it counts', (url, options) => {
+  ])('is parsed completely: %s', (url, options) => {
     expect(parseRedisUrl(url)).toEqual(options);
   });
 
@@ -35,15 +35,15 @@ describe('A URL of a server', () => {
     [{ url: 'redis://:hunter2@redis.internal' }, 'Pass a URL directly as "connection"'],
     [{ host: 'rediss://:hunter2@redis.internal' }, 'Pass a URL directly as "connection"'],
     [{ sentinels: ['redis://a:26379'], name: 'locks' }, '"sentinels" as { host, port }'],
-  ])('%j → refused, as a part of it would be lost', (source, what) => {
+  ])('is rejected if a part of it would be lost: %j', (source, what) => {
     const message = refusal(() => openRedis(source as RedisServerSource, 1_000));
     expect(message).toContain(what);
     expect(message).not.toContain('hunter2');
   });
 });
 
-describe('Nodes of a Cluster', () => {
-  test('what one URL says is true of all nodes', () => {
+describe('The startup nodes of a Cluster', () => {
+  test('share the options of any one URL', () => {
     const nodes = ['rediss://locks:secret@a:7000/0', 'rediss://b:7001', 'rediss://c?family=6'];
     expect(parseStartupNodes(nodes)).toEqual({
       hosts: ['a', 'b', 'c'],
@@ -56,7 +56,7 @@ describe('Nodes of a Cluster', () => {
     });
   });
 
-  test('addresses say where they are, and nothing else', () => {
+  test('have no common options if they are plain addresses', () => {
     expect(parseStartupNodes([{ host: 'a', port: 7000 }, 'b:7001', 7002, 'redis://c'])).toEqual({
       hosts: ['a', 'b', 'localhost', 'c'],
       nodes: [
@@ -76,7 +76,7 @@ describe('Nodes of a Cluster', () => {
     [['REDISS://a'], 'must be redis://host:port, rediss://… or { host, port }'],
     [['/run/redis.sock'], 'must be redis://host:port, rediss://… or { host, port }'],
     [['redis://a#b'], '"#"'],
-  ])('%j → refused', (cluster, what) => {
+  ])('are rejected if they are invalid or contradictory: %j', (cluster, what) => {
     expect(refusal(() => openCluster({ cluster }, 1_000))).toContain(what);
   });
 });

@@ -6,7 +6,7 @@ import { parseOptionValues, invalidValueError, type Warn } from './option-values
 /** `redis://…`, `rediss://…` or the path of a socket. */
 const URLS = /^(rediss?:\/\/|\/(?!\/))./;
 
-/** The ioredis options that a query can set, besides those that have a default. */
+/** The ioredis options that a query string can set, besides those that have a default. */
 const WITHOUT_DEFAULT = ['tls', 'path', 'commandTimeout', 'socketTimeout', 'showFriendlyErrorStack'];
 
 export function isRedisUrl(text: string): boolean {
@@ -23,8 +23,9 @@ function defaultOptions(): RedisOptions {
 }
 
 /**
- * Returns what a URL says, and nothing else, as ioredis options.
- * @throws LockArgumentError if it says something that ioredis would ignore: locks would go elsewhere, or in plain text.
+ * Converts a URL to ioredis options, without any defaults.
+ * @throws LockArgumentError if ioredis would ignore a part of the URL, so that locks would go to another server, or
+ * without TLS.
  */
 export function parseRedisUrl(url: string, warn: Warn = () => undefined): RedisOptions {
   if (!url.startsWith('/')) checkParts(url);
@@ -38,7 +39,7 @@ export function parseRedisUrl(url: string, warn: Warn = () => undefined): RedisO
   return { ...options, tls: true as never };
 }
 
-/** Unknown parameters aren't refused, because a URL is often shared with other clients that have their own. */
+/** Unknown parameters only cause a warning, because a URL is often shared with other clients that have their own. */
 function withKnownQuery(url: string, warn: Warn): string {
   const start = url.indexOf('?');
   if (start < 0) return url;

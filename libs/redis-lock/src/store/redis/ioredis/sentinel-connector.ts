@@ -6,14 +6,14 @@ import { hidePassword } from './hide-password.js';
 import { keepAlive } from './keep-alive.js';
 import { RefusalProbe } from '../errors/refusal-probe.js';
 
-/** The event of a connection when one Sentinel doesn't serve although another one does. */
+/** The event that a connection emits when one Sentinel fails although another one works. */
 export const SENTINEL_DOWN = 'sentinelAway';
 
 type Emit = (event: string, error: Error) => void;
 
 type Address = Partial<SentinelAddress>;
 
-/** The private side of the ioredis connector. */
+/** The private members of the ioredis connector. */
 interface Internals {
   readonly connecting: boolean;
   readonly options: { readonly sentinelCommandTimeout: number };
@@ -27,20 +27,20 @@ interface Internals {
 const Base = (SentinelConnector ?? Object) as unknown as new (options: object) => Internals;
 
 /**
- * Finds the master as ioredis does, and takes care of the clients with which ioredis asks the Sentinels: they end with
- * the connection, whatever they are waiting for; they write nothing to the console; and a caller that gets no answer
- * learns why.
+ * Finds the master as ioredis does, and manages the clients through which ioredis queries the Sentinels. They close
+ * with the connection, whatever they are waiting for; they write nothing to the console; and their failures become
+ * errors that give the reason.
  */
 export class ManagedSentinelConnector extends Base {
   private readonly clients = new Set<Redis>();
-  /** The Sentinel that is being asked for the master. */
+  /** The query for the master that is in flight. */
   private query: SentinelQuery | undefined;
-  /** Why the Sentinels before it didn't name the master. */
+  /** Why the Sentinels that were queried before didn't return the master. */
   private failures: SentinelError[] = [];
   private probe: RefusalProbe | undefined;
   private emit: Emit = () => undefined;
 
-  /** Why the Sentinel that is being asked hasn't answered yet, as far as can be told. */
+  /** Why the Sentinel that is being queried hasn't replied yet, as far as is known. */
   get pendingReason(): Error | undefined {
     return this.query?.pendingReason;
   }
@@ -62,7 +62,7 @@ export class ManagedSentinelConnector extends Base {
     const { query } = this;
     if (!query) return resolving;
     try {
-      // ioredis would wait forever for a Sentinel that hangs, and never ask the next one.
+      // ioredis would wait forever for a Sentinel that hangs, and never try the next one.
       const master = await withTimeout(resolving, this.options.sentinelCommandTimeout, () => query.giveUp());
       if (master) for (const failure of this.failures.splice(0)) this.emit(SENTINEL_DOWN, failure);
       return master;
@@ -76,9 +76,11 @@ export class ManagedSentinelConnector extends Base {
     }
   }
 
-  /** @param options set for a client that listens for failovers, undefined for one that asks for the master. */
+  /**
+   * @param options set for a client that listens for failovers, undefined for one that queries the master's address.
+   */
   override connectToSentinel(address: Address, options?: object): Redis {
-    // The time limit of ioredis leaves a timer behind.
+    // The command timeout of ioredis leaves a timer behind.
     const ours = { commandTimeout: undefined, disableClientInfo: true, disconnectTimeout: 50 };
     const client = super.connectToSentinel(address, { ...options, ...ours });
     client.on('error', hidePassword);
@@ -101,7 +103,7 @@ export class ManagedSentinelConnector extends Base {
   }
 }
 
-/** Warns of {@link SENTINEL_DOWN} once for each Sentinel, because ioredis tries them again and again. */
+/** Logs {@link SENTINEL_DOWN} once for each Sentinel, because ioredis retries them again and again. */
 export function warnOncePerSentinel(warnings: Notices): (error: SentinelError) => void {
   const reported = new Set<string>();
   return ({ at, message }) => {
@@ -111,7 +113,7 @@ export function warnOncePerSentinel(warnings: Notices): (error: SentinelError) =
   };
 }
 
-/** Whether ioredis has the private members that a client's {@link ManagedSentinelConnector}, if any, builds on. */
+/** Whether ioredis has the private members that a client's {@link ManagedSentinelConnector}, if any, relies on. */
 export function isSentinelConnectorCompatible(redis: Redis): boolean {
   const { connector } = redis as unknown as { connector: unknown };
   if (!(connector instanceof ManagedSentinelConnector)) return true;

@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { isDisconnectNoise } from '../errors/redis-errors.js';
 import { isClosedByPeer, isAwaitingFirstReply } from '../errors/first-reply-timeout.js';
 
-/** Why a Sentinel doesn't name the master. */
+/** Why a Sentinel didn't return the master's address. */
 export class SentinelError extends Error {
   constructor(
     readonly at: string,
@@ -12,7 +12,7 @@ export class SentinelError extends Error {
   }
 }
 
-/** A Sentinel that ioredis is asking, and why it doesn't answer. */
+/** Watches the client through which ioredis queries one Sentinel, and explains why the query fails. */
 export class SentinelQuery {
   private failure: Error | undefined;
 
@@ -20,7 +20,7 @@ export class SentinelQuery {
     client.on('error', (error) => (this.failure = error));
   }
 
-  /** The reason, as far as can be told now. Undefined until there is a connection. */
+  /** Why the Sentinel hasn't replied yet, as far as is known. Undefined until there is a connection. */
   get pendingReason(): SentinelError | undefined {
     const { client } = this;
     if (client.status === 'end') return this.closedError();
@@ -28,8 +28,8 @@ export class SentinelQuery {
   }
 
   /**
-   * @param error what the request was rejected with
-   * @returns undefined if the Sentinel closed the connection without a word.
+   * @param error the error that the query was rejected with
+   * @returns undefined if the Sentinel closed the connection without sending an error.
    */
   explainFailure(error: Error): SentinelError | undefined {
     if (error.name === 'ReplyError') return this.refusedError(error);
@@ -39,7 +39,7 @@ export class SentinelQuery {
     return hasClosed ? undefined : this.unreachableError(failure);
   }
 
-  /** Ends the connection to a Sentinel that has had enough time, and returns the reason. */
+  /** Disconnects from a Sentinel that has timed out, and returns the reason. */
   giveUp(): SentinelError {
     const reason = this.pendingReason ?? this.unreachableError(new Error('no response'));
     this.client.disconnect();

@@ -4,27 +4,27 @@ import { escape, keyOf, partOf, physicalKey } from '../physical-key.js';
 import { longestLiteralOf, matchesGlob } from '../../../shared/glob.js';
 import { encodePosition, decodePosition, type ScanPosition } from './scan-position.js';
 
-/** Locks that a server has, and where the list continues. */
+/** One page of the locks on a server, and the cursor for the next page. */
 export interface ScanPage {
   /** The user's keys. */
   readonly keys: readonly string[];
-  /** The name of the server that has them. */
+  /** The name of the server that has these keys. */
   readonly server: string;
   readonly cursor: string | undefined;
-  /** How many SCANs it took. */
+  /** How many SCANs the page took. */
   readonly scans: number;
 }
 
 type Part = Parameters<typeof partOf>[1];
 
-/** How many keys of Redis one SCAN looks at. That takes well under a millisecond. */
+/** How many keys one SCAN examines. That takes well under a millisecond. */
 const SCAN_COUNT = 500;
 
 const NO_SCAN = 'this user may not run SCAN, which is needed to list locks; grant it (see docs/deployment.md)';
 
 /**
- * Finds the next locks, with one or a few SCANs of one server after another. What is locked all the time is found
- * exactly once, unless Redis resizes its table at that moment.
+ * Finds the next page of locks, with one or a few SCANs, going through the servers in turn. A key that stays locked
+ * throughout is found exactly once, unless Redis resizes its table at that moment.
  * @param parts finds the keys that have one of these parts, instead of those that are locked.
  * @throws LockArgumentError for an invalid cursor. LockUnavailableError if SCAN isn't allowed, or fails.
  */
@@ -51,7 +51,9 @@ function startOf(server: string): ScanPosition {
   return { server, scan: '0', left: [] };
 }
 
-/** Looks at fewer keys at a time until the page can take nearly all that are found, so that the cursor stays short. */
+/**
+ * Repeats the SCAN with a smaller COUNT until nearly all found keys fit on the page, since the cursor carries the rest.
+ */
 async function scan(
   server: RedisConnection,
   prefix: string,
@@ -66,7 +68,7 @@ async function scan(
     const [next, names] = (await server.call(match, command, NO_SCAN)) as [string, string[]];
     const keys = [...new Set(names)].flatMap((name) => {
       const key = keyOf(prefix, name.slice(0, name.lastIndexOf('}') + 1));
-      // Somebody else's key may begin and end like a lock.
+      // A foreign key name may begin and end like a lock's.
       const isOurs = parts.some((part) => partOf(physicalKey(prefix, key), part) === name);
       return isOurs && matchesGlob(key, match) ? [key] : [];
     });

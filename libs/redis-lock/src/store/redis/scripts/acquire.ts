@@ -9,16 +9,18 @@ import { parseAcquire, parseHeld, type RawAcquired, type RawHeld, type RawLate, 
 import { defineScript, lua } from './script.js';
 
 /**
- * Makes a member the owner of a free lock, or queues it. The owner itself gets its token again. If others are queued
- * for a free lock, it goes to the first of them that listens. A hash with other fields, or no expiry, isn't a lock.
+ * Makes a member the owner of a free lock, or queues it. An owner that acquires again gets the same token. If a free
+ * lock has a queue, it goes to the first waiter whose inbox is open. A hash with other fields, or without an expiry, is
+ * foreign data.
  *
- * ARGV  1 member, 2 lease in ms, 3 latest server time in µs at which the script may run,
- *       and for a member that queues 4 its arrival number, or '0' for a new one, 5 '!' if the store can't see its
- *       inbox, else ''
- * Answer: the token, if the member has just got the whole lease; 'acquired', its token, what is left of the lease in ms,
- *         and 1 for a grant that isn't confirmed yet, if it had the lock; 'held', the holder's field, how long it lasts
- *         in ms, how many wait, and for a queued member its arrival number, 1 if it had lost its place, and how many
- *         listen to its inbox (-1: unknown); or 'late' and the server's time in µs
+ * ARGV  1 member, 2 lease in ms, 3 deadline in µs of the server's clock; and to queue the member: 4 its arrival number,
+ *       or '0' for a new one, 5 '!' if the store can't detect its inbox, else ''
+ * Reply: one of
+ * - the token, if the member has just acquired the lock with the full lease
+ * - 'acquired', the token, the remaining lease in ms, and 1 for an unconfirmed grant, if the member already owned it
+ * - 'held', the holder's field, its remaining time in ms, and the number of waiters; for a queued member also its
+ *   arrival number, 1 if it had lost its place, and the number of its inbox's subscribers (-1: unknown)
+ * - 'late' and the server's time in µs
  */
 export const acquireScript = defineScript<
   readonly [member: string, leaseMs: number, notAfterUs: number, arrival?: string, mark?: string],

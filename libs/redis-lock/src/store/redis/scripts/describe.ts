@@ -5,7 +5,7 @@ import { HAS_QUEUE } from './fragments/queue.js';
 import { parseHolder, parseWaiter, type RawHolder, type RawWaiter } from './replies.js';
 import { defineScript, lua } from './script.js';
 
-/** What one server says about a lock. */
+/** One server's description of a lock. */
 export type ServerDescription = Omit<LockDescription, 'key'>;
 
 const DESCRIBED_KEYS = ['lock', 'queue', 'members'] as const;
@@ -20,10 +20,10 @@ type RawDescription = [
 ];
 
 /**
- * Returns who holds a lock of any kind and who waits for it, without changing anything.
+ * Returns the holders and waiters of a lock of any kind, without changing anything.
  *
- * Answer: the holders, how long the key rests, whether it was handed off, the permits that there are, or '', how many
- * members are queued, and the first of them with their arrival numbers and what they wait for
+ * Reply: the holders, the remaining cooldown in ms, 1 if the lock was handed off, the total number of permits or '',
+ *        the number of waiters, and the first waiters with their arrival numbers and the shares that they wait for
  */
 export const describeScript = defineScript<readonly [], RawDescription, ServerDescription>(
   'describe',
@@ -46,9 +46,9 @@ return answer
 );
 
 /**
- * The same for many locks at once, whose keys follow each other.
+ * Like `describe`, for many locks at once. KEYS has the keys of each lock in turn.
  *
- * Answer: one for each lock; a text instead if that failed
+ * Reply: one description for each lock, or a string if describing it failed
  */
 export const describeAllScript = defineScript<
   readonly [],

@@ -2,11 +2,11 @@ import { FOREIGN, IS_TOKEN } from './fragments/names.js';
 import { defineScript, lua } from './script.js';
 
 /**
- * Keeps the highest fencing token seen for a name, always with an expiry. Anything that isn't a token, or has no
- * expiry, is somebody else's.
+ * Records the highest fencing token presented for a name, always with an expiry. A value that isn't a token, or has no
+ * expiry, is foreign data.
  *
  * ARGV  1 token, 2 how long to keep it, in ms
- * Answer: the highest token, including this one
+ * Reply: the highest token, including this one
  */
 export const fenceScript = defineScript<readonly [token: string, keepMs: number], string, number>(
   'fence',

@@ -7,12 +7,12 @@ import { parseForce, type RawForce, type ForceOutcome } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
- * Takes a plain lock away from its holders, or from one member, tells them, and grants it to the next in the queue. A
- * waiting member only loses its place. If the key is a lock with shares, it does nothing.
+ * Removes all holders of a plain lock, or one member, notifies them, and grants the lock to the next waiter. A waiting
+ * member only loses its place. If the key is a lock with shares, the script does nothing.
  *
- * ARGV  1 member, or '' for all holders and whatever else keeps the key closed, 2 who does it, without white space
- * Answer: whether the key was closed by minHold or a hand-off, whether a waiting member was removed, '', then who has
- * lost the lock; or nothing for a lock with shares
+ * ARGV  1 member, or '' to remove all holders and end a cooldown or hand-off, 2 who forces it, without white space
+ * Reply: 1 if a cooldown or hand-off was ended, 1 if a waiter was removed, '', then the removed holders; or nil for a
+ *        lock with shares
  */
 export const forceScript = defineScript<
   readonly [member: string, by: string],

@@ -7,9 +7,9 @@ import { parseHeld, type RawHeld } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
- * Returns who holds a lock, without changing anything. With shares, that is the holder whose lease ends first.
+ * Returns the holder of a lock, without changing anything. With shares, that is the holder whose lease ends first.
  *
- * Answer: as acquire answers a member that isn't queued, or nothing if the lock is free
+ * Reply: the 'held' reply of `acquire` for a member that isn't queued, or nil if the lock is free
  */
 export const inspectScript = defineScript<readonly [], RawHeld | null, LockState>(
   'inspect',

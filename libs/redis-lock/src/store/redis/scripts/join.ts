@@ -6,12 +6,12 @@ import { parseRenew } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
- * Makes a member one more owner of a lock that is held under a token, with a lease of its own. After a hand-off, the
- * member takes the lock over. Joining confirms a grant. Repeating it extends the member's lease. It uses only the lock
- * key.
+ * Makes a member an additional owner of the lock that is held under a token, with a lease of its own. After a hand-off,
+ * the member takes the lock over. Joining confirms a grant, and joining again extends the member's lease. The script
+ * uses only the lock key.
  *
  * ARGV  1 member, 2 token, 3 lease in ms
- * Answer: the lease in ms, or -1 if nobody holds the lock under that token
+ * Reply: the lease in ms, or -1 if the lock isn't held under that token
  */
 export const joinScript = defineScript<readonly [member: string, token: string, leaseMs: number], number, RenewReply>(
   'join',
@@ -54,10 +54,10 @@ return math.ceil(ends - now / 1000)
 );
 
 /**
- * Ends the hold of a member that is alone in the lock, and keeps the lock closed until somebody joins it under its token.
+ * Ends the hold of a lock's only owner, and keeps the key locked until a member joins it under the same token.
  *
- * ARGV  1 member, 2 token, 3 how long to keep the lock closed, in ms
- * Answer: 1, or 0 if the member doesn't own the lock alone
+ * ARGV  1 member, 2 token, 3 how long to keep the key locked, in ms
+ * Reply: 1, or 0 if the member isn't the only owner
  */
 export const handOffScript = defineScript<readonly [member: string, token: string, keepMs: number], number, boolean>(
   'hand-off',

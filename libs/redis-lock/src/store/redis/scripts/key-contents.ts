@@ -2,23 +2,21 @@ import { BEFORE_PERMITS, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../
 import { IS_TOKEN, SPLIT } from './fragments/names.js';
 import { defineScript, lua } from './script.js';
 
-/** What is stored under a key. `other` is a list, a set or a stream, and '' is nothing. */
+/** The type of a Redis key. `other` is a list, a set or a stream, and '' means that the key doesn't exist. */
 export type KeyType = 'hash' | 'zset' | 'string' | 'other' | '';
 
 /**
- * What is stored under one key: its kind; a field or member that it has, preferably one that no lock has; how long it
- * lasts, in ms, or -1 forever; and whether it is a lock with an expiry, or a fencing token.
+ * The contents of one key: its type; one of its fields or members, preferably one that no lock has; its remaining time
+ * in ms, or -1 without an expiry; and whether it's ours, that is, a lock with an expiry or a fencing token.
  */
 export type KeyContents = readonly [kind: KeyType, field: string, lasts: number, isOurs: 0 | 1];
 
 /**
- * Returns what is stored under some keys, ours or not. It changes nothing, and uses only commands that the other
- * scripts use too.
+ * Describes the contents of some keys, to explain why a script failed on foreign data. It changes nothing, and uses
+ * only commands that the other scripts use too. Its KEYS are those of the script that failed.
  *
- * Its KEYS are those of any script.
- *
- * Answer: for each key its kind (hash, zset, string, other, or '' if it doesn't exist), a field or member that it has,
- *         how long it lasts in ms or -1, and 1 if it's a lock or a token
+ * Reply: for each key its type (hash, zset, string, other, or '' if it doesn't exist), one of its fields or members,
+ *        its remaining time in ms or -1, and 1 if it's a lock or a token
  */
 export const lookScript = defineScript<readonly [], readonly KeyContents[], readonly KeyContents[]>(
   'look',

@@ -4,16 +4,16 @@ import { HIGHEST_TOKEN } from './fragments/tokens.js';
 import { defineScript, lua } from './script.js';
 
 /**
- * Finds out whether a server can keep locks. It runs the commands that take and release a free lock on a key that
- * doesn't exist, and leaves nothing. It only reads the token counter, which may be left out.
+ * Checks whether a server can serve locks. It runs the commands that acquire and release a free lock on a key that
+ * doesn't exist, and leaves nothing behind. It only reads the token counter, which may be left out of KEYS.
  *
- * Answer: 0
+ * Reply: 0
  */
 export const pingScript = defineScript<readonly [], number, void>(
   'ping',
   ['ping', 'fence'],
   lua`${CLOCK}
--- First, because a full server lets a script go on that has written something already.
+-- ZADD goes first: a server that is out of memory lets a script continue once it has written.
 local added = redis.call('ZADD', KEYS[ping], 'XX', 0, '')
 if redis.call('EXISTS', KEYS[ping]) == 1 then return added end
 local highest = KEYS[fence] and redis.pcall('GET', KEYS[fence]) or 0
@@ -21,7 +21,7 @@ local highest = KEYS[fence] and redis.pcall('GET', KEYS[fence]) or 0
 if type(highest) == 'table' then highest = string.find(highest.err, 'WRONGTYPE') and '' or 0 end
 local number = tonumber(highest)
 if not number or not (number <= ${HIGHEST_TOKEN}) then error('${FOREIGN} KEYS[fence]') end
--- Before anything is written, so that a refusal leaves nothing. Some proxies refuse every script with unpack.
+-- These run before anything is written, so that a refusal leaves nothing. Some proxies refuse every script with unpack.
 redis.call('DEL', KEYS[ping])
 redis.call('PEXPIRE', KEYS[ping], 1)
 unpack(redis.call('HKEYS', KEYS[ping]))

@@ -4,7 +4,7 @@ import { defineScript, lua } from './script.js';
 /**
  * Returns the stored result of an idempotent call. A result always has an expiry.
  *
- * Answer: the text, or nothing
+ * Reply: the text, or nil
  */
 export const readResultScript = defineScript<readonly [], string | null, string | undefined>(
   'read-result',

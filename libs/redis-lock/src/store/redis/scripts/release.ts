@@ -15,17 +15,15 @@ type RawRelease =
   | [status: ReleaseReply['status'], ...RawHeld];
 
 /**
- * Ends a member's hold, or keeps the key closed until its minHold is over, and grants the lock to the next member. With
- * an empty token, it is also *leave*: everything that the member has goes, including its place in the queue. It never
- * touches another member's hold, and queues nobody after a lost one. A joined lock stays with the others. If something
- * other than a queue is stored under the queue's key, it stays as it is, and the successor isn't queued: it asks by
- * itself, and learns the reason.
+ * Ends a member's hold, or starts its minHold cooldown, and grants the lock to the next waiter. With an empty token,
+ * the member *leaves*: it loses any hold and its place in the queue. The script never touches another member's hold,
+ * and queues no successor if the lock was lost. A joined lock stays with its other owners. If the queue's key contains
+ * foreign data, the data stays and the successor isn't queued: its own acquire then fails with the reason.
  *
  * ARGV  1 member, 2 token, or '' for any, 3 minHold in ms from the acquisition, which was at token / 1000, or earlier
- *       if the counter is ahead of the clock,
- *       and for a successor 4 its member, 5 its lease in ms, 6 its arrival number, or '0', 7 '!' if the store can't see
- *       its inbox, else ''
- * Answer: 'released', 'kept', or 'lost' if the member didn't own it; then what acquire would answer the successor
+ *       if the counter is ahead of the clock; and for a successor: 4 its member, 5 its lease in ms, 6 its arrival
+ *       number, or '0', 7 '!' if the store can't detect its inbox, else ''
+ * Reply: 'released', 'kept', or 'lost' if the member didn't own the lock; then the reply of `acquire` for the successor
  */
 export const releaseScript = defineScript<
   readonly [
@@ -44,7 +42,7 @@ local member, successor = ARGV[1], ARGV[4]
 local hold = member .. '${BEFORE_TOKEN}' .. ARGV[2]
 if ARGV[3] == '0' and not successor and redis.call('EXISTS', KEYS[queue]) == 0 then
   local fields = redis.call('HKEYS', KEYS[lock])
-  -- Nobody waits and nobody has joined it, so that this is all.
+  -- The common case: the lock has no waiters and no other owners.
   if fields[1] == hold and not fields[2] then
     redis.call('DEL', KEYS[lock])
     return 'released'
@@ -60,7 +58,7 @@ if ARGV[2] ~= '' and ARGV[3] == '0' then
 end
 ${CLOCK}
 local isOwn = held and not holds and (not voidAt or now < voidAt * 1000)
--- The same of a grant that did not have to be confirmed.
+-- The same case, for a grant that the member releases without having confirmed it.
 if isOwn and not successor and not isQueued then
   redis.call('DEL', KEYS[lock])
   return {'released'}
@@ -74,7 +72,7 @@ end
 if isOwn then
   redis.call('DEL', KEYS[lock])
 elseif holds or redis.call('HGET', KEYS[lock], '${HOLDS_FIELD}') then
-  -- It was joined.
+  -- The lock was joined.
   local left, isMine = leave(member, ARGV[2])
   if ARGV[2] == '' and isQueued then redis.call('ZREM', KEYS[queue], member, member .. '${UNSEEN}') end
   if not isMine then
@@ -83,7 +81,7 @@ elseif holds or redis.call('HGET', KEYS[lock], '${HOLDS_FIELD}') then
   end
   if left then return stayClosed('released') end
 else
-  -- Under any token, with minHold, or not its own any more.
+  -- The token is empty, or there is a minHold, or the member no longer owns the lock.
   local field, left = current()
   local owner, token = split(field)
   if ARGV[2] == '' and isQueued then redis.call('ZREM', KEYS[queue], member, member .. '${UNSEEN}') end
@@ -101,7 +99,7 @@ else
     return stayClosed('kept')
   end
 end
--- It is free: for the first in the queue, which the successor may be.
+-- The lock is free, and goes to the first waiter, which may be the successor.
 if not successor then
   if isQueued then grant() end
   return {'released'}

@@ -4,13 +4,14 @@ import { parseRenew } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
- * Extends a lease that the owner still has. It never shortens or revives one. The first renewal confirms a grant. A
- * grant lasts until it becomes void and no longer, and confirming it doesn't shorten that time either. In a joined
- * lock, it extends the lease of this owner. It uses only the lock key, so it works while a Cluster slot is moving.
+ * Extends a lease that the owner still holds. It never shortens or revives a lease. The first renewal confirms a grant.
+ * An unconfirmed grant lasts only until its deadline, and confirming it never leaves less time than that. In a joined
+ * lock, the script extends only this owner's lease. It uses only the lock key, so it works while a Cluster slot is
+ * moving.
  *
- * ARGV  1 owner (`<member>/<token>`), 2 lease in ms, 3 anything, to write the lease even if it doesn't change, so that
- *       replicas can be waited for
- * Answer: the lease now in ms, or -1 if the owner is gone
+ * ARGV  1 owner (`<member>/<token>`), 2 lease in ms, 3 any value to write the lease even if it doesn't change, so that
+ *       WAIT has a write to wait for
+ * Reply: the resulting lease in ms, or -1 if the owner is gone
  */
 export const renewScript = defineScript<readonly [owner: string, leaseMs: number, write?: 'write'], number, RenewReply>(
   'renew',
@@ -23,11 +24,11 @@ return renew(KEYS[lock], ARGV[1], ARGV[2], ARGV[3])
 );
 
 /**
- * The same for many locks of one server, whose keys follow each other. Not in a Cluster, where they are in many slots.
- * Published for other clients: this one sends its renewals through `batch`.
+ * Like `renew`, for many locks of one server, with one key for each. It doesn't work in a Cluster, where the locks are
+ * in different slots. It's published for other clients: this one sends its renewals through `batch`.
  *
- * ARGV  for each lock its owner and its lease in ms
- * Answer: one for each lock, as above; -2 if that failed, so that it has to be renewed by itself to find out why
+ * ARGV  for each lock, its owner and its lease in ms
+ * Reply: for each lock, the reply of `renew`; or -2 if it failed, in which case renewing it alone gives the reason
  */
 export const renewAllScript = defineScript<
   readonly [owner: string, leaseMs: number, ...more: (string | number)[]],

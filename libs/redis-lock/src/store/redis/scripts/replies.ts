@@ -17,10 +17,12 @@ import {
   HANDED_OFF_HOLDER,
 } from '../../layout.js';
 
-/** The member owns the lock. */
+/** The raw reply if the member owns the lock. */
 export type RawAcquired = [status: 'acquired', token: string, remainingMs: number, granted?: 1];
 
-/** The answer if another member owns the lock. The last three are for a queued member; `listeners` is -1 if unknown. */
+/**
+ * The raw reply if another member owns the lock. The last three are for a queued member; `listeners` is -1 if unknown.
+ */
 export type RawHeld = [
   status: 'held',
   field: string,
@@ -31,7 +33,7 @@ export type RawHeld = [
   listeners?: number,
 ];
 
-/** The same for a lock with shares: one of its holders, and the highest number given out. */
+/** Like {@link RawHeld}, for a lock with shares: one of its holders, and the highest number issued. */
 export type RawSharedHeld = [
   status: 'held',
   name: string,
@@ -45,7 +47,7 @@ export type RawSharedHeld = [
 
 export type RawLate = [status: 'late', serverTimeUs: string];
 
-/** The command arrived too late to run, and nothing was done. */
+/** The command arrived after its deadline, and did nothing. */
 export interface LateReply {
   readonly status: 'late';
   readonly serverTimeUs: number;
@@ -59,7 +61,7 @@ export function parseAcquired([status, token, remainingMs, granted]: RawAcquired
   return { status, token: Number(token), remainingMs, ...(granted ? { granted: true } : {}) };
 }
 
-/** @param remainingMs what is left of the lease, or -1 if the member doesn't own the lock any more. */
+/** @param remainingMs the remaining lease, or -1 if the member no longer owns the lock. */
 export function parseRenew(remainingMs: number): RenewReply {
   return remainingMs < 0 ? { status: 'gone' } : { status: 'renewed', remainingMs };
 }
@@ -70,7 +72,7 @@ export function parseSharedHeld([status, name, remainingMs, queued, highest, ...
   return { ...parseHeld([status, field, remainingMs, queued, ...place]), token: Number(highest) };
 }
 
-/** Reads who has the lock, and the caller's place in the queue. */
+/** Parses the holder of the lock, and the caller's place in the queue. */
 export function parseHeld([, field, remainingMs, queued, arrival, rejoined, listeners = -1]: RawHeld): HeldReply {
   const held = { status: 'held', remainingMs, queued } as const;
   const place: QueuePlace | undefined =
@@ -90,13 +92,13 @@ function parseHolderField(field: string): Pick<HeldReply, 'holder' | 'token' | '
   const [, member, digits] = HOLD.exec(field) ?? [];
   if (field === COOLDOWN_FIELD || field.startsWith(COOLDOWN_FIELD + BEFORE_NUMBER))
     return { holder: RESTING, token: 0, heldSince: undefined, ...(digits && { lastToken: Number(digits) }) };
-  // Nobody has a share of the lock now, and somebody else is first in the queue.
+  // A lock with shares that has no holders now, but has another member first in its queue.
   if (!member) return { holder: field, token: 0, heldSince: undefined };
   const token = Number(digits);
   return { holder: member === HANDED_OFF ? HANDED_OFF_HOLDER : member, token, heldSince: Math.floor(token / 1000) };
 }
 
-/** A holder, as the scripts describe it. The permits are missing for a plain lock. */
+/** A holder, as the scripts return it. The permits are missing for a plain lock. */
 export type RawHolder = [member: string, token: string, remainingMs: number, isConfirmed: 0 | 1, permits?: number];
 
 /** A waiting member with its mark, its arrival number, and `<permits> <limit>` if it waits for a share. */
@@ -106,7 +108,7 @@ export function parseHolder([member, token, remainingMs, isConfirmed, permits]: 
   return { member, token: Number(token), remainingMs, confirmed: isConfirmed === 1, permits };
 }
 
-/** Scripts can't tell who listens, because a node of a Cluster knows only its own subscribers. */
+/** Leaves `listening` undefined: scripts can't tell, because a Cluster node knows only its own subscribers. */
 export function parseWaiter([name, arrival, wants]: RawWaiter): DescribedWaiter {
   const [, permits, limit] = /^(\d+) (\d+)$/.exec(wants) ?? [];
   return {
@@ -117,10 +119,10 @@ export function parseWaiter([name, arrival, wants]: RawWaiter): DescribedWaiter 
   };
 }
 
-/** What was taken away. The holders come last. */
+/** The raw reply of a forced release. The removed holders come last. */
 export type RawForce = [hadNoHolder: 0 | 1, wasQueued: 0 | 1, limit: string, ...holders: RawHolder[]];
 
-/** What a script has taken away. */
+/** What a forced release has removed on one server. */
 export interface ForceOutcome {
   readonly released: readonly DescribedHolder[];
   /** Whether a waiting member was removed from the queue. */

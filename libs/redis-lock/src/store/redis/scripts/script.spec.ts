@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { compose, lua, type Lua, type Script } from './script.js';
 
-/** What the modules in a folder export, by module and name. */
+/** The exports of the modules in a folder, by module and name. */
 async function exportsOf(folder: string): Promise<[name: string, value: unknown][]> {
   const files = readdirSync(new URL(folder, import.meta.url), { recursive: true, encoding: 'utf8' });
   const exported: [string, unknown][] = [];
@@ -16,15 +16,15 @@ async function exportsOf(folder: string): Promise<[name: string, value: unknown]
 const found = [...(await exportsOf('./')), ...(await exportsOf('../../redlock/scripts/'))];
 const has = (value: unknown, member: string): boolean => typeof value === 'object' && value !== null && member in value;
 const scripts = found.filter((each): each is [string, Script<never, unknown>] => has(each[1], 'sha'));
-const pieces = found.filter((each): each is [string, Lua] => has(each[1], 'parts'));
+const fragments = found.filter((each): each is [string, Lua] => has(each[1], 'parts'));
 
-/** What Lua and Redis define, and keywords that can precede a bracket. */
+/** The globals of Lua and Redis, and the keywords that can precede a bracket. */
 const KNOWN =
   'and elseif error function if ipairs math not or pcall redis return string table tonumber type unpack while'.split(
     ' ',
   );
 
-/** Names that are called, or read as the clock, before any piece defines them. */
+/** The names that are called, or read as the clock, before any fragment defines them. */
 function missingIn(text: string): string[] {
   const code = text
     .replace(/(local function \w+)\(([\w, ]+)\)/g, '$1() local $2;')
@@ -48,7 +48,7 @@ local function one() return redis.call('GET', KEYS[lock]) end
 local function two() return one() end
 `;
 
-  test('puts in what is needed where it is named first, and once', () => {
+  test('inserts each fragment once, where it is first included', () => {
     const script = lua`
 if ARGV[1] then return 1 end
 ${TWO}${ONE}
@@ -65,17 +65,17 @@ return two() + one()
 `);
   });
 
-  test('a key that the script does not have is an error', () => {
+  test('throws if a fragment uses a key that the script does not have', () => {
     expect(() => compose(['queue', 'fence'], TWO)).toThrow('has the KEYS queue, fence, but uses KEYS[lock]');
   });
 
-  test('a piece within a block is an error: behind the block nobody would know what it defines', () => {
-    expect(() => compose(['lock'], lua`if ARGV[1] then ${ONE} end`)).toThrow('stands behind "if ARGV[1] then "');
+  test('throws for a fragment inside a block, where its definitions would be out of scope afterwards', () => {
+    expect(() => compose(['lock'], lua`if ARGV[1] then ${ONE} end`)).toThrow('not after "if ARGV[1] then "');
   });
 });
 
 describe('Every script', () => {
-  test('what nobody has defined is found', () => {
+  test('is checked by a helper that finds undefined names', () => {
     expect(missingIn("local a, b = one(), now\nlocal function one() return text('two()') end")).toEqual([
       'one',
       'now',
@@ -83,11 +83,11 @@ describe('Every script', () => {
     ]);
   });
 
-  test.each(scripts)('%s defines what it calls, before it does', (_, { lua: text }) => {
+  test.each(scripts)('%s defines each name before using it', (_, { lua: text }) => {
     expect(missingIn(text)).toEqual([]);
   });
 
-  test.each(pieces)('%s names the pieces that it needs', (_, piece) => {
-    expect(missingIn(compose(['lock', 'queue', 'fence', 'members'], piece))).toEqual([]);
+  test.each(fragments)('%s includes the fragments that it needs', (_, fragment) => {
+    expect(missingIn(compose(['lock', 'queue', 'fence', 'members'], fragment))).toEqual([]);
   });
 });

@@ -3,32 +3,32 @@ import { createHash } from 'node:crypto';
 /** Scripts run in Lua 5.1 and 5.4, which has moved this function. */
 const UNPACK = 'local unpack = table.unpack or unpack\n';
 
-/** A Lua script with its digest. `Args` is the tuple that its ARGV takes, and `read` turns its answer into a reply. */
+/** A Lua script with its digest. `Args` is the tuple that its ARGV takes, and `read` parses its raw reply. */
 export interface Script<Args extends readonly unknown[], Reply> {
-  /** What metrics call it. */
+  /** The script's name in metrics and in docs/protocol.md. */
   readonly name: string;
   /** The names of its KEYS, in order. */
   readonly keys: readonly string[];
-  /** The pieces that `lua` was put together from. */
+  /** The fragments that `lua` was composed of. */
   readonly source: Lua;
   readonly lua: string;
   readonly sha: string;
   readonly read: (raw: unknown, args: Args) => Reply;
-  /** The reply if something else is stored in place of the lock. If absent, that is an error. */
+  /** The reply to use if foreign data has replaced the lock. If absent, foreign data is an error. */
   readonly gone?: Reply;
   /** Carries the type; never set. */
   readonly args?: Args;
 }
 
-/** A piece of Lua, and the pieces that it needs. */
+/** A fragment of Lua, with the fragments that it includes. */
 export interface Lua {
   readonly parts: readonly (string | Lua)[];
 }
 
 /**
- * Defines a piece of Lua, which may name others. Each piece is inserted where it is first named, after the pieces that
- * it needs, and only once per script. So a script can return early before it names the rest. Keys go by their names:
- * `KEYS[queue]`.
+ * Defines a fragment of Lua, which may include others by interpolation. Each fragment is inserted once per script,
+ * where it is first included, after the fragments that it needs. So a script can return early before it includes the
+ * rest. Refer to keys by name: `KEYS[queue]`.
  */
 export function lua(texts: TemplateStringsArray, ...values: readonly (string | number | Lua)[]): Lua {
   const parts = texts.flatMap((text, index) => {
@@ -39,10 +39,10 @@ export function lua(texts: TemplateStringsArray, ...values: readonly (string | n
 }
 
 /**
- * Puts a script together.
+ * Composes the text of a script from its fragments.
  * @param keys the names of its KEYS.
- * @param outer the Lua around it, whose pieces it can use without repeating them.
- * @throws Error if a piece uses a key that the script doesn't have, or is inserted inside a block, where its
+ * @param outer the Lua around the script, whose fragments it can use without repeating them.
+ * @throws Error if a fragment uses a key that the script doesn't have, or is inserted inside a block, where its
  * definitions would end with the block.
  */
 export function compose(keys: readonly string[], script: Lua, outer?: Lua): string {
@@ -51,7 +51,8 @@ export function compose(keys: readonly string[], script: Lua, outer?: Lua): stri
   const add = (part: string | Lua): void => {
     if (typeof part === 'string') text += part;
     else if (!present.has(part)) {
-      if (text !== '' && !text.endsWith('\n')) throw new Error(`A piece of Lua stands behind "${text.slice(-40)}".`);
+      if (text !== '' && !text.endsWith('\n'))
+        throw new Error(`A Lua fragment must start on its own line, not after "${text.slice(-40)}".`);
       present.add(part);
       part.parts.forEach(add);
     }
@@ -66,9 +67,10 @@ export function compose(keys: readonly string[], script: Lua, outer?: Lua): stri
 }
 
 /**
- * @param name what metrics call it.
+ * Defines a script.
+ * @param name its name in metrics and in docs/protocol.md.
  * @param keys the names of its KEYS; see {@link compose}.
- * @param gone see {@link Script.gone}: for scripts about a lock that somebody holds.
+ * @param gone see {@link Script.gone}: for scripts that work on a held lock.
  */
 export function defineScript<Args extends readonly unknown[], Raw, Reply>(
   name: string,
@@ -91,7 +93,7 @@ export function defineScript<Args extends readonly unknown[], Raw, Reply>(
   };
 }
 
-/** The name by which Redis knows a script. */
+/** The digest by which Redis knows a script. */
 export function sha1(text: string): string {
   return createHash('sha1').update(text).digest('hex');
 }

@@ -3,10 +3,10 @@ import { CLOCK } from './fragments/clock.js';
 import { defineScript, lua } from './script.js';
 
 /**
- * Stores the result of an idempotent call if the owner still has the lock. A void grant doesn't count.
+ * Stores the result of an idempotent call if the owner still holds the lock. An expired grant doesn't count.
  *
  * ARGV  1 owner (`<member>/<token>`), 2 the result as text, 3 how long to keep it, in ms
- * Answer: 1, or 0 if the owner is gone
+ * Reply: 1, or 0 if the owner is gone
  */
 export const storeResultScript = defineScript<readonly [owner: string, answer: string, keepMs: number], 0 | 1, boolean>(
   'store-result',

@@ -1,8 +1,8 @@
 import { defineScript, lua } from './script.js';
 
 /**
- * Keeps the trace of a lock's holder for those who wait. It always has an expiry; a text without one is somebody
- * else's, and stays as it is.
+ * Stores the trace context of a lock's holder for the waiting callers, always with an expiry. A value without an expiry
+ * is foreign data, and stays as it is.
  *
  * ARGV  1 text, 2 how long to keep it, in ms
  */
@@ -17,9 +17,9 @@ redis.call('SET', KEYS[trace], ARGV[1], 'PX', ARGV[2])
 );
 
 /**
- * Returns the trace of a lock's last holder.
+ * Returns the trace context of a lock's last holder.
  *
- * Answer: the text, or nothing
+ * Reply: the text, or nil
  */
 export const readTraceScript = defineScript<readonly [], string | null, string | undefined>(
   'read-trace',

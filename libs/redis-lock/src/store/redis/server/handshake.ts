@@ -5,30 +5,30 @@ import { isDisconnectNoise, isRefusal } from '../errors/redis-errors.js';
 /** How many replicas must have a lock. */
 export type Ack = ReplicaDemand['ack'];
 
-/** What a server says about itself when we connect. */
+/** What a server reports about itself when we connect. */
 export interface Handshake {
-  /** Its clock in µs. Undefined if it doesn't tell. */
+  /** The server's clock in µs. Undefined if it refuses TIME. */
   readonly timeUs: number | undefined;
-  /** Its answer to INFO, or '' if it gives none. */
+  /** The reply to INFO, or '' if the server refuses it. */
   readonly info: string;
-  /** Why INFO is unavailable to us; `noWait` is the same for WAIT. */
+  /** Why INFO is unavailable; `noWait` is the same for WAIT. */
   readonly noInfo: Error | undefined;
   readonly noWait: Error | undefined;
-  /** It can't run scripts yet. */
+  /** The server is still loading its data, so it can't run scripts yet. */
   readonly isLoading: boolean;
 }
 
 export interface HandshakeOptions {
-  /** Loaded into the server. */
+  /** The scripts to load into the server. */
   readonly scripts: readonly { readonly lua: string }[];
-  /** How many replicas locks will wait for, as far as is known. */
+  /** The replica counts that locks will wait for, as far as they are known. */
   readonly acks: readonly Ack[];
 }
 
 /**
- * Asks a server what we need to know. It doesn't have to answer any of this: everything that the scripts don't use may
- * be forbidden, renamed or unknown.
- * @throws if the connection breaks, because that is no answer.
+ * Loads the scripts, and queries the server's clock and configuration. Each of these commands may fail: any command
+ * that the scripts don't use may be forbidden, renamed or unknown.
+ * @throws if the connection breaks, because that says nothing about the server.
  */
 export async function sendHandshake(redis: Redis, { scripts, acks }: HandshakeOptions): Promise<Handshake> {
   const loads = scripts.map(async ({ lua }) => replyOrError(redis.call('SCRIPT', 'LOAD', lua)));
@@ -48,7 +48,7 @@ export async function sendHandshake(redis: Redis, { scripts, acks }: HandshakeOp
   };
 }
 
-/** A refusal is an answer too. */
+/** Resolves to an error reply instead of rejecting, but still rejects if the connection breaks. */
 async function replyOrError(reply: Promise<unknown>): Promise<unknown> {
   return reply.catch((error: unknown) => {
     if (isDisconnectNoise(error)) throw error;

@@ -1,11 +1,11 @@
 import type { CommandObserver } from '../../lock-store.js';
 import { time } from '../../../shared/time.js';
 
-/** Tells the observer of a store how long its commands take, while somebody wants to know. */
+/** Reports the duration of a store's commands to its observer, while the observer wants them. */
 export class ObservedCommands {
   observer: CommandObserver | undefined;
 
-  /** A command is being sent. Returns what hears its answer; undefined if nobody wants to know. */
+  /** Starts timing a command. Returns the callback for its outcome, or undefined if no measurement is wanted. */
   onSent(script: string): ((error?: unknown) => void) | undefined {
     const { observer } = this;
     if (!observer?.isWanted) return undefined;

@@ -7,19 +7,19 @@ import { explainProtocolError } from '../errors/protocol-errors.js';
 
 export interface OutageOptions {
   readonly warnings: Notices;
-  /** What is out of reach, and what that means. The reason is appended. */
+  /** The warning that says what is unreachable, and the consequence. The reason is appended. */
   readonly startMessage: string;
   readonly endMessage: string;
 }
 
-/** All that is certain of a server that has left a connection unanswered. */
+/** The only certain fact about a server that hasn't replied on a connection. */
 const NO_RESPONSE = 'a connection got no response';
 
-/** Why a server or a Cluster is out of reach. Callers can ask for the reason, and each outage is logged once. */
+/** Tracks why a server or a Cluster is unreachable, and logs each outage once. */
 export class Outage {
   /** The reason as far as is known. Undefined while the server can be reached. */
   reason: Error | undefined;
-  /** Resolves once {@link investigate} has found out what it can. */
+  /** Resolves when the probe of {@link investigate} has finished. */
   probed: Promise<void> | undefined;
   private isLogged = false;
   private probe: RefusalProbe | undefined;
@@ -44,8 +44,8 @@ export class Outage {
   }
 
   /**
-   * Probes the server; only then is the reason known.
-   * @param guess the reason if the server says nothing to the probe either
+   * Probes the server to find out the reason, and reports it.
+   * @param guess the reason to report if the probe gets no error from the server either
    */
   investigate(client: Redis, guess: Error | undefined): void {
     if (guess) this.reason ??= new Error(NO_RESPONSE);
@@ -60,7 +60,7 @@ export class Outage {
     });
   }
 
-  /** Stops looking for the reason, and logs nothing more. */
+  /** Stops probing and logging. */
   stop(): void {
     this.stopped = true;
     this.probe?.stop();

@@ -4,9 +4,9 @@ import type { Outage } from './outage.js';
 import { describePendingSentinel } from '../ioredis/sentinel-connector.js';
 import { closedWithoutReplyError, isClosedByPeer, describePendingConnect } from '../errors/first-reply-timeout.js';
 
-/** Finds out why a connection fails or breaks. What the server said counts more than what the socket reported. */
+/** Finds out why a connection fails or breaks. An error from the server takes precedence over one from the socket. */
 export class Reachability {
-  /** How far the current attempt to connect has come. After its first reason, other errors add nothing. */
+  /** The state of the current attempt to connect. Once it has a reason, further errors are ignored. */
   private attempt: 'runs' | 'succeeded' | 'explained' = 'runs';
 
   constructor(
@@ -19,7 +19,7 @@ export class Reachability {
     redis.on('close', () => this.onClose());
   }
 
-  /** Why the server is out of reach, as far as can be told now. */
+  /** Why the server is unreachable, as far as is known. */
   get reason(): Error | undefined {
     return this.outage.reason ?? describePendingSentinel(this.redis) ?? describePendingConnect(this.redis);
   }
@@ -37,7 +37,7 @@ export class Reachability {
   private onClose(): void {
     if (this.attempt !== 'runs') return;
     this.attempt = 'explained';
-    // A server that answered didn't refuse us: ioredis itself may have left a master that the Sentinels have replaced.
+    // A server that replied didn't refuse us: ioredis itself may have left a master that the Sentinels have replaced.
     const guess = this.redis.stream.bytesRead === 0 ? closedWithoutReplyError(this.redis) : undefined;
     this.outage.investigate(this.redis, guess);
   }

@@ -2,12 +2,12 @@ import { describe, expect, test } from '@jest/globals';
 import { ServerClock } from './server-clock.js';
 
 describe('ServerClock', () => {
-  test('before it has learnt anything, this machine’s clock has to do', () => {
+  test('uses this machine’s clock until it is synchronized', () => {
     const at = new ServerClock().timeAfter(1_000) / 1_000;
     expect(Math.abs(at - (Date.now() + 1_000))).toBeLessThan(1_000);
   });
 
-  test('maps a moment to the server’s time, however wrong that is, and errs late by at most the round trip', () => {
+  test('converts to the server’s time, however wrong that is, and is late by one round trip at most', () => {
     const clock = new ServerClock();
     const serverUs = 1_000_000_000;
     clock.sync(serverUs, performance.now() - 50);

@@ -24,14 +24,14 @@ export function parseEvictionPolicy(info: string): string | undefined {
 /** A replica acknowledges once a second. After this many seconds without that, it's stuck. */
 const STUCK_S = 3;
 
-/** The replicas of a master. */
+/** The number of a master's replicas. */
 export interface ReplicaCount {
   readonly connected: number;
-  /** Those that would acknowledge a lock: not stuck, and not in their first synchronization. */
+  /** The replicas that would acknowledge a lock: not stuck, and not in their first synchronization. */
   readonly working: number;
 }
 
-/** Counts the replicas, according to INFO. Undefined if it doesn't say. */
+/** Counts the replicas in INFO. Returns undefined if INFO leaves them out. */
 export function parseReplicas(info: string): ReplicaCount | undefined {
   const connected = Number(/connected_slaves:(\d+)/.exec(info)?.[1]);
   if (Number.isNaN(connected)) return undefined;

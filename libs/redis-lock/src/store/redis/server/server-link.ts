@@ -18,13 +18,16 @@ import { warnOncePerSentinel, SENTINEL_DOWN } from '../ioredis/sentinel-connecto
 import { warnAboutServer } from './server-warnings.js';
 import { time } from '../../../shared/time.js';
 
-/** How long after ioredis has given up we connect again, in ms. */
+/** How long to wait before connecting again after ioredis has given up, in ms. */
 const RECONNECT_MS = 50;
 
-/** How often to ask a server whether it has loaded its data, in ms. */
+/** How often to check whether a server has loaded its data, in ms. */
 const LOADING_POLL_MS = 100;
 
-/** Stop waiting for the connection a little early, so that a caller with the same time limit still hears the reason. */
+/**
+ * The part of a timeout to wait for the connection. Ending a little early lets a caller with the same timeout still get
+ * the reason.
+ */
 export const TIMEOUT_FRACTION = 0.98;
 
 /** Whether a slow connection counts as a fault. A healthy server needs a moment too, and so do credentials. */
@@ -38,18 +41,18 @@ export interface ServerLinkOptions extends Pick<ScriptAdapterOptions, 'prefix' |
   readonly login?: Login | undefined;
   readonly commandTimeoutMs: number;
   readonly warnings: Notices;
-  /** For what is true of all servers of a service, and logged once. @default `warnings` */
+  /** For warnings that apply to all servers of a service, and are logged once. @default `warnings` */
   readonly common?: Notices;
   /** Loaded each time we connect. */
   readonly scripts: ScriptAdapterOptions['scripts'];
   readonly commands?: ObservedCommands;
-  /** How many replicas locks will wait for, as far as is known at the start. */
+  /** The replica counts that locks will wait for, as far as they are known at the start. */
   readonly acks?: readonly Ack[];
-  /** Whether others can grant locks while this one is away. */
+  /** Whether other servers can grant locks while this one is unreachable. */
   readonly isOneOfMany?: boolean;
   /** Called when the connection breaks. */
   readonly onBroken?: () => void;
-  /** Called whenever the server can serve locks again, before waiting callers go on. */
+  /** Called whenever the server can serve locks again, before waiting callers resume. */
   readonly onReady?: () => void;
 }
 
@@ -58,14 +61,14 @@ export class ServerLink {
   readonly redis: Redis;
   readonly clock = new ServerClock();
   readonly adapter: ScriptAdapter;
-  /** How often the connection has broken. */
+  /** How many times the connection has broken. */
   generation = 0;
-  /** Why this server must not keep locks although it answers. */
+  /** Why this server must not be used for locks although it responds. */
   unusableReason: string | undefined;
   private readonly ownWarnings: Notices;
   private readonly outage: Outage;
   private readonly reachability: Reachability;
-  /** Resolves to true when the connection is ready, or to false if it is closed before. */
+  /** Resolves to true when the connection is ready, or to false if it's closed first. */
   private ready: Promise<boolean>;
   private becomeReady!: (isReady: boolean) => void;
   private prepared = false;
@@ -94,12 +97,12 @@ export class ServerLink {
     return this.prepared;
   }
 
-  /** Why the server is out of reach, as far as can be told now. */
+  /** Why the server is unreachable, as far as is known. */
   get disconnectCause(): Error | undefined {
     return this.reachability.reason;
   }
 
-  /** Why the server can't keep locks now. Undefined if it can, or if nothing has failed yet. */
+  /** Why the server can't serve locks now. Undefined if it can, or if nothing has failed yet. */
   get failure(): LockUnavailableError | undefined {
     const { unusableReason, prepared, outage } = this;
     if (unusableReason !== undefined) return new LockUnavailableError('ping', unusableReason, { retryable: false });
@@ -120,7 +123,7 @@ export class ServerLink {
     throw new LockUnavailableError(name, what, { mayHaveRun: false, retryable: this.retired });
   }
 
-  /** Ends the connection if an answer doesn't arrive in time. */
+  /** Waits for a reply, and destroys the connection if it doesn't arrive in time. */
   async disconnectOnTimeout<T>(reply: Promise<T>, withinMs: number): Promise<T> {
     const { stream } = this.redis;
     return withTimeout(reply, withinMs, () => {
@@ -130,7 +133,7 @@ export class ServerLink {
     });
   }
 
-  /** Makes waiting callers give up. `retired`: the node has left the Cluster, so asking again leads to another one. */
+  /** Rejects the waiting callers. `retired`: the node has left the Cluster, so a retry reaches another node. */
   async close(retired: boolean): Promise<void> {
     this.closed = true;
     this.retired = retired;
@@ -154,7 +157,7 @@ export class ServerLink {
     return new Promise((resolve) => (this.becomeReady = resolve));
   }
 
-  /** Learns the server's clock and loads the scripts, then lets the callers through. */
+  /** Runs the handshake, which synchronizes the clock and loads the scripts, and then resumes the waiting callers. */
   private async prepare(): Promise<void> {
     const { stream } = this.redis;
     const isStale = (): boolean => this.redis.status !== 'ready' || this.redis.stream !== stream;
@@ -174,7 +177,7 @@ export class ServerLink {
     warnAboutServer(handshake, acks, this.ownWarnings, common);
   }
 
-  /** What the server says once it has loaded its data. Until then, we ask with one script. */
+  /** Repeats the handshake until the server has loaded its data. While it's loading, one script is enough to check. */
   private async handshakeWhenLoaded(
     isStale: () => boolean,
   ): Promise<(Handshake & { tooOld: string | undefined }) | undefined> {

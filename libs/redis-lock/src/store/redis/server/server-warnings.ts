@@ -2,16 +2,16 @@ import type { Notices } from '../../../shared/warnings.js';
 import type { Ack, Handshake } from './handshake.js';
 import { parseEvictionPolicy, ignoresMinReplicas } from './server-info.js';
 
-/** The error of a lock with `replicas` if a command that it needs is unavailable. */
+/** The error texts for a lock with `replicas` if a command that it needs is unavailable. */
 export const NO_WAIT = 'this Redis has no WAIT, which "replicas" needs; grant it to this user, or remove "replicas"';
 export const NO_INFO =
   'this Redis has no INFO, which is needed to size a quorum; grant it to this user, or set "ack" to a number';
 
 /**
- * Warns about what a server said when we connected.
- * @param acks how many replicas locks will wait for
- * @param own logs what is set at this server
- * @param common logs what is true of the whole service
+ * Warns about the problems that the handshake has found.
+ * @param acks the replica counts that locks will wait for
+ * @param own logs warnings about this server's settings
+ * @param common logs warnings that apply to the whole service
  */
 export function warnAboutServer(
   { info, noInfo, noWait }: Handshake,

@@ -8,12 +8,12 @@ const trialFailsWith = async (error: Error): Promise<string | undefined> =>
     call: async () => Promise.reject(error),
   });
 
-test('a server that refuses the trial is as old as it says', async () => {
+test('checkServerVersion trusts the reported version if the server refuses the trial', async () => {
   const refusal = Object.assign(new Error('ERR unknown command'), { name: 'ReplyError' });
   expect(await trialFailsWith(refusal)).toBe('Redis 4.0.0 is too old: 6.2 or later is needed');
 });
 
-test('a trial without a reply fails the connection, and gives no verdict', async () => {
+test('checkServerVersion rejects without a verdict if the trial gets no reply', async () => {
   const timeout = new Error('no reply in time');
   await expect(trialFailsWith(timeout)).rejects.toBe(timeout);
 });

@@ -3,15 +3,15 @@ import { tagOf } from '../connection/hash-slots.js';
 import { scratchKey } from '../physical-key.js';
 import { findOutdatedVersion } from './server-info.js';
 
-/** The newest thing that the scripts need. It writes nothing, and returns its error or ''. */
+/** Tries the newest feature that the scripts need. It writes nothing, and returns its error or ''. */
 const TRIAL = `
 local reply = redis.pcall('SET', KEYS[1], '', 'XX', 'KEEPTTL', 'GET')
 return type(reply) == 'table' and reply.err or ''
 `;
 
 /**
- * Why a server is too old for the scripts, or undefined if it isn't. The version in INFO only raises the question:
- * Kvrocks, for one, calls itself Redis 4.0.0 and runs them all.
+ * Returns why a server is too old for the scripts, or undefined if it isn't. An old version in INFO only triggers a
+ * trial: Kvrocks, for one, reports Redis 4.0.0 and runs all scripts.
  * @throws the error that prevented a reply, such as a timeout, which says nothing about the server's age
  */
 export async function checkServerVersion(

@@ -16,26 +16,31 @@ type RawAcquire =
   | [status: 'late', serverTimeUs: string];
 
 export type ServerReply =
-  /** The member now owns the lock here, under its proposal. `fence` is the highest number that the node knew before. */
+  /**
+   * The member now owns the lock here, under its proposed token. `fence` is the highest number that the server knew.
+   */
   | { readonly status: 'granted'; readonly fence: number }
   /**
-   * It already did, perhaps under another token. `agreed`: the node accepted that token, or it was written as agreed.
+   * The member already owned the lock, perhaps under another token. `agreed`: the server accepted that token, or the
+   * token was written back.
    */
   | { readonly status: 'own'; readonly token: number; readonly fence: number; readonly agreed: boolean }
   | HeldReply
-  /** The command arrived too late to run, and nothing was done. */
+  /** The command arrived after its deadline, and did nothing. */
   | { readonly status: 'late'; readonly serverTimeUs: number };
 
 /**
- * Makes a member the owner of a lock that is free on this node, under the token that it proposes. The owner itself gets
- * its token again. If the node doesn't accept the token, it marks the expiry of the hold. A waiting member is
- * remembered, so that a release can wake it.
+ * Makes a member the owner of a lock that is free on this server, under the token that it proposes. An owner that
+ * acquires again gets the same token. If the server doesn't accept the token, it marks the expiry of the hold. A
+ * waiting member is recorded, so that a release can wake it.
  *
- * ARGV  1 member, 2 proposed token, 3 lease in ms, 4 latest server time in µs at which the script may run,
- *       and for a member that waits 5 anything
- * Answer: the previous fence if the member has just become the owner; 'own', its token, the fence, and 1 if the node has
- *         accepted the token, if it was the owner already; 'held', the holder's field, how long it lasts in ms, and how
- *         many wait; or 'late' and the server's time in µs
+ * ARGV  1 member, 2 proposed token, 3 lease in ms, 4 deadline in µs of the server's clock, 5 any value if the member
+ *       waits
+ * Reply: one of
+ * - the previous value of the token counter, if the member has just become the owner
+ * - 'own', its token, the counter, and 1 if the server has accepted the token, if the member already was the owner
+ * - 'held', the holder's field, its remaining time in ms, and the number of waiters
+ * - 'late' and the server's time in µs
  */
 export const acquireScript = defineScript<
   readonly [member: string, token: string, leaseMs: string, notAfterUs: number, waits?: string],

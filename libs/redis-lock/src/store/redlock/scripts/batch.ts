@@ -8,12 +8,12 @@ import { releaseScript } from './release.js';
 import { renewScript } from './renew.js';
 
 /**
- * Runs calls of this node's acquire, release and renew in order, with one reading of the clock.
+ * Runs calls of Redlock's acquire, release and renew in order, with one reading of the clock.
  *
- * KEYS  the lock and the queue of each call, then the fence, unless fencing is off
+ * KEYS  the lock and the queue of each call, then the token counter, unless fencing is off
  * ARGV  for each group of calls that differ only in their lock and first argument: the script's name, the number of
  *       calls, the number of arguments of one call, the arguments from the second on, and each call's first argument
- * Answer: for each call what its script answers, or 'error' and the message
+ * Reply: for each call, the reply of its script, or 'error' and the message
  */
 export const batchScript = defineBatch(
   [acquireScript, releaseScript, renewScript],

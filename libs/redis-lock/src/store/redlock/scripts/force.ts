@@ -5,11 +5,11 @@ import { defineScript, lua } from '../../redis/scripts/script.js';
 import { WAKE_NEXT } from './release.js';
 
 /**
- * Takes a lock away from whoever holds it on this node, or from one member, and wakes the next. The member isn't
- * remembered as waiting any more. It's told by the client, because one node can't know whether it really had the lock.
+ * Removes the holder of a lock on this server, or one member, and wakes the next waiter. The member is also removed
+ * from the waiters. The client notifies it, because one server can't know whether the member really held the lock.
  *
- * ARGV  1 member, or '' for any holder and for a key that rests
- * Answer: as the script for a single Redis
+ * ARGV  1 member, or '' to remove any holder and end a cooldown
+ * Reply: as for a single Redis
  */
 export const forceScript = defineScript<readonly [member: string], RawForce, ForceOutcome>(
   'force',

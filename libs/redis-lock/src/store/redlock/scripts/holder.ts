@@ -3,10 +3,10 @@ import { FOREIGN } from '../../redis/scripts/fragments/names.js';
 import { lua } from '../../redis/scripts/script.js';
 
 /**
- * `lasts(field, owner)`: how long a hold lasts, in ms. It fails if the hash isn't a lock, because it has other fields
- * or no expiry.
- * `held(field, owner, left)`: the answer to a member that doesn't own the lock. The holder may still be remembered as
- * waiting, but isn't counted.
+ * `lasts(field, owner)`: returns the remaining time of a hold, in ms. It fails if the hash isn't a lock, because it has
+ * other fields or no expiry.
+ * `held(field, owner, left)`: builds the 'held' reply for a member that doesn't own the lock. The holder may still be
+ * recorded as waiting, but isn't counted.
  */
 export const HOLDER = lua`
 local function lasts(field, owner)

@@ -5,9 +5,9 @@ import { defineScript, lua } from '../../redis/scripts/script.js';
 import { HOLDER } from './holder.js';
 
 /**
- * Returns who holds a lock on this node, without changing anything.
+ * Returns the holder of a lock on this server, without changing anything.
  *
- * Answer: as acquire answers a member that doesn't wait, or nothing if the lock is free
+ * Reply: the 'held' reply of `acquire`, or nil if the lock is free
  */
 export const inspectScript = defineScript<readonly [], RawHeld | null, LockState>(
   'inspect',

@@ -9,8 +9,8 @@ import { defineScript, lua } from '../../redis/scripts/script.js';
 const STATUS = ['lost', 'released', 'kept'] as const;
 
 /**
- * `wakeNext()`: if the lock is free, tells the first waiting member that listens to ask for it. Nobody becomes the
- * owner, because this node can't know what the others say.
+ * `wakeNext()`: if the lock is free, tells the first waiter whose inbox is open to retry. It grants nothing, because
+ * this server doesn't know the state of the others.
  */
 export const WAKE_NEXT = lua`${CLIENT_OF}
 local function wakeNext()
@@ -30,11 +30,11 @@ end
 `;
 
 /**
- * Ends a member's hold on this node, or keeps the key closed until its minHold is over, and wakes the next member. With
- * an empty token, it is also *leave*: everything that the member has goes.
+ * Ends a member's hold on this server, or starts its minHold cooldown, and wakes the next waiter. With an empty token,
+ * the member *leaves*: it loses any hold, and is removed from the waiters.
  *
  * ARGV  1 member, 2 token, or '' for any, 3 minHold in ms from the acquisition, which was at token / 1000
- * Answer: 1 released, 2 kept, 0 if the member didn't own it
+ * Reply: 1 for released, 2 for kept, or 0 if the member didn't own the lock
  */
 export const releaseScript = defineScript<
   readonly [member: string, token: string, minHoldMs: string],

@@ -2,10 +2,10 @@ import { CLOCK } from '../../redis/scripts/fragments/clock.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 
 /**
- * Extends a lease that the owner still has on this node. It never shortens or revives one.
+ * Extends a lease that the owner still holds on this server. It never shortens or revives a lease.
  *
  * ARGV  1 owner (`<member>/<token>`), 2 lease in ms
- * Answer: the lease now in ms, or -1 if the owner is gone
+ * Reply: the resulting lease in ms, or -1 if the owner is gone
  */
 export const renewScript = defineScript<readonly [owner: string, leaseMs: number], number, number>(
   'renew',
@@ -14,7 +14,7 @@ export const renewScript = defineScript<readonly [owner: string, leaseMs: number
 if not redis.call('HGET', KEYS[lock], ARGV[1]) then return -1 end
 local left = redis.call('PTTL', KEYS[lock])
 if left >= tonumber(ARGV[2]) then return left end
--- First, because a full server lets a script go on that has written something already.
+-- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
 redis.call('PEXPIRE', KEYS[lock], ARGV[2])
 redis.call('HSET', KEYS[lock], ARGV[1], text(math.floor(now / 1000) + ARGV[2]))
 return tonumber(ARGV[2])

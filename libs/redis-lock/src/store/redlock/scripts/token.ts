@@ -4,10 +4,10 @@ import { FOREIGN, SPLIT } from '../../redis/scripts/fragments/names.js';
 import { defineScript, lua } from '../../redis/scripts/script.js';
 
 /**
- * Writes the agreed token to a node where the member owns the lock, and raises the fence above it.
+ * Writes the agreed token to a server where the member owns the lock, and raises the token counter above it.
  *
  * ARGV  1 member, 2 token
- * Answer: what is left of the lease in ms, or -1 if the member doesn't own the lock
+ * Reply: the remaining lease in ms, or -1 if the member doesn't own the lock
  */
 export const tokenScript = defineScript<readonly [member: string, token: number], number, number>(
   'token',

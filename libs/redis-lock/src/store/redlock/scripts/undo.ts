@@ -1,8 +1,8 @@
 import { defineScript, lua } from '../../redis/scripts/script.js';
 
 /**
- * Takes back what this node granted to a failed attempt. It wakes nobody: members that tried at the same time were told
- * when to come back.
+ * Removes the hold that this server granted to a failed attempt. It wakes no waiter: members that tried at the same
+ * time already know when to retry.
  *
  * ARGV  1 owner (`<member>/<token>`)
  */

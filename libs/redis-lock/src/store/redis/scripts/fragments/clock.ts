@@ -1,8 +1,8 @@
 import { lua } from '../script.js';
 
 /**
- * `now`: the server's clock in µs, read once per script. `text(n)`: a 16-digit number in full, unlike tostring. A
- * script that can return early does so before this piece.
+ * `now`: the server's clock in µs, read once per script. `text(n)`: formats a 16-digit number in full, unlike tostring.
+ * A script that can return early does so before this fragment.
  */
 export const CLOCK = lua`
 local time = redis.call('TIME')

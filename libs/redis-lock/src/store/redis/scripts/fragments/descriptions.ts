@@ -4,9 +4,7 @@ import { CLOCK } from './clock.js';
 import { FOREIGN, SPLIT } from './names.js';
 import { SHARE_NAMES } from './shares.js';
 
-/**
- * `isShared()`: whether a key is a lock with shares. If nobody holds it, those who wait for permits show it.
- */
+/** `isShared()`: whether a key is a lock with shares. If the lock has no holders, its members hash shows that. */
 export const IS_SHARED = lua`
 local function isShared()
   local fields = redis.pcall('HKEYS', KEYS[lock])
@@ -16,9 +14,9 @@ end
 `;
 
 /**
- * `holders()`: who holds a plain lock, how long it rests in ms, and whether it was handed off. A holder is its member,
- * its token, what is left of its lease in ms, and 1 unless it's an unconfirmed grant. It changes nothing, and fails if
- * the hash isn't a lock.
+ * `holders()`: returns the holders of a plain lock, its remaining cooldown in ms, and whether it was handed off. Each
+ * holder is its member, its token, its remaining lease in ms, and 1 unless it's an unconfirmed grant. The function
+ * changes nothing, and fails if the hash isn't a lock.
  */
 export const HOLDERS = lua`${CLOCK}${SPLIT}
 local function holders()
@@ -50,7 +48,8 @@ end
 `;
 
 /**
- * `sharers()`: the same for a lock with shares. A holder also has its number of permits, and its name in the sorted set.
+ * `sharers()`: like `holders()`, for a lock with shares. Each holder also has its number of permits, and its name in
+ * the sorted set.
  */
 export const SHARERS = lua`${CLOCK}${SHARE_NAMES}
 local function sharers()

@@ -3,10 +3,10 @@ import { lua } from '../script.js';
 import { LISTENERS } from './grants.js';
 
 /**
- * For scripts whose ARGV[1] is a member, and ARGV[2] who takes something away from it.
+ * For scripts whose ARGV[1] is a member, and whose ARGV[2] says who forces the release.
  *
- * `tell(member, what)`: tells a member that it has lost the lock, or its place in the queue. `unqueue()`: removes the member from the
- * queue and tells it. Returns 1 if it was there, or 0.
+ * `tell(member, what)`: notifies a member that it has lost the lock, or its place in the queue.
+ * `unqueue()`: removes the member from the queue and notifies it. Returns 1 if it was queued, or 0.
  */
 export const UNQUEUE = lua`${LISTENERS}
 local function tell(member, what)

@@ -7,9 +7,9 @@ import { CLIENT_OF } from './names.js';
 import { QUEUE_MS } from './queue.js';
 
 /**
- * `inboxOf(member)`: the channel that tells a member about its grants. `listeners(inbox)`: how many clients listen
- * there, or -1 if unknown. The names of inboxes begin like the name of the fence. In a Cluster, the fence ends with the
- * tag of a slot; then nobody is counted, because a node knows only its own subscribers.
+ * `inboxOf(member)`: the channel on which a member receives its grants. `listeners(inbox)`: how many clients subscribe
+ * to it, or -1 if unknown. The prefix of the inboxes is taken from the key of the token counter. In a Cluster, that key
+ * ends with the tag of a slot; then subscribers aren't counted, because a node knows only its own.
  */
 export const LISTENERS = lua`${CLIENT_OF}
 local prefix, slot = string.match(KEYS[fence], '^(.*:)fence(.*)$')
@@ -22,8 +22,8 @@ end
 `;
 
 /**
- * `grant(member, lease)`: makes the next member in the queue the owner and tells it. Returns the token if that is the
- * given member. It first checks whether the member's process listens, because a published message can't be taken back.
+ * `grant(member, lease)`: makes the next waiter the owner and notifies it. Returns the token if that waiter is the
+ * given member. It first checks whether the waiter's inbox is open, because a published message can't be taken back.
  */
 export const GRANT = lua`${CLOCK}${OWN}${LISTENERS}
 local function grant(self, lease)
@@ -49,9 +49,9 @@ end
 `;
 
 /**
- * `answer(member, place, rejoined, field, left)`: the answer to a member that doesn't own the lock. The last two say
- * who does, and for how long; if they are missing, they are looked up. For a key that rests, it also says who had it: a
- * member that was granted the lock before that, and hears of it only now, must know that this is over.
+ * `answer(member, place, rejoined, field, left)`: builds the 'held' reply for a member that doesn't own the lock.
+ * `field` and `left` are the holder and its remaining time, and are looked up if missing. During a cooldown, the reply
+ * also names the last holder, so that a member whose grant arrives only now can tell that the grant is outdated.
  */
 export const HELD_REPLY = lua`${CURRENT}${LISTENERS}
 local function answer(member, place, rejoined, field, left)

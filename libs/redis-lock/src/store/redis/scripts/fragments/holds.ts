@@ -7,8 +7,8 @@ import { DROP_CLIENTS } from './queue.js';
 import { COUNT } from './tokens.js';
 
 /**
- * `lasts(ms)`: sets the end of the lock that was just written. If that fails, because it's no whole number, nothing is
- * locked: a lock without an end would stay closed forever.
+ * `lasts(ms)`: sets the expiry of the lock that was just written. If that fails, because `ms` isn't a whole number, it
+ * deletes the lock, which would otherwise stay locked forever.
  */
 export const SET_EXPIRY = lua`
 local function lasts(ms)
@@ -20,8 +20,8 @@ end
 `;
 
 /**
- * `own(member, lease, ...)`: makes a member the owner, with more fields in the hash if any, and returns its fencing
- * token. It also reserves the numbers that the client may need for hand-overs.
+ * `own(member, lease, ...)`: makes a member the owner, writes any further fields to the hash, and returns the fencing
+ * token. It also reserves the numbers that the client may need for local hand-overs.
  */
 export const OWN = lua`${CLOCK}${COUNT}${SET_EXPIRY}
 local function own(member, lease, ...)
@@ -33,9 +33,9 @@ end
 `;
 
 /**
- * `current()`: the field that holds the lock, how long it lasts in ms, and whether it is an unconfirmed grant. If the
- * hash isn't a lock, the field shows that. A grant that wasn't confirmed in time ends here: its process is dead or
- * stopped, so everything that it has in the queue goes too.
+ * `current()`: returns the holder's field, its remaining time in ms, and whether it's an unconfirmed grant. If the hash
+ * isn't a lock, it returns the foreign field. It also removes a grant that wasn't confirmed in time: that client is
+ * dead or stopped, so all its members leave the queue too.
  */
 export const CURRENT = lua`${CLOCK}${SPLIT}${DROP_CLIENTS}
 local function current()
@@ -63,7 +63,8 @@ end
 
 /**
  * `leave(member, token)`: removes the expired holds from a joined lock, and the member's hold under that token, or
- * under any token if it is ''. Returns how long others still hold the lock, in ms, or nil; and whether the member did.
+ * under any token if it is ''. Returns how long the others still hold the lock, in ms, or nil; and whether the member
+ * held it.
  */
 export const LEAVE = lua`${CLOCK}${SPLIT}
 local function leave(member, token)

@@ -2,14 +2,14 @@ import { BEFORE_NUMBER, BEFORE_TOKEN } from '../../../layout.js';
 import { lua } from '../script.js';
 
 /**
- * The error of a script that finds something this library didn't write; the key follows. Until then, the script has
- * written nothing to that key. See `foreign-keys.ts`.
+ * The error of a script that finds data that this library didn't write; the key follows it. The script has written
+ * nothing to that key by then. See `errors/foreign-data.ts`.
  */
 export const FOREIGN = 'FOREIGN';
 
 /**
- * How a hold begins, as a Lua pattern: the member, which ends with its number or is `@handed`, and the token, a time in
- * µs with 16 digits. So `page/12` is somebody else's.
+ * The Lua pattern for the beginning of a hold: the member, which ends with its number or is `@handed`, and the token, a
+ * time in µs with 16 digits. So a field such as `page/12` is foreign data.
  */
 export const HOLD_PATTERN = `^(.*[${BEFORE_NUMBER}@]%w+)${BEFORE_TOKEN}(${'%d'.repeat(16)})`;
 
@@ -23,9 +23,7 @@ export const CLIENT_OF = lua`
 local function clientOf(member) return string.match(member, '^(.*)${BEFORE_NUMBER}[^${BEFORE_NUMBER}]*$') or member end
 `;
 
-/**
- * `isToken(text)`: whether a caller may have presented this as a fencing token: a whole number, exact in JavaScript.
- */
+/** `isToken(text)`: whether a text can be a fencing token: a positive whole number that is exact in JavaScript. */
 export const IS_TOKEN = lua`
 local function isToken(text)
   return string.find(text, '^[1-9]%d*$') ~= nil and tonumber(text) <= ${Number.MAX_SAFE_INTEGER}

@@ -5,20 +5,21 @@ import { CLOCK } from './clock.js';
 import { CLIENT_OF, FOREIGN } from './names.js';
 import { COUNT } from './tokens.js';
 
-/** How long a queue lasts after somebody last asked, in ms. */
+/** How long a queue lasts after its last poll, in ms. */
 export const QUEUE_MS = 5 * POLL_CAP_MS;
 
 /**
- * `isQueue(left)`: whether a key is a queue, by its PTTL. No queue lasts longer than this. Anything that does is
- * something else, and nobody waits there.
+ * `isQueue(left)`: whether a key is a queue, judging by its PTTL. No queue lasts longer than `QUEUE_MS`, so a key that
+ * does is foreign data, and has no waiters.
  */
 export const IS_QUEUE = lua`
 local function isQueue(left) return left >= 0 and left <= ${QUEUE_MS} end
 `;
 
 /**
- * `hasQueue()`: whether anybody waits. It fails if something other than a queue is stored there. Where a script can't
- * publish, the first release leaves a queue without an expiry; the random part of its client's name identifies it.
+ * `hasQueue()`: whether the lock has waiters. It fails if the queue's key contains foreign data. Where a script can't
+ * publish, the library's first release leaves a queue without an expiry; the random part of its client's name
+ * identifies such a queue.
  */
 export const HAS_QUEUE = lua`${IS_QUEUE}
 local function hasQueue()
@@ -33,8 +34,8 @@ end
 `;
 
 /**
- * `enqueue(member, mark, arrival)`: gives a member its place in the queue. '0' is a new one, from the same counter as
- * the tokens. Returns the place, and whether the member had lost it and was queued again.
+ * `enqueue(member, mark, arrival)`: gives a member its place in the queue. The arrival '0' takes a new place from the
+ * token counter. Returns the place, and whether the member had lost it and was queued again.
  */
 export const ENQUEUE = lua`${CLOCK}${COUNT}
 local function enqueue(member, mark, arrival)
@@ -47,7 +48,7 @@ local function enqueue(member, mark, arrival)
 end
 `;
 
-/** `dropClients(dead)`: removes everything that these clients have in the queue. Their names are the table's keys. */
+/** `dropClients(dead)`: removes all members of some clients from the queue. The keys of the table are their names. */
 export const DROP_CLIENTS = lua`${CLIENT_OF}
 local function dropClients(dead)
   for _, waiting in ipairs(redis.call('ZRANGE', KEYS[queue], 0, -1)) do

@@ -3,8 +3,8 @@ import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 
 /**
- * `renew(lock, owner, length, writes)`: extends the owner's lease to a length in ms. Returns the lease now, or -1 if the
- * owner is gone. `writes`: writes the lease even if it doesn't change.
+ * `renew(lock, owner, length, writes)`: extends the owner's lease to `length` ms. Returns the resulting lease, or -1 if
+ * the owner is gone. With `writes`, it writes the lease even if it doesn't change.
  */
 export const RENEW = lua`${CLOCK}
 local function renew(lock, owner, length, writes)
@@ -22,7 +22,7 @@ local function renew(lock, owner, length, writes)
     if not writes then return left end
     length = left
   end
-  -- First, because a full server lets a script go on that has written something already.
+  -- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
   redis.call('PEXPIRE', lock, holds and math.max(length, redis.call('PTTL', lock)) or length)
   redis.call('HSET', lock, owner, text(math.floor(now / 1000) + length))
   return length

@@ -8,9 +8,9 @@ import { DROP_CLIENTS, ENQUEUE, QUEUE_MS } from './queue.js';
 import { COUNT } from './tokens.js';
 
 /**
- * The names of holders in the sorted set: `<member>/<token>`, and `*<permits>` if there is more than one.
- * `ownerOf(name)` fails for any other name, because then the set isn't a lock. `find(owner, permits)`: a holder's name
- * and expiry, even if it has given back all permits but one since.
+ * Functions for the names of holders in the sorted set: `<member>/<token>`, plus `*<permits>` for more than one permit.
+ * `ownerOf(name)` fails for any other name, because then the set isn't a lock. `find(owner, permits)` returns a
+ * holder's name and expiry, even if its share has been reduced to one permit since.
  */
 export const SHARE_NAMES = lua`
 local function permitsOf(name) return tonumber(string.match(name, '%${BEFORE_PERMITS}(%d+)$') or 1) end
@@ -29,19 +29,19 @@ end
 `;
 
 /**
- * Locks with shares. Each holder has an expiry of its own, in ms of the server's clock. The expiry of an unconfirmed
- * grant ends in .5, and is the time at which the grant becomes void.
+ * Functions for locks with shares. Each holder has an expiry of its own, in ms of the server's clock. The expiry of an
+ * unconfirmed grant ends in .5, and is the deadline for confirming it.
  *
- * `settle()`: removes the holders that have ended. If a grant wasn't confirmed, its process is dead or stopped, so
- * everything that it has in the queue goes too. Call it first: it sets `used`, the number of taken permits.
- * `add(name, lease, unconfirmed)`, `remove(name)`: add or remove a holder.
- * `store(...)`: keeps the changes, with more fields of the members hash if any, and lets them expire with the longest
- * lease. Call it last.
- * `serve(member, lease)`: grants permits to the queue, in order, while there are enough. Returns the member's token if
- * its turn came.
- * `answer(…)`: the answer to a member that holds nothing.
+ * - `settle()`: removes the expired holders. If a grant wasn't confirmed, its client is dead or stopped, so all its
+ *   members leave the queue too. Call it first: it sets `used`, the number of taken permits.
+ * - `add(name, lease, unconfirmed)`, `remove(name)`: add or remove a holder.
+ * - `store(...)`: saves `used` and any further fields to the members hash, and lets the keys expire with the longest
+ *   lease. Call it last.
+ * - `serve(member, lease)`: grants permits to the queue, in order, while there are enough. Returns the member's token
+ *   if its turn came.
+ * - `answer(…)`: builds the 'held' reply for a member that holds nothing.
  *
- * For each member, the members hash has its name as a holder, or the permits that it waits for and its limit.
+ * The members hash maps each holder to its name in the sorted set, and each waiter to its permits and limit.
  */
 export const SHARES = lua`${CLOCK}${COUNT}${SHARE_NAMES}${DROP_CLIENTS}${ENQUEUE}${LISTENERS}
 local nowMs = math.floor(now / 1000)

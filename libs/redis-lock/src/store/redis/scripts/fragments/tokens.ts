@@ -3,17 +3,17 @@ import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 import { FOREIGN } from './names.js';
 
-/** The highest number that is ever given out. It is exact in JavaScript, and so are the numbers reserved after it. */
+/** The highest number that is ever issued. It is exact in JavaScript, and so are the numbers reserved after it. */
 export const HIGHEST_TOKEN = 9_007_199_254_740_000;
 
 /** While the counter is further ahead of the clock than this, in µs, reserved numbers are rationed. */
 const RATIONING_LEAD_US = 250;
 
 /**
- * `count(reserved, member)`: a number above all that were given out, and at least the last even µs of the server's
- * clock, so that it grows even after the counter was lost. It also reserves that many numbers after it, unless they are
- * rationed; see `RationingStore`. A rationed token takes at most two numbers, and no acquisition is as quick as 2 µs.
- * A value that isn't a counter is put back as it was.
+ * `count(reserved, member)`: returns a number above all that were issued, and at least the last even µs of the server's
+ * clock, so that it grows even after the counter was lost. It also reserves `reserved` numbers after it, unless they
+ * are rationed; see `RationingStore`. A rationed token takes at most two numbers, and no acquisition is as quick as 2
+ * µs. If the key contains a value that isn't a counter, the value is restored.
  */
 export const COUNT = lua`${CLOCK}
 local function acceptsRationing(member) return string.find(member, '${BEFORE_NUMBER}${RATIONED}%d') end

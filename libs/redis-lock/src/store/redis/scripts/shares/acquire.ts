@@ -14,14 +14,13 @@ import {
 import { defineScript, lua } from '../script.js';
 
 /**
- * Gives a member its permits of a lock with shares, or queues it. A holder itself gets its token again. Nobody
- * overtakes the queue.
+ * Gives a member its permits of a lock with shares, or queues it. A holder that acquires again gets the same token. No
+ * member overtakes the queue.
  *
- * ARGV  1 member, 2 lease in ms, 3 latest server time in µs at which the script may run, 4 permits, 5 limit,
- *       and for a member that queues 6 its arrival number, or '0' for a new one, 7 '!' if the store can't see its
- *       inbox, else ''
- * Answer: as the script for plain locks, but 'held' has the holder whose lease ends first, and the highest number given
- *         out before what a queued member gets
+ * ARGV  1 member, 2 lease in ms, 3 deadline in µs of the server's clock, 4 permits, 5 limit; and to queue the member: 6
+ *       its arrival number, or '0' for a new one, 7 '!' if the store can't detect its inbox, else ''
+ * Reply: as for a plain lock, but 'held' names the holder whose lease ends first, and has the highest number issued
+ *        before the fields for a queued member
  */
 export const shareAcquireScript = defineScript<
   readonly [

@@ -7,11 +7,11 @@ import { parseForce, type RawForce, type ForceOutcome } from '../replies.js';
 import { defineScript, lua } from '../script.js';
 
 /**
- * Takes permits of a lock with shares away from all holders, or from one member, tells them, and serves the queue. A
- * waiting member only loses its place.
+ * Removes all holders of a lock with shares, or one member, notifies them, and serves the queue. A waiting member only
+ * loses its place.
  *
- * ARGV  1 member, or '' for all holders and the permits that rest, 2 who does it, without white space
- * Answer: as the script for plain locks, with the permits that there are
+ * ARGV  1 member, or '' for all holders and the permits in cooldown, 2 who forces it, without white space
+ * Reply: as for a plain lock, but with the total number of permits
  */
 export const shareForceScript = defineScript<readonly [member: string, by: string], RawForce, ForceOutcome>(
   'share-force',

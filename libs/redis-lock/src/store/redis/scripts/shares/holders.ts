@@ -7,9 +7,9 @@ import { defineScript, lua } from '../script.js';
 type RawHolders = [queued: number, ...holders: [member: string, token: string, permits: number, remainingMs: number][]];
 
 /**
- * Returns who holds a lock with shares, without changing anything.
+ * Returns the holders of a lock with shares, without changing anything.
  *
- * Answer: how many members wait, then the holders
+ * Reply: the number of waiters, then the holders
  */
 export const shareHoldersScript = defineScript<readonly [], RawHolders, Holders>(
   'share-holders',

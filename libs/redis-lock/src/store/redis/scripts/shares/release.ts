@@ -6,11 +6,11 @@ import { COUNT } from '../fragments/tokens.js';
 import { defineScript, lua } from '../script.js';
 
 /**
- * Releases permits of a lock with shares, or keeps them until minHold is over, and serves the queue. With an empty
- * token, it is also *leave*: everything that the member has goes, including its place in the queue.
+ * Releases permits of a lock with shares, or starts their minHold cooldown, and serves the queue. With an empty token,
+ * the member *leaves*: it loses any permits and its place in the queue.
  *
  * ARGV  1 member, 2 token, or '' for any, 3 permits, 4 minHold in ms from the acquisition, which was at token / 1000
- * Answer: 'released', 'kept', or 'lost' if the member didn't hold them
+ * Reply: 'released', 'kept', or 'lost' if the member didn't hold the permits
  */
 export const shareReleaseScript = defineScript<
   readonly [member: string, token: string, permits: number, minHoldMs: number],
@@ -56,10 +56,10 @@ return status
 );
 
 /**
- * Leaves a holder with one of its permits, and serves the queue. Repeating it changes nothing.
+ * Reduces a holder's share to one permit, and serves the queue. Repeating it changes nothing.
  *
  * ARGV  1 owner (`<member>/<token>`), 2 its permits
- * Answer: 1, or 0 if it isn't a holder
+ * Reply: 1, or 0 if the owner isn't a holder
  */
 export const shareReduceScript = defineScript<readonly [owner: string, permits: number], number, boolean>(
   'share-reduce',

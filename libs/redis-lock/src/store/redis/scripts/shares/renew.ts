@@ -6,12 +6,12 @@ import { parseRenew } from '../replies.js';
 import { defineScript, lua } from '../script.js';
 
 /**
- * Extends the lease of a holder of a lock with shares, as renew does. It uses only the lock key, so it works while a
+ * Extends the lease of a holder of a lock with shares, as `renew` does. It uses only the lock key, so it works while a
  * Cluster slot is moving.
  *
- * ARGV  1 owner (`<member>/<token>`), 2 its permits, 3 lease in ms, 4 anything, to write the lease even if it doesn't
+ * ARGV  1 owner (`<member>/<token>`), 2 its permits, 3 lease in ms, 4 any value to write the lease even if it doesn't
  *       change
- * Answer: the lease now in ms, or -1 if it isn't a holder
+ * Reply: the resulting lease in ms, or -1 if the owner isn't a holder
  */
 export const shareRenewScript = defineScript<
   readonly [owner: string, permits: number, leaseMs: number, write?: 'write'],
@@ -29,7 +29,7 @@ if left >= lease then
   if not ARGV[4] and not string.find(expiry, '${UNCONFIRMED}', 1, true) then return left end
   lease = left
 end
--- First, because a full server lets a script go on that has written something already.
+-- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
 redis.call('PEXPIRE', KEYS[lock], math.max(lease, redis.call('PTTL', KEYS[lock])))
 redis.call('ZADD', KEYS[lock], text(math.floor(now / 1000) + lease), name)
 return lease
