@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { Wire } from '../../libs/redis-lock/src/cli/conformance/bench.js';
-import { tryFeature, type Masters } from '../../libs/redis-lock/src/cli/conformance/examine.js';
+import type { ServerConnection } from '../../libs/redis-lock/src/cli/conformance/bench.js';
+import { checkFeature, type Masters } from '../../libs/redis-lock/src/cli/conformance/examine.js';
 import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
 import { readProtocol } from '../../libs/redis-lock/src/cli/conformance/published-scripts.js';
 import { Server } from '../../libs/redis-lock/src/cli/doctor/server.js';
@@ -28,21 +28,26 @@ describeWithRedis('Each rule of the protocol', () => {
   });
 
   test.each(rules)('sees a server that breaks it: $rule', async ({ feature, rule, run }) => {
-    const fault = FAULTS[rule] ?? { sees: 'There is no fault' };
+    const fault = FAULTS[rule] ?? { expectedMessage: 'There is no fault' };
     const { wire = {}, others } = fault;
     const script = scripts[fault.script ?? ''];
     const broken = script && { [fault.script ?? '']: { ...script, lua: onBrokenServer(script.lua, fault) } };
-    const master: Wire = {
+    const master: ServerConnection = {
       slot: feature.only === 'cluster' ? slotOf('1') : undefined,
       capabilities: { ...server.capabilities, perSlot: feature.only === 'cluster' },
       call: async (command, ...args) => (wire[command] ? wire[command]() : server.call(command, ...args)),
-      another: async () => server.another(),
+      connectAgain: async () => server.connectAgain(),
       timeoutMs: server.timeoutMs,
-      subscribe: async (channel, heard) => server.subscribe(channel, heard),
+      subscribe: async (channel, onMessage) => server.subscribe(channel, onMessage),
     };
     const masters: Masters = [master, ...(others?.(master) ?? [])];
-    const tried = await tryFeature({ ...feature, rules: { [rule]: run } }, masters, prefix, { ...scripts, ...broken });
-    expect(tried.broken).toEqual([expect.objectContaining({ rule, why: expect.stringContaining(fault.sees) })]);
+    const result = await checkFeature({ ...feature, rules: { [rule]: run } }, masters, prefix, {
+      ...scripts,
+      ...broken,
+    });
+    expect(result.broken).toEqual([
+      expect.objectContaining({ rule, why: expect.stringContaining(fault.expectedMessage) }),
+    ]);
   });
 
   test('leaves nothing behind, broken or not', async () => {

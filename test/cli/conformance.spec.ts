@@ -16,15 +16,15 @@ interface Report {
   readonly features: readonly Support[];
 }
 
-const ALONE = FEATURES.filter(({ only }) => only !== 'cluster').map(({ name }) => name);
+const STANDALONE = FEATURES.filter(({ only }) => only !== 'cluster').map(({ name }) => name);
 const IN_A_CLUSTER = FEATURES.filter(({ only }) => only !== 'alone').map(({ name }) => name);
 
 /** On a busy machine, any answer may be late. Who waits for a message that never comes waits as long. */
-const PATIENTLY = ['--timeout', '15s'];
+const LONG_TIMEOUT = ['--timeout', '15s'];
 
 /** What a server supports, and what it lacks with the first reason. */
 async function reportOf(args: readonly string[], env?: NodeJS.ProcessEnv) {
-  const { code, json } = await cliJson<Report>(['conformance', ...args, ...PATIENTLY], env);
+  const { code, json } = await cliJson<Report>(['conformance', ...args, ...LONG_TIMEOUT], env);
   const supported = json.features.filter((each) => each.supported).map(({ feature }) => feature);
   const lacks = json.features.flatMap(({ feature, supported: has, broken: [first] }) =>
     has === false ? [[feature, first?.why]] : [],
@@ -55,7 +55,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
     await makeUser([server], 'locks', rights);
     const report = await reportOf(['--url', server.url, '--user', 'locks'], { REDIS_PASSWORD: 'secret' });
     expect(await keysOf(server)).toEqual([]);
-    expect(report.supported).toEqual(ALONE.filter((name) => !(name in report.lacks)));
+    expect(report.supported).toEqual(STANDALONE.filter((name) => !(name in report.lacks)));
     return report;
   }
 
@@ -63,7 +63,12 @@ describeWithRedisServer('The conformance of a Redis', () => {
     const server = await fixture.ownRedis();
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
-    expect(await reportOf(['--url', server.url])).toMatchObject({ code: 0, ok: true, supported: ALONE, lacks: {} });
+    expect(await reportOf(['--url', server.url])).toMatchObject({
+      code: 0,
+      ok: true,
+      supported: STANDALONE,
+      lacks: {},
+    });
     expect(await redis.keys('*')).toEqual([]);
     const digests = Object.entries(publishedScripts().scripts);
     const known = (await redis.script('EXISTS', ...digests.map(([, { sha1 }]) => sha1))) as number[];
@@ -93,13 +98,13 @@ describeWithRedisServer('The conformance of a Redis', () => {
 
   test('says that nothing works without scripts', async () => {
     const { lacks } = await without('-eval', '-evalsha');
-    expect(Object.keys(lacks)).toEqual(ALONE);
+    expect(Object.keys(lacks)).toEqual(STANDALONE);
   });
 
   test('says that a replica takes no locks, and nothing beside that', async () => {
     const master = await fixture.ownRedis();
     const replica = await fixture.ownRedis('--replicaof', '127.0.0.1', String(master.port));
-    const { stdout, stderr } = await cli(['conformance', '--url', replica.url, ...PATIENTLY]);
+    const { stdout, stderr } = await cli(['conformance', '--url', replica.url, ...LONG_TIMEOUT]);
     expect(stdout).toContain('this Redis is a replica; connect to the master');
     expect(stderr).toBe('');
   });
@@ -116,7 +121,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
 
   test('is read by people, too', async () => {
     const server = await fixture.ownRedis('--rename-command', 'WAIT', '');
-    const { code, stdout } = await cli(['conformance', '--url', server.url, ...PATIENTLY]);
+    const { code, stdout } = await cli(['conformance', '--url', server.url, ...LONG_TIMEOUT]);
     expect(stdout).toMatch(/^Protocol 1 on redis \d+\.\d+\.\d+ at 127\.0\.0\.1:\d+\nPASS locks {13}\d+ rules\n/);
     expect(stdout).toMatch(
       /\nFAIL replicas {10}1 of 1 rule broken, such as "WAIT counts .*": .*unknown command.*\n +→ The option "replicas" fails\.\n/,
@@ -144,7 +149,7 @@ describeWithValkey('The conformance of a Valkey', () => {
   test('has the same features', async () => {
     await using server = await startRedis({ program: findValkeyServer() });
     const { about, ...report } = await reportOf(['--url', server.url]);
-    expect(report).toEqual({ code: 0, ok: true, supported: ALONE, lacks: {} });
+    expect(report).toEqual({ code: 0, ok: true, supported: STANDALONE, lacks: {} });
     expect(about).toEqual([expect.stringMatching(/valkey \d/)]);
   });
 });

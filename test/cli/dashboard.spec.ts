@@ -5,16 +5,19 @@ import { describe, expect, test } from '@jest/globals';
 import { PageStream } from '../dashboard/support/page-stream.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { cli } from './support/cli.js';
-import { Running } from './support/running.js';
+import { RunningProgram } from './support/running.js';
 
 const NOWHERE = 'redis://127.0.0.1:1';
 
 describe('The page of the command line', () => {
   const fixture = LockFixture.use();
 
-  async function serve(args: readonly string[] = [], redis = fixture.server.url): Promise<Running & { url: string }> {
+  async function serve(
+    args: readonly string[] = [],
+    redis = fixture.server.url,
+  ): Promise<RunningProgram & { url: string }> {
     const common = ['--port', '0', '--json', '--url', redis, '--prefix', fixture.prefix];
-    const program = Running.start(['dashboard', ...common, ...args]);
+    const program = RunningProgram.start(['dashboard', ...common, ...args]);
     fixture.closeLater(() => program.kill());
     return Object.assign(program, JSON.parse(await program.line()) as { url: string });
   }
@@ -26,11 +29,11 @@ describe('The page of the command line', () => {
   }
 
   /** Asks as a browser does that knows the page under some name. */
-  async function ask(url: string, host: string, method = 'GET'): Promise<{ status: number; body: string }> {
+  async function send(url: string, host: string, method = 'GET'): Promise<{ status: number; body: string }> {
     const headers = { host, 'content-type': 'application/json', 'sec-fetch-site': 'same-origin' };
-    const asked = request(url, { method, headers });
-    asked.end(method === 'POST' ? JSON.stringify({ action: 'release', key: 'order:7' }) : undefined);
-    const [response] = (await once(asked, 'response')) as [import('node:http').IncomingMessage];
+    const outgoing = request(url, { method, headers });
+    outgoing.end(method === 'POST' ? JSON.stringify({ action: 'release', key: 'order:7' }) : undefined);
+    const [response] = (await once(outgoing, 'response')) as [import('node:http').IncomingMessage];
     return { status: response.statusCode ?? 0, body: await text(response) };
   }
 
@@ -38,18 +41,18 @@ describe('The page of the command line', () => {
     await fixture.client().acquire('order:7');
     const { url } = await serve();
     const { host } = new URL(url);
-    expect((await ask(url, host)).body).toMatch(/^<!doctype html>/);
+    expect((await send(url, host)).body).toMatch(/^<!doctype html>/);
     const page = await watch(url);
     const lock = await page.until('a lock is there', ({ locks }) => locks?.changed[0]);
     expect(lock).toMatchObject({ key: 'order:7', holders: [{ pid: process.pid }] });
-    expect(await ask(url, host, 'POST')).toEqual({ status: 403, body: expect.stringContaining('read-only') });
+    expect(await send(url, host, 'POST')).toEqual({ status: 403, body: expect.stringContaining('read-only') });
     expect(await fixture.isFree('order:7')).toBe(false);
   });
 
   test('takes locks away with --actions', async () => {
     await fixture.client().acquire('order:7');
     const { url } = await serve(['--actions']);
-    expect(await ask(url, new URL(url).host, 'POST')).toMatchObject({ status: 200 });
+    expect(await send(url, new URL(url).host, 'POST')).toMatchObject({ status: 200 });
     expect(await fixture.isFree('order:7')).toBe(true);
   });
 
@@ -58,12 +61,12 @@ describe('The page of the command line', () => {
     const { url } = await serve(['--actions']);
     const { port } = new URL(url);
     for (const name of ['localhost', 'LOCALHOST', '127.0.0.1', '[::1]']) {
-      expect(await ask(url, `${name}:${port}`)).toMatchObject({ status: 200 });
+      expect(await send(url, `${name}:${port}`)).toMatchObject({ status: 200 });
     }
     for (const host of [`evil.example:${port}`, `localhost.evil.example:${port}`, 'localhost', 'localhost:1']) {
       const refused = { status: 403, body: `This dashboard is only available at ${url}\n` };
-      expect(await ask(url, host)).toEqual(refused);
-      expect(await ask(url, host, 'POST')).toEqual(refused);
+      expect(await send(url, host)).toEqual(refused);
+      expect(await send(url, host, 'POST')).toEqual(refused);
     }
     expect(await fixture.isFree('order:7')).toBe(false);
   });

@@ -1,23 +1,23 @@
 import { expect, test } from '@jest/globals';
-import { NEEDED } from '../../libs/redis-lock/src/cli/doctor/probes/commands.js';
+import { REQUIRED_COMMANDS } from '../../libs/redis-lock/src/cli/doctor/probes/commands.js';
 import {
-  tryNodeScripts,
+  tryRedlockScripts,
   tryScripts,
   tryShareScripts,
-  type Try,
+  type TryScript,
 } from '../../libs/redis-lock/src/cli/doctor/probes/script-trials.js';
 import { documentedRights } from '../support/acl.js';
 import { digestsIn } from '../support/scripts.js';
 
 test('The doctor tries every script of the library', async () => {
   const tried = new Map<string, readonly unknown[]>();
-  const attempt: Try = async (_name, { sha }, ...args) => void tried.set(sha, args);
+  const attempt: TryScript = async (_name, { sha }, ...args) => void tried.set(sha, args);
   await tryScripts(attempt, 'doctor#');
   await tryShareScripts(attempt, 'doctor#');
   const digests = await digestsIn('redis/scripts');
   expect(digests.filter((sha) => !tried.has(sha))).toEqual([]);
   expect(digests.length).toBeGreaterThan(15);
-  await tryNodeScripts(attempt, 'doctor#');
+  await tryRedlockScripts(attempt, 'doctor#');
   expect((await digestsIn('redlock/scripts')).filter((sha) => !tried.has(sha))).toEqual([]);
 });
 
@@ -25,5 +25,5 @@ test('The doctor tries every command of the documented user', () => {
   const documented = documentedRights('lock').flatMap((right) => (right.startsWith('+') ? [right.slice(1)] : []));
   // These need a connection of their own: see the check of messages.
   const own = ['subscribe', 'publish'];
-  expect([...NEEDED.map(({ name }) => name), ...own].sort()).toEqual(documented.sort());
+  expect([...REQUIRED_COMMANDS.map(({ name }) => name), ...own].sort()).toEqual(documented.sort());
 });

@@ -2,19 +2,19 @@ import { expect, test } from '@jest/globals';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer, newRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { examine, withoutTimes } from './support/cli.js';
+import { examine, withoutLatencyWarnings } from './support/cli.js';
 
-const KEPT = ['--appendonly', 'yes'];
+const PERSISTENT = ['--appendonly', 'yes'];
 
 describeWithRedisServer('Among the data, the doctor finds', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function withData(fill: (redis: ReturnType<typeof newRedis>) => Promise<unknown>): Promise<readonly string[]> {
-    const server = await fixture.ownRedis(...KEPT);
+    const server = await fixture.ownRedis(...PERSISTENT);
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
     await fill(redis);
-    return withoutTimes((await examine(['--url', server.url])).findings);
+    return withoutLatencyWarnings((await examine(['--url', server.url])).findings);
   }
 
   test("data that isn't ours", async () => {
@@ -39,7 +39,7 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
   });
 
   test('no fault with what the library writes for locks of every kind', async () => {
-    const server = await fixture.ownRedis(...KEPT);
+    const server = await fixture.ownRedis(...PERSISTENT);
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
     const [first, second] = [0, 1].map(() => fixture.client({ connection: server.url, prefix: 'lock' }));
@@ -59,17 +59,17 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
     await waitFor(async () => (await redis.keys('*:queue')).length === waiting.length);
     const parts = (await redis.keys('*')).map((name) => name.replace(/^lock:(\{.*\}:?)?/, ''));
     expect([...new Set(parts)].sort()).toEqual(['', 'answer', 'fence', 'highest', 'members', 'queue']);
-    expect(withoutTimes((await examine(['--url', server.url])).findings)).toEqual([]);
+    expect(withoutLatencyWarnings((await examine(['--url', server.url])).findings)).toEqual([]);
   });
 
   test('a lock that never ends because of minHold', async () => {
-    const server = await fixture.ownRedis(...KEPT);
+    const server = await fixture.ownRedis(...PERSISTENT);
     const held = await fixture.client({ connection: server.url, prefix: 'lock' }).acquire('order:7', { minHold: '1m' });
     await held.release();
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
     expect(await redis.persist('lock:{order:7}')).toBe(1);
-    expect(withoutTimes((await examine(['--url', server.url])).findings)).toEqual([
+    expect(withoutLatencyWarnings((await examine(['--url', server.url])).findings)).toEqual([
       'FAIL endless locks: No expiry, so they can never be acquired: lock:{order:7}',
     ]);
   });

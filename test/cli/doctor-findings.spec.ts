@@ -5,31 +5,31 @@ import { REDIS_6_0, Service } from '../../scripts/lib/service-profiles.mjs';
 import { documentedRights, makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithFaketime, describeWithRedisServer, newRedis } from '../support/redis.js';
-import { cli, examine, withoutTimes } from './support/cli.js';
+import { cli, examine, withoutLatencyWarnings } from './support/cli.js';
 
-const KEPT = ['--appendonly', 'yes'];
+const PERSISTENT = ['--appendonly', 'yes'];
 
 /** A server that passes every check, but for these arguments. */
 describeWithRedisServer('The doctor finds', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function findingsOf(args: readonly string[], flags: readonly string[] = []): Promise<readonly string[]> {
-    const server = await fixture.ownRedis(...KEPT, ...args);
-    return withoutTimes((await examine(['--url', server.url, ...flags])).findings);
+    const server = await fixture.ownRedis(...PERSISTENT, ...args);
+    return withoutLatencyWarnings((await examine(['--url', server.url, ...flags])).findings);
   }
 
   async function proxied(): Promise<Network> {
-    const proxy = await Network.to((await fixture.ownRedis(...KEPT)).port);
+    const proxy = await Network.to((await fixture.ownRedis(...PERSISTENT)).port);
     fixture.closeLater(() => proxy.close());
     return proxy;
   }
 
   async function asUser(rights: readonly string[], flags: readonly string[] = []) {
-    const server = await fixture.ownRedis(...KEPT);
+    const server = await fixture.ownRedis(...PERSISTENT);
     await makeUser([server], 'locks', rights);
     const args = ['--url', server.url, '--user', 'locks', ...flags];
     const { code, findings } = await examine(args, { REDIS_PASSWORD: 'secret' });
-    return { code, findings: withoutTimes(findings) };
+    return { code, findings: withoutLatencyWarnings(findings) };
   }
 
   test('a policy that evicts locks', async () => {
@@ -115,12 +115,12 @@ describeWithRedisServer('The doctor finds', () => {
   });
 
   test('a replica in place of the master', async () => {
-    const master = await fixture.ownRedis(...KEPT);
+    const master = await fixture.ownRedis(...PERSISTENT);
     const findings = await findingsOf(['--replicaof', `127.0.0.1 ${master.port}`]);
-    const moot = ['permissions', 'renamed commands', 'scripts', 'min-replicas'];
+    const skipped = ['permissions', 'renamed commands', 'scripts', 'min-replicas'];
     expect(findings).toEqual([
       'FAIL role: This is a replica, which cannot grant locks',
-      ...moot.map((check) => `SKIP ${check}: Cannot be checked on a replica`),
+      ...skipped.map((check) => `SKIP ${check}: Cannot be checked on a replica`),
     ]);
   });
 
@@ -150,14 +150,14 @@ describeWithRedisServer('The doctor finds', () => {
   });
 
   test('a version that is too old', async () => {
-    const { network } = await Service.before((await fixture.ownRedis(...KEPT)).port, REDIS_6_0);
+    const { network } = await Service.before((await fixture.ownRedis(...PERSISTENT)).port, REDIS_6_0);
     fixture.closeLater(() => network.close());
     const { findings } = await examine(['--url', network.url]);
     expect(findings).toContain('FAIL version: Redis 6.0.16 is too old: 6.2 or later is needed');
   });
 
   test('nothing that it has left behind', async () => {
-    const server = await fixture.ownRedis(...KEPT);
+    const server = await fixture.ownRedis(...PERSISTENT);
     await examine(['--url', server.url]);
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
@@ -168,9 +168,9 @@ describeWithRedisServer('The doctor finds', () => {
 describeWithFaketime('The doctor finds', () => {
   test('a clock that is wrong', async () => {
     expect(findFaketime()).toBeDefined();
-    await using server = await startRedis({ args: KEPT, clockOffset: '-90s' });
+    await using server = await startRedis({ args: PERSISTENT, clockOffset: '-90s' });
     const { findings } = await examine(['--url', server.url]);
-    expect(withoutTimes(findings)).toEqual([
+    expect(withoutLatencyWarnings(findings)).toEqual([
       expect.stringMatching(/^WARN clock: The server clock is 1m \d+s behind the local clock$/),
     ]);
   });

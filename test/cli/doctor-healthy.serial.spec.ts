@@ -7,8 +7,8 @@ const addresses = (servers: readonly { port: number }[]): string =>
   servers.map(({ port }) => `127.0.0.1:${port}`).join(',');
 
 /** What docs/dashboard-and-cli.md and docs/deployment.md recommend. */
-const KEPT = ['--appendonly', 'yes', '--appendfsync', 'everysec'];
-const REPLICATED = [...KEPT, '--min-replicas-to-write', '1', '--min-replicas-max-lag', '10'];
+const PERSISTENT = ['--appendonly', 'yes', '--appendfsync', 'everysec'];
+const REPLICATED = [...PERSISTENT, '--min-replicas-to-write', '1', '--min-replicas-max-lag', '10'];
 
 const HEALTHY = { code: 0, ok: true, findings: [] };
 
@@ -18,7 +18,7 @@ describeWithRedisServer('A Redis that is set up as the documentation says passes
   afterEach(async () => stop?.());
 
   test('one server', async () => {
-    const [server] = await startNodes(1, { args: KEPT });
+    const [server] = await startNodes(1, { args: PERSISTENT });
     stop = async () => server?.stop();
     expect(await examine(['--url', server?.url ?? ''])).toMatchObject({ ...HEALTHY, checks: 16 });
   });

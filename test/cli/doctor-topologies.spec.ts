@@ -4,7 +4,7 @@ import { startCluster, startSentinelGroup } from '../../scripts/lib/topologies/i
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { examine, withoutTimes } from './support/cli.js';
+import { examine, withoutLatencyWarnings } from './support/cli.js';
 
 const ALWAYS = ['--appendonly', 'yes', '--appendfsync', 'always'];
 
@@ -12,7 +12,7 @@ describeWithRedisServer('The doctor finds', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function redlock(...urls: readonly string[]): Promise<readonly string[]> {
-    return withoutTimes((await examine(['--node', urls.join(',')])).findings);
+    return withoutLatencyWarnings((await examine(['--node', urls.join(',')])).findings);
   }
 
   test('an even number of nodes', async () => {
@@ -54,7 +54,7 @@ describeWithRedisServer('The doctor finds', () => {
       '--master-name',
       group.connection.name,
     ]);
-    expect(withoutTimes(findings)).toEqual([
+    expect(withoutLatencyWarnings(findings)).toEqual([
       'WARN min-replicas: A master that is cut off from its replicas still grants locks',
       'WARN sentinels: 1 Sentinel, quorum 1: if one fails, failover is impossible',
     ]);

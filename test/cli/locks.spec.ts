@@ -134,8 +134,8 @@ describeWithRedisServer('On the command line', () => {
   test('watch writes a line per look until nobody reads on', async () => {
     await fixture.client().acquire('order:7');
     const { code, stdout, stderr } = await cliToHead(['watch', '--json', '--interval', '100ms', ...flags()], 2);
-    const looks = stdout.trim().split('\n');
-    expect(looks.map((line) => (JSON.parse(line) as Listed).locks.map(({ key }) => key))).toEqual([
+    const lines = stdout.trim().split('\n');
+    expect(lines.map((line) => (JSON.parse(line) as Listed).locks.map(({ key }) => key))).toEqual([
       ['order:7'],
       ['order:7'],
     ]);

@@ -7,7 +7,7 @@ import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { cli, cliJson } from './support/cli.js';
-import { Running } from './support/running.js';
+import { RunningProgram } from './support/running.js';
 import { describeWithTerminal, Terminal } from './support/terminal.js';
 
 const HERE = `${hostname()}:${process.pid}`;
@@ -74,7 +74,17 @@ describe('The tasks command', () => {
     const finish = deferred();
     task.work = async () => finish.promise;
     const tick = new Date(task.lastTick).toISOString();
-    const program = Running.start(['tasks', 'run', 'report', '--tick', tick, '--yes', '--by', 'ann', ...redis()]);
+    const program = RunningProgram.start([
+      'tasks',
+      'run',
+      'report',
+      '--tick',
+      tick,
+      '--yes',
+      '--by',
+      'ann',
+      ...redis(),
+    ]);
     fixture.closeLater(() => program.kill());
     await waitFor(() => program.stderr.includes(`Started on ${HERE}.`), { what: 'it says where', timeoutMs: 30_000 });
     expect(await tasks('run', 'report', '--yes')).toMatchObject({
@@ -146,7 +156,7 @@ describe('The tasks command', () => {
 
   test('the standalone dashboard shows tasks, and has a node run one with --task-actions', async () => {
     const { task } = await node();
-    const program = Running.start(['dashboard', '--port', '0', '--json', '--task-actions', ...redis()]);
+    const program = RunningProgram.start(['dashboard', '--port', '0', '--json', '--task-actions', ...redis()]);
     fixture.closeLater(() => program.kill());
     const { url } = JSON.parse(await program.line()) as { url: string };
     const page = await PageStream.open(`${url}/?stream`);
@@ -165,13 +175,13 @@ describe('The tasks command', () => {
     test.each([
       ['y', 0, true],
       ['n', 1, false],
-    ])('shows the task and asks before it pauses: %s', async (answer, code, isPaused) => {
+    ])('shows the task and asks before it pauses: %s', async (input, code, isPaused) => {
       const { task, status } = await node();
       const terminal = Terminal.run(['tasks', 'pause', 'report', ...redis()]);
       fixture.closeLater(() => terminal.kill());
       await terminal.shows(/earlier releases[^]*Pause report until it is resumed\? \[y\/N\]/);
       expect(terminal.shown).toContain(task.schedule);
-      terminal.type(`${answer}\n`);
+      terminal.type(`${input}\n`);
       expect([await terminal.exit(), (await status())?.pause !== undefined]).toEqual([code, isPaused]);
     });
   });

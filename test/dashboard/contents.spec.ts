@@ -18,7 +18,7 @@ describeWithRedis('What the page for locks shows', () => {
     return fixture.server({ imports: [dashboard({ actions: true })] });
   }
 
-  async function look(server: TestServer, key?: string): Promise<PageStream> {
+  async function openStream(server: TestServer, key?: string): Promise<PageStream> {
     const query = key === undefined ? '' : `&lock=${encodeURIComponent(key)}`;
     const stream = await PageStream.open(`${server.url}/locks?stream${query}`);
     fixture.closeLater(() => stream.close());
@@ -37,7 +37,7 @@ describeWithRedis('What the page for locks shows', () => {
     queueUp(other.locks, 'order:7', 30);
     const silent = fixture.client();
     queueUp(silent, 'order:7', 1);
-    const page = await look(other);
+    const page = await openStream(other);
     const row = await page.until('all are counted', ({ locks }) =>
       locks?.changed.find(({ key, waiting }) => key === 'order:7' && waiting === 51),
     );
@@ -54,16 +54,16 @@ describeWithRedis('What the page for locks shows', () => {
     const server = await node();
     // It isn't renewed before the test is over.
     await server.locks.acquire('order:7', { ttl: '10m' });
-    const page = await look(server);
-    const told = (key: string): number =>
+    const page = await openStream(server);
+    const framesWith = (key: string): number =>
       page.frames.filter(({ locks }) => locks?.changed.some((row) => row.key === key)).length;
-    await waitFor(() => told('order:7') > 0, { what: 'the lock is there' });
-    const before = told('order:7');
+    await waitFor(() => framesWith('order:7') > 0, { what: 'the lock is there' });
+    const before = framesWith('order:7');
     for (const key of ['order:8', 'order:9']) {
       await server.locks.acquire(key);
-      await waitFor(() => told(key) > 0, { what: `${key} is there, after another look` });
+      await waitFor(() => framesWith(key) > 0, { what: `${key} is there, after another look` });
     }
-    expect(told('order:7')).toBe(before);
+    expect(framesWith('order:7')).toBe(before);
   });
 
   test('nobody who waits to be elected, because that is no trouble', async () => {
@@ -73,7 +73,7 @@ describeWithRedis('What the page for locks shows', () => {
     });
     await elected;
     await waitFor(async () => (await one.locks.inspect('leader')).waiting === 1, { what: 'the other one waits' });
-    const page = await look(one, 'leader');
+    const page = await openStream(one, 'leader');
     const open = await page.until('the queue is there', ({ open: lock }) => lock?.waiters.length === 1 && lock);
     expect(open).toMatchObject({ held: 1, waiting: 0 });
   });
@@ -87,7 +87,7 @@ describeWithRedis('What the page for locks shows', () => {
       .zadd(queue, 1, `web-2-411-${'0'.repeat(32)}#1`)
       .pexpire(queue, 600_000)
       .exec();
-    const page = await look(server, 'order:7');
+    const page = await openStream(server, 'order:7');
     const open = await page.until('the queue is there', ({ open: lock }) => lock?.waiters.length === 1 && lock);
     expect(open).toMatchObject({ held: 1, waiting: 0, waiters: [{ host: 'web-2', listening: false }] });
   });
@@ -106,14 +106,14 @@ describeWithRedis('What the page for locks shows', () => {
     expect(await rejection(one.locks.run('order:7', () => undefined, { wait: 20 }))).toMatchObject({
       code: 'LOCK_TIMEOUT',
     });
-    const page = await look(one, 'order:7');
-    const seen = await page.until(
+    const page = await openStream(one, 'order:7');
+    const opened = await page.until(
       'the events are there',
       ({ open }) => open?.events.some(({ what }) => what === 'timedOut') && open,
     );
-    expect(seen.holders).toEqual([expect.objectContaining({ ...HERE, token: held.fencingToken })]);
+    expect(opened.holders).toEqual([expect.objectContaining({ ...HERE, token: held.fencingToken })]);
     // The next one may have the lock before the first hears that it's released, and on a busy machine it has been renewed by then.
-    const events = seen.events.filter(({ what }) => what !== 'renewed');
+    const events = opened.events.filter(({ what }) => what !== 'renewed');
     const [ofNext, ofFirst] = [true, false].map((isNext) =>
       events.filter(({ token }) => (token === held.fencingToken) === isNext).map(({ what }) => what),
     );
@@ -131,7 +131,7 @@ describeWithRedis('What the page for locks shows', () => {
   test('what the locks of all processes have done, soon after it happened', async () => {
     const [one, other] = [await node(), await node()];
     for (const { locks } of [one, other]) await locks.run('order:7', () => undefined);
-    const page = await look(one);
+    const page = await openStream(one);
     const row = await page.until('it is reported', ({ activity }) =>
       activity?.templates.find(({ template, acquired }) => template === 'order:<>' && acquired >= 2),
     );
@@ -145,7 +145,7 @@ describeWithRedis('What the page for locks shows', () => {
     const partner = server.locks.semaphore('partner', { permits: 5 });
     for (let n = 0; n < 3; n++) await partner.acquire();
     await server.locks.readWrite('catalogue').read.acquire();
-    const page = await look(server);
+    const page = await openStream(server);
     const rowOf = async (key: string): Promise<unknown> =>
       page.until(`${key} is there`, ({ locks }) => locks?.changed.find((each) => each.key === key));
     expect(await rowOf('partner')).toMatchObject({ kind: 'semaphore', permits: { taken: 3, all: 5 }, held: 3 });
@@ -157,7 +157,7 @@ describeWithRedis('What the page for locks shows', () => {
 
   test('that Redis is away', async () => {
     const server = await fixture.server({ lock: { connection: 'redis://127.0.0.1:1' }, imports: [dashboard()] });
-    const page = await look(server);
+    const page = await openStream(server);
     const problems = await page.until('it says so', (frame) => frame.problems?.length && frame.problems);
     expect(problems).toEqual([expect.stringMatching(/Redis|store/)]);
     expect(server.app.get(LockService)).toBe(server.locks);

@@ -59,7 +59,7 @@ describeWithRedis('The page for locks is for everybody', () => {
       const page = await openLocks(browser, await start());
       await page.evaluate(AXE);
       const found: string[] = [];
-      const look = async (where: string): Promise<void> => {
+      const audit = async (where: string): Promise<void> => {
         for (const [colorScheme, rules] of Object.entries(RULES)) {
           await page.emulateMedia({ colorScheme: colorScheme as keyof typeof RULES });
           const options = JSON.stringify({ ...rules, resultTypes: ['violations'], preload: false });
@@ -68,9 +68,9 @@ describeWithRedis('The page for locks is for everybody', () => {
           found.push(...nodes.map((node) => `${where}, ${colorScheme}: ${node}`));
         }
       };
-      for await (const view of eachView(page)) await look(view);
+      for await (const view of eachView(page)) await audit(view);
       await page.getByRole('button', { name: 'Release the lock of' }).click();
-      await look('the dialog');
+      await audit('the dialog');
       expect(found).toEqual([]);
     });
 

@@ -35,23 +35,23 @@ describeWithRedis('The page for locks survives', () => {
   });
 
   test.each(PLATFORMS)('somebody who leaves while a guard takes its time, on %s', async (platform) => {
-    const asked = new EventTarget();
+    const guardCalls = new EventTarget();
     let letIn = (): void => undefined;
     const guard: CanActivate = {
       canActivate: async () => {
-        asked.dispatchEvent(new Event('asked'));
+        guardCalls.dispatchEvent(new Event('called'));
         return new Promise((resolve) => (letIn = () => resolve(true)));
       },
     };
     const server = await fixture.server({ platform, imports: [dashboard({ guards: [guard] })] });
-    const isAsked = once(asked, 'asked');
+    const guardCalled = once(guardCalls, 'called');
     const { client } = server.begin('/locks?stream');
-    await isAsked;
+    await guardCalled;
     await server.abandon(client);
     letIn();
-    const isAskedAgain = once(asked, 'asked');
+    const guardCalledAgain = once(guardCalls, 'called');
     const page = PageStream.open(`${server.url}/locks?stream`);
-    await isAskedAgain;
+    await guardCalledAgain;
     letIn();
     const stream = await page;
     const listeners = async (): Promise<number> => Number((await fixture.redis.pubsub('NUMSUB', channel()))[1]);

@@ -50,8 +50,8 @@ describeWithRedis('The page for locks, over HTTP', () => {
         locks?.changed.find(({ key }) => key === 'order:7'),
       );
       expect(found).toMatchObject({ template: 'order:<>', kind: 'lock', held: 1, waiting: 0, handedOff: false });
-      const answer = await server.post(path, release('order:7'), SAME_ORIGIN);
-      expect([answer.status, answer.json]).toEqual([
+      const released = await server.post(path, release('order:7'), SAME_ORIGIN);
+      expect([released.status, released.json]).toEqual([
         200,
         { released: [expect.objectContaining({ told: expect.any(Boolean) })], removed: [] },
       ]);
@@ -62,13 +62,13 @@ describeWithRedis('The page for locks, over HTTP', () => {
     test('lets nobody in whom its guards refuse', async () => {
       const server = await fixture.server({ platform, imports: [dashboard({ guards: [AdminGuard], actions: true })] });
       await fixture.lockElsewhere('order:7');
-      const answers: TestResponse[] = [
+      const refused: TestResponse[] = [
         await server.get('/locks'),
         await server.get('/locks?file=page.js'),
         await server.get('/locks?stream'),
         await server.post('/locks', release('order:7'), SAME_ORIGIN),
       ];
-      expect(answers.map(({ status }) => status)).toEqual([403, 403, 403, 403]);
+      expect(refused.map(({ status }) => status)).toEqual([403, 403, 403, 403]);
       expect(await fixture.isLocked('order:7')).toBe(true);
       expect((await server.get('/locks', { headers: ADMIN })).status).toBe(200);
       expect((await server.post('/locks', release('order:7'), { ...ADMIN, ...SAME_ORIGIN })).status).toBe(200);
@@ -108,7 +108,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
       await Promise.all(streams.map(async (each) => each.until('it has begun', ({ setup }) => setup)));
       await server.app.close();
       await Promise.all(streams.map(async (each) => each.ended));
-      expect(streams.map(({ isOver }) => isOver)).toEqual(streams.map(() => true));
+      expect(streams.map(({ hasEnded: isOver }) => isOver)).toEqual(streams.map(() => true));
     });
 
     test('is not changed by interceptors of the application', async () => {

@@ -21,7 +21,7 @@ describeWithRedis('Tasks in the dashboard', () => {
   const node = async (options?: Partial<LockDashboardOptions>): Promise<TestServer> =>
     fixture.server({ imports: [dashboard(options)] });
 
-  async function look({ url }: TestServer): Promise<PageStream> {
+  async function openStream({ url }: TestServer): Promise<PageStream> {
     const stream = await PageStream.open(`${url}/locks?stream`);
     fixture.closeLater(() => stream.close());
     return stream;
@@ -38,7 +38,7 @@ describeWithRedis('Tasks in the dashboard', () => {
     await rejection(gone.runTask('report', { tick: task.lastTick, by: 'ann' }));
     await gone.pauseTask('report', { by: 'bob' });
     await gone.close();
-    expect(await untilTask(await look(await node()), () => true)).toMatchObject({
+    expect(await untilTask(await openStream(await node()), () => true)).toMatchObject({
       key: 'scheduler:report',
       schedule: task.schedule,
       lastSuccess: expect.any(Number),
@@ -53,7 +53,7 @@ describeWithRedis('Tasks in the dashboard', () => {
       dailyTask(fixture, server.locks, name);
       await server.locks.runTask(name);
     }
-    const page = await look(server);
+    const page = await openStream(server);
     await page.until('all are read', ({ taskList }) => taskList?.isLoading === false);
     page.frames.length = 0;
     await server.locks.pauseTask('report');
@@ -66,7 +66,7 @@ describeWithRedis('Tasks in the dashboard', () => {
     const tick = server.locks.guard('report', () => undefined, { every: 50 });
     const elsewhere = await fixture.lockElsewhere('scheduler:report');
     await tick();
-    const page = await look(server);
+    const page = await openStream(server);
     expect((await untilTask(page, ({ skipped }) => skipped[0])).skipped).toMatchObject([
       { ...HERE, code: 'LOCK_BUSY' },
     ]);
@@ -80,7 +80,7 @@ describeWithRedis('Tasks in the dashboard', () => {
     const tick = server.locks.guard('report', () => undefined, { every: 50 });
     await server.locks.pauseTask('report');
     await tick();
-    expect(await untilTask(await look(server), ({ pause }) => pause)).toMatchObject({ runs: [], skipped: [] });
+    expect(await untilTask(await openStream(server), ({ pause }) => pause)).toMatchObject({ runs: [], skipped: [] });
   });
 
   test('log the error of a run that the page has started, since no caller gets it', async () => {
@@ -96,7 +96,7 @@ describeWithRedis('Tasks in the dashboard', () => {
     const client = fixture.client();
     await client.run('scheduler:report:2026-12-25T21:00:00.000Z', () => undefined, { minHold: '1m' });
     await fixture.lockElsewhere('scheduler:report');
-    const page = await look(server);
+    const page = await openStream(server);
     const { changed } = await page.until('locks are there', ({ locks }) => locks?.changed[0] && locks);
     expect(changed.map(({ key }) => key)).toEqual(['scheduler:report']);
   });
@@ -176,7 +176,7 @@ describeWithRedis('Tasks in the dashboard', () => {
       const start = async () => fixture.server({ lock, imports: [dashboard({ taskActions: true })] });
       const [worker, server] = [await start(), await start()];
       await worker.locks.guard('report', () => undefined, { every: '1m' })();
-      const page = await look(server);
+      const page = await openStream(server);
       expect((await untilTask(page, ({ runs }) => runs[0]?.ms !== undefined)).runs).toMatchObject([HERE]);
       expect(page.frames[0]?.setup?.keepsTaskRecords).toBe(false);
       expect(page.frames.flatMap(({ problems = [] }) => problems).filter((each) => /tasks/.test(each))).toEqual([]);

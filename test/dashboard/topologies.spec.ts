@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
 import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
-import { Board } from '../../libs/redis-lock/src/dashboard/board/board.js';
+import { LiveFeed } from '../../libs/redis-lock/src/dashboard/board/board.js';
 import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { documentedRights, makeUser, refusals } from '../support/acl.js';
@@ -20,9 +20,9 @@ describeWithRedisServer('The page for locks hears of locks, and of what other pr
     await reporting.acquire('order:7', { wait: '10s', reentrant: false });
     for (let n = 0; n < 3; n++) reporting.run('order:7', () => undefined, { wait: '1m' }).catch(() => undefined);
     const frames: Frame[] = [];
-    const leave = new Board(showing as never).add({
+    const leave = new LiveFeed(showing as never).add({
       key: undefined,
-      show: (text) => frames.push(JSON.parse(text) as Frame),
+      send: (text) => frames.push(JSON.parse(text) as Frame),
     });
     fixture.closeLater(async () => leave());
     const rows = (): number[] =>

@@ -1,32 +1,32 @@
 import { render } from 'lit-html';
 import { Connection } from './data/connection.js';
-import { Known } from './data/known.js';
+import { PageState } from './data/known.js';
 import { hrefOfFilter, readRoute } from './data/route.js';
-import { findLanguage } from './texts/index.js';
+import { initLanguage } from './texts/index.js';
 import { app, title } from './views/app.js';
 import { PlotElement } from './views/plot.js';
-import { findTheme } from './views/theme.js';
+import { initTheme } from './views/theme.js';
 
 /** However much happens, nobody reads faster than this. */
-const BETWEEN_DRAWINGS = 250;
+const REDRAW_DELAY_MS = 250;
 
-const known = new Known();
+const state = new PageState();
 let route = readRoute(location.hash);
 let now = 0;
-let drawing: ReturnType<typeof setTimeout> | undefined;
+let redrawTimer: ReturnType<typeof setTimeout> | undefined;
 
 const connection = new Connection((frame) => {
-  if (frame) known.apply(frame);
-  drawing ??= setTimeout(() => requestAnimationFrame(draw), BETWEEN_DRAWINGS);
+  if (frame) state.apply(frame);
+  redrawTimer ??= setTimeout(() => requestAnimationFrame(draw), REDRAW_DELAY_MS);
 });
 
 function draw(): void {
-  clearTimeout(drawing);
-  drawing = undefined;
+  clearTimeout(redrawTimer);
+  redrawTimer = undefined;
   const focused = document.activeElement;
   // Time stands still for what may no longer be true.
-  if (connection.current) now = Math.floor(known.now / 1_000) * 1_000;
-  const ui = { known, connection, route, now, filterBy, redraw: draw };
+  if (connection.isLive) now = Math.floor(state.now / 1_000) * 1_000;
+  const ui = { state, connection, route, now, filterBy, redraw: draw };
   render(app(ui), document.body);
   document.title = title(ui);
   // A row that moves loses the focus.
@@ -45,7 +45,7 @@ function navigate(): void {
   document.querySelector('dialog')?.close();
   route = readRoute(location.hash);
   // Whoever comes back to a lock would see who held it back then.
-  if (known.open?.key !== route.key) known.open = undefined;
+  if (state.open?.key !== route.key) state.open = undefined;
   connection.listen(route.key);
   draw();
   document.querySelector('main')?.focus({ preventScroll: true });
@@ -53,7 +53,7 @@ function navigate(): void {
   scrollTo(0, (history.state as { scroll?: number } | null)?.scroll ?? 0);
 }
 
-function shortcut(event: KeyboardEvent): void {
+function onKeydown(event: KeyboardEvent): void {
   const filter = document.querySelector<HTMLInputElement>('#filter');
   if (!filter || document.querySelector('dialog[open]')) return;
   if (event.key === 'Escape' && document.activeElement === filter) {
@@ -66,20 +66,20 @@ function shortcut(event: KeyboardEvent): void {
   filter.focus();
 }
 
-findLanguage();
-findTheme();
+initLanguage();
+initTheme();
 customElements.define('lock-plot', PlotElement);
 document.body.replaceChildren();
 history.scrollRestoration = 'manual';
 addEventListener('hashchange', navigate);
-addEventListener('keydown', shortcut);
+addEventListener('keydown', onKeydown);
 addEventListener('scrollend', () => history.replaceState({ scroll: scrollY }, ''));
 // Ages and leases change without news. One timer does for all of them.
 setInterval(() => {
   connection.check();
   // Nothing is drawn in a hidden tab, but its title may bring the user back.
-  if (document.hidden) document.title = title({ known, now: known.now });
-  else drawing ??= setTimeout(() => requestAnimationFrame(draw));
+  if (document.hidden) document.title = title({ state, now: state.now });
+  else redrawTimer ??= setTimeout(() => requestAnimationFrame(draw));
 }, 1_000);
 connection.listen(route.key);
 // In a task of its own: until here, the browser has loaded what it needs to write numbers and times.

@@ -13,14 +13,14 @@ export function bareEnv(extra: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   return { ...env, NODE_OPTIONS: '', ...extra };
 }
 
-export interface Ran {
+export interface CliResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
 /** Runs the program to its end. */
-export async function cli(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Ran> {
+export async function cli(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<CliResult> {
   const child = spawn(process.execPath, [PROGRAM, ...args], { env: bareEnv(env), stdio: ['ignore', 'pipe', 'pipe'] });
   const closed = once(child, 'close');
   const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
@@ -32,14 +32,14 @@ export async function cli(args: readonly string[], env: NodeJS.ProcessEnv = {}):
 export async function cliJson<T>(
   args: readonly string[],
   env?: NodeJS.ProcessEnv,
-): Promise<Ran & { readonly json: T }> {
-  const ran = await cli([...args, '--json'], env);
-  if (ran.stdout === '') throw new Error(`Nothing was written: ${ran.stderr}`);
-  return { ...ran, json: JSON.parse(ran.stdout) as T };
+): Promise<CliResult & { readonly json: T }> {
+  const result = await cli([...args, '--json'], env);
+  if (result.stdout === '') throw new Error(`Nothing was written: ${result.stderr}`);
+  return { ...result, json: JSON.parse(result.stdout) as T };
 }
 
 /** What the doctor has found, but for how fast Redis answers: on a busy machine, no server is near. */
-export function withoutTimes(findings: readonly string[]): readonly string[] {
+export function withoutLatencyWarnings(findings: readonly string[]): readonly string[] {
   return findings.filter((line) => !line.startsWith('WARN round trip'));
 }
 
@@ -52,7 +52,7 @@ export async function examine(args: readonly string[], env?: NodeJS.ProcessEnv) 
 }
 
 /** Runs the program, reads some lines of what it writes, and closes the pipe as `head` does. */
-export async function cliToHead(args: readonly string[], lines: number): Promise<Ran> {
+export async function cliToHead(args: readonly string[], lines: number): Promise<CliResult> {
   const child = spawn(process.execPath, [PROGRAM, ...args], { env: bareEnv(), stdio: ['ignore', 'pipe', 'pipe'] });
   const closed = once(child, 'close');
   const errors = text(child.stderr);

@@ -1,24 +1,24 @@
-import type { Wire } from '../../../libs/redis-lock/src/cli/conformance/bench.js';
+import type { ServerConnection } from '../../../libs/redis-lock/src/cli/conformance/bench.js';
 
 /** Something that a server does wrong, and what the rule says about it. */
 export interface Fault {
-  readonly sees: string;
+  readonly expectedMessage: string;
   /** The script in which it does so. */
   readonly script?: string;
   /** What commands answer there, in Lua. `...` are their arguments, and `server` answers as it should. */
-  readonly answers?: Readonly<Record<string, string>>;
+  readonly replies?: Readonly<Record<string, string>>;
   /** What a command answers outside of scripts. */
   readonly wire?: Readonly<Record<string, () => unknown>>;
   /** The other masters of a Cluster that isn't one. */
-  readonly others?: (wire: Wire) => readonly Wire[];
+  readonly others?: (wire: ServerConnection) => readonly ServerConnection[];
 }
 
 const WITHOUT_EXPIRY = 'server.call("SET", (...), (select(2, ...)))';
 const IN_CAPITALS = 'server.call("PUBLISH", (...), string.upper(select(2, ...)))';
 const NOW = 'server.call("TIME")[1] .. server.call("TIME")[2]';
 
-function inScript(script: string, answers: Fault['answers'] & object, sees: string): Fault {
-  return { script, answers, sees };
+function inScript(script: string, replies: Fault['replies'] & object, expectedMessage: string): Fault {
+  return { script, replies, expectedMessage };
 }
 
 /** For each rule a server that breaks it. */
@@ -76,7 +76,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'unrelated data is left untouched': inScript('acquire', { EXISTS: '0' }, 'unrelated data is not reported'),
   'an unknown script returns NOSCRIPT': {
     wire: { EVALSHA: () => Promise.reject(new Error('ERR there is no such script')) },
-    sees: 'the client cannot tell that it must send the full script',
+    expectedMessage: 'the client cannot tell that it must send the full script',
   },
   'a server that could hold locks answers the ping': inScript(
     'ping',
@@ -164,7 +164,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     'the lock is free while a member still holds it',
   ),
   'a lock that was handed off waits for whoever joins it': inScript('hand-off', { HSET: '0' }, 'somebody else gets it'),
-  'SCAN finds a lock by its prefix': { wire: { SCAN: () => ['0', []] }, sees: 'it finds something else' },
+  'SCAN finds a lock by its prefix': { wire: { SCAN: () => ['0', []] }, expectedMessage: 'it finds something else' },
   "a lock's description lists its holder and waiters": inScript(
     'describe',
     { ZCARD: '0' },
@@ -181,7 +181,10 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     { ZREM: '0' },
     'it still has them, or the other holder has lost its own',
   ),
-  'WAIT counts the replicas that have a renewal': { wire: { WAIT: () => 'OK' }, sees: 'the reply is not a number' },
+  'WAIT counts the replicas that have a renewal': {
+    wire: { WAIT: () => 'OK' },
+    expectedMessage: 'the reply is not a number',
+  },
   'a node grants a free lock under the proposed token': inScript(
     'redlock/acquire',
     { SET: 'false' },
@@ -203,20 +206,20 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     { PUBLISH: IN_CAPITALS },
     'the message is about something else',
   ),
-  'all keys of a lock are in one slot': { wire: { CLUSTER: Math.random }, sees: 'they are in several' },
+  'all keys of a lock are in one slot': { wire: { CLUSTER: Math.random }, expectedMessage: 'they are in several' },
   'a node redirects to the node that owns a lock': {
     others: (wire) => [{ ...wire }],
-    sees: "a node serves another node's slot",
+    expectedMessage: "a node serves another node's slot",
   },
   'a message reaches subscribers at every node': {
     others: (wire) => [{ ...wire, subscribe: async () => async () => undefined }],
-    sees: 'a node does not forward it',
+    expectedMessage: 'a node does not forward it',
   },
 };
 
 /** A script as it runs on a server whose commands answer this. */
-export function onBrokenServer(lua: string, { answers = {} }: Fault): string {
-  const wrong = Object.entries(answers).map(([name, answer]) => `if name == '${name}' then return ${answer} end `);
+export function onBrokenServer(lua: string, { replies = {} }: Fault): string {
+  const wrong = Object.entries(replies).map(([name, reply]) => `if name == '${name}' then return ${reply} end `);
   const command = (way: string): string =>
     `${way} = function(name, ...) ${wrong.join('')}return server.${way}(name, ...) end`;
   return `local server = redis; local redis = {${command('call')}, ${command('pcall')}}\n${lua}`;

@@ -4,7 +4,7 @@ import { waitFor } from '../../support/wait-for.js';
 import { bareEnv, PROGRAM } from './cli.js';
 
 /** The program while it runs, for commands that end only when somebody ends them. */
-export class Running {
+export class RunningProgram {
   stdout = '';
   stderr = '';
   private readonly closed: Promise<unknown[]>;
@@ -15,8 +15,8 @@ export class Running {
     this.closed = once(child, 'close');
   }
 
-  static start(args: readonly string[], env: NodeJS.ProcessEnv = {}): Running {
-    return new Running(
+  static start(args: readonly string[], env: NodeJS.ProcessEnv = {}): RunningProgram {
+    return new RunningProgram(
       spawn(process.execPath, [PROGRAM, ...args], { env: bareEnv(env), stdio: ['ignore', 'pipe', 'pipe'] }),
     );
   }

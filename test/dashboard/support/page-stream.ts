@@ -5,35 +5,35 @@ import { waitFor } from '../../support/wait-for.js';
 export class PageStream {
   readonly frames: Frame[] = [];
   /** Whether the server has ended it. */
-  isOver = false;
+  hasEnded = false;
   /** Resolves when it's over. */
   readonly ended: Promise<void>;
 
   private constructor(
     readonly response: Response,
-    private readonly leaving: AbortController,
+    private readonly abortController: AbortController,
   ) {
     this.ended = this.read();
   }
 
   static async open(url: string, headers: Record<string, string> = {}): Promise<PageStream> {
-    const leaving = new AbortController();
-    return new PageStream(await fetch(url, { headers, signal: leaving.signal }), leaving);
+    const abortController = new AbortController();
+    return new PageStream(await fetch(url, { headers, signal: abortController.signal }), abortController);
   }
 
   /** Waits until some frame has what the test looks for, and returns it. */
   async until<Found>(what: string, find: (frame: Frame) => Found | undefined | false): Promise<Found> {
     let found: Found | undefined | false;
-    const isThere = (): boolean => {
+    const isFound = (): boolean => {
       for (const frame of this.frames) if ((found = find(frame))) return true;
       return false;
     };
-    await waitFor(isThere, { what });
+    await waitFor(isFound, { what });
     return found as Found;
   }
 
   close(): void {
-    this.leaving.abort();
+    this.abortController.abort();
   }
 
   private async read(): Promise<void> {
@@ -45,9 +45,9 @@ export class PageStream {
         for (const message of messages) this.frames.push(JSON.parse(message.replace(/^data: /, '')) as Frame);
       }
     } catch (error) {
-      if (!this.leaving.signal.aborted) throw error;
+      if (!this.abortController.signal.aborted) throw error;
     } finally {
-      this.isOver = true;
+      this.hasEnded = true;
     }
   }
 }

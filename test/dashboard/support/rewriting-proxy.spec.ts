@@ -36,13 +36,13 @@ async function start(options: Partial<RewritingProxyOptions> = {}): Promise<stri
 }
 
 test.each([
-  { from: '/tools/', to: '/api/', path: '/tools/locks?x', asked: '/api/locks?x' },
-  { from: '/tools/', path: '/tools/locks', asked: '/locks' },
-  { to: '/api/', path: '/locks?x=/tools/', asked: '/api/locks?x=/tools/' },
-])('a request for $path goes to $asked', async ({ path, asked, ...paths }) => {
+  { from: '/tools/', to: '/api/', path: '/tools/locks?x', forwarded: '/api/locks?x' },
+  { from: '/tools/', path: '/tools/locks', forwarded: '/locks' },
+  { to: '/api/', path: '/locks?x=/tools/', forwarded: '/api/locks?x=/tools/' },
+])('a request for $path goes to $forwarded', async ({ path, forwarded, ...paths }) => {
   const response = await fetch((await start(paths)) + path, { method: 'POST', body: 'hello' });
   expect([response.status, response.headers.get('x-app')]).toEqual([201, 'yes']);
-  expect(await response.json()).toMatchObject({ method: 'POST', url: asked, body: 'hello' });
+  expect(await response.json()).toMatchObject({ method: 'POST', url: forwarded, body: 'hello' });
 });
 
 test('what is outside its path is not found', async () => {

@@ -16,7 +16,7 @@ export interface RewritingProxyOptions {
 
 /** An HTTP proxy in front of an app, which has the app under another path. It passes everything on at once. */
 export class RewritingProxy {
-  private readonly server = createServer((incoming, answer) => this.pass(incoming, answer));
+  private readonly server = createServer((incoming, clientResponse) => this.forward(incoming, clientResponse));
 
   private constructor(private readonly options: RewritingProxyOptions) {}
 
@@ -39,24 +39,26 @@ export class RewritingProxy {
     await closed;
   }
 
-  private pass(incoming: IncomingMessage, answer: ServerResponse): void {
+  private forward(incoming: IncomingMessage, clientResponse: ServerResponse): void {
     const { target, from = '/', to = '/' } = this.options;
     const { url = '/', method } = incoming;
     if (!url.startsWith(from)) {
-      answer.writeHead(404).end(`The proxy has nothing but ${from}`);
+      clientResponse.writeHead(404).end(`The proxy has nothing but ${from}`);
       return;
     }
     const path = to + url.slice(from.length);
     // An agent would keep connections for later, and the spec would leave them open.
     const outgoing = request(new URL(target), { path, method, headers: this.headers(incoming), agent: false });
     outgoing.on('response', (response) => {
-      answer.writeHead(response.statusCode ?? 502, endToEnd(response.headers));
+      clientResponse.writeHead(response.statusCode ?? 502, endToEnd(response.headers));
       // A stream of events may have nothing to say for a while, and the browser waits for its headers.
-      answer.flushHeaders();
-      pipeline(response, answer, () => {});
+      clientResponse.flushHeaders();
+      pipeline(response, clientResponse, () => {});
     });
-    outgoing.on('error', () => (answer.headersSent ? answer.destroy() : answer.writeHead(502).end()));
-    answer.on('close', () => outgoing.destroy());
+    outgoing.on('error', () =>
+      clientResponse.headersSent ? clientResponse.destroy() : clientResponse.writeHead(502).end(),
+    );
+    clientResponse.on('close', () => outgoing.destroy());
     incoming.pipe(outgoing);
   }
 

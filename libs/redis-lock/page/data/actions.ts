@@ -1,7 +1,13 @@
-import type { Refusal, ReleaseAnswer, ReleaseRequest, TaskRequest, TaskResponse } from '../../src/dashboard/actions.js';
+import type {
+  ErrorResponse,
+  ReleaseResponse,
+  ReleaseRequest,
+  TaskRequest,
+  TaskResponse,
+} from '../../src/dashboard/actions.js';
 
 /** Asks the server to take a lock away. Throws an error with the server's reason if it doesn't. */
-export const release = async (request: ReleaseRequest): Promise<ReleaseAnswer> => post(request);
+export const release = async (request: ReleaseRequest): Promise<ReleaseResponse> => post(request);
 
 /** Asks the server to run, pause or resume a task. Throws in the same way. */
 export const controlTask = async (request: TaskRequest): Promise<TaskResponse> => post(request);
@@ -15,6 +21,6 @@ async function post<Result>(request: ReleaseRequest | TaskRequest): Promise<Resu
   });
   if (response.ok) return (await response.json()) as Result;
   // What stands between the page and the server answers with whatever it likes.
-  const refusal = (await response.json().catch(() => ({}))) as Partial<Refusal>;
+  const refusal = (await response.json().catch(() => ({}))) as Partial<ErrorResponse>;
   throw new Error(refusal.message ?? `HTTP ${response.status}`);
 }

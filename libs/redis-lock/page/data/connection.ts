@@ -1,30 +1,30 @@
 import type { Frame } from '../../src/dashboard/frames.js';
 
 /** The server sends something every 5 s, so after this long the connection is dead, even if the browser hasn't noticed. */
-const SILENCE = 15_000;
-const FIRST_RETRY = 1_000;
-const LAST_RETRY = 10_000;
+const SILENCE_TIMEOUT_MS = 15_000;
+const FIRST_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 10_000;
 /** How long a page that nobody sees stays connected. */
-const UNSEEN = 60_000;
+const HIDDEN_TIMEOUT_MS = 60_000;
 
 /** The stream from the server. It comes back by itself whatever ends it: an error, silence, or a laptop that slept. */
 export class Connection {
   /** Since when there is none; undefined while there is one, or while nobody needs it. */
   lostSince: number | undefined;
   /** Whether what the page shows is still true. */
-  current = true;
+  isLive = true;
 
   #source: EventSource | undefined;
   #query = '?stream';
-  #heardAt = Date.now();
+  #lastFrameAt = Date.now();
   /** Since when there has been no sign of life, not even a new connection. */
   #quietSince = Date.now();
   #hiddenAt: number | undefined;
-  #retryIn = FIRST_RETRY;
+  #retryIn = FIRST_RETRY_MS;
   #retryAt = Infinity;
 
   constructor(readonly onChange: (frame?: Frame) => void) {
-    document.addEventListener('visibilitychange', () => this.#seen(!document.hidden));
+    document.addEventListener('visibilitychange', () => this.#onVisibilityChange(!document.hidden));
     window.addEventListener('online', () => this.lostSince && this.#open());
   }
 
@@ -39,8 +39,8 @@ export class Connection {
   /** Looks whether it's time to do something. One timer of the page calls this every second. */
   check(): void {
     const now = Date.now();
-    if (this.#hiddenAt !== undefined && now - this.#hiddenAt > UNSEEN) this.#pause();
-    else if (this.#source && now - this.#quietSince > SILENCE) this.#lose();
+    if (this.#hiddenAt !== undefined && now - this.#hiddenAt > HIDDEN_TIMEOUT_MS) this.#pause();
+    else if (this.#source && now - this.#quietSince > SILENCE_TIMEOUT_MS) this.#onLost();
     else if (now >= this.#retryAt) this.#open();
   }
 
@@ -53,17 +53,17 @@ export class Connection {
     let hasBegun = false;
     source.onmessage = ({ data }: MessageEvent<string>) => {
       hasBegun = true;
-      this.#quietSince = this.#heardAt = Date.now();
-      this.#retryIn = FIRST_RETRY;
+      this.#quietSince = this.#lastFrameAt = Date.now();
+      this.#retryIn = FIRST_RETRY_MS;
       this.lostSince = undefined;
-      this.current = true;
+      this.isLive = true;
       this.onChange(JSON.parse(data) as Frame);
     };
     source.onerror = () => {
       if (source !== this.#source) return;
       // The server ends every stream after some minutes, to ask again who may see it. It's a loss if no other begins.
       if (hasBegun) this.#openLater();
-      else this.#lose();
+      else this.#onLost();
     };
   }
 
@@ -71,13 +71,13 @@ export class Connection {
     this.#source?.close();
     this.#source = undefined;
     this.#retryAt = Date.now() + this.#retryIn;
-    this.#retryIn = Math.min(2 * this.#retryIn, LAST_RETRY);
+    this.#retryIn = Math.min(2 * this.#retryIn, MAX_RETRY_MS);
   }
 
-  #lose(): void {
+  #onLost(): void {
     this.#openLater();
-    this.lostSince ??= this.#heardAt;
-    this.current = false;
+    this.lostSince ??= this.#lastFrameAt;
+    this.isLive = false;
     this.onChange();
   }
 
@@ -85,10 +85,10 @@ export class Connection {
     this.#source?.close();
     this.#source = undefined;
     this.#retryAt = Infinity;
-    this.current = false;
+    this.isLive = false;
   }
 
-  #seen(visible: boolean): void {
+  #onVisibilityChange(visible: boolean): void {
     this.#hiddenAt = visible ? undefined : Date.now();
     if (visible && !this.#source) this.#open();
   }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Activity, ActivityPoint, LockRow, TaskRow } from '../../src/dashboard/frames.js';
-import { Known } from './known.js';
+import { PageState } from './known.js';
 
 const lock = (key: string, waiting = 0): LockRow => ({
   key,
@@ -29,40 +29,40 @@ const activity = (points: readonly ActivityPoint[], all = false): Activity => ({
 
 describe('what the page knows', () => {
   test('changes lock by lock, and is forgotten when all of them come', () => {
-    const known = new Known();
-    known.apply({ now: 1, locks: { all: true, changed: [lock('a'), lock('b')], gone: [], more: false } });
-    known.apply({ now: 2, locks: { all: false, changed: [lock('b', 3), lock('c')], gone: ['a'], more: true } });
-    expect([...known.locks.values()]).toEqual([lock('b', 3), lock('c')]);
-    expect(known.more).toBe(true);
-    known.apply({ now: 3, locks: { all: true, changed: [lock('d')], gone: [], more: false } });
-    expect([...known.locks.keys()]).toEqual(['d']);
+    const state = new PageState();
+    state.apply({ now: 1, locks: { all: true, changed: [lock('a'), lock('b')], gone: [], more: false } });
+    state.apply({ now: 2, locks: { all: false, changed: [lock('b', 3), lock('c')], gone: ['a'], more: true } });
+    expect([...state.locks.values()]).toEqual([lock('b', 3), lock('c')]);
+    expect(state.more).toBe(true);
+    state.apply({ now: 3, locks: { all: true, changed: [lock('d')], gone: [], more: false } });
+    expect([...state.locks.keys()]).toEqual(['d']);
   });
 
   test('changes task by task, and takes the list of an earlier release as complete', () => {
     const task = (key: string): TaskRow => ({ key, runs: [], skipped: [] });
-    const known = new Known();
-    known.apply({ now: 1, tasks: [task('a'), task('b')], taskList: { all: true, gone: [], isLoading: true } });
-    known.apply({ now: 2, tasks: [task('c')], taskList: { all: false, gone: ['a'], isLoading: false } });
-    expect([[...known.tasks.keys()], known.areTasksLoading]).toEqual([['b', 'c'], false]);
-    known.apply({ now: 3, tasks: [task('d')] });
-    expect([...known.tasks.keys()]).toEqual(['d']);
+    const state = new PageState();
+    state.apply({ now: 1, tasks: [task('a'), task('b')], taskList: { all: true, gone: [], isLoading: true } });
+    state.apply({ now: 2, tasks: [task('c')], taskList: { all: false, gone: ['a'], isLoading: false } });
+    expect([[...state.tasks.keys()], state.areTasksLoading]).toEqual([['b', 'c'], false]);
+    state.apply({ now: 3, tasks: [task('d')] });
+    expect([...state.tasks.keys()]).toEqual(['d']);
   });
 
   test('keeps as many points as the server says, each once', () => {
-    const known = new Known();
-    known.apply({ now: 1, activity: activity([point(1), point(2)], true) });
-    known.apply({ now: 1, activity: activity([point(2, 9), point(3), point(4)]) });
-    expect(known.activity?.points).toEqual([point(2, 9), point(3), point(4)]);
-    known.apply({ now: 1, activity: activity([point(5)], true) });
-    expect(known.activity?.points).toEqual([point(5)]);
+    const state = new PageState();
+    state.apply({ now: 1, activity: activity([point(1), point(2)], true) });
+    state.apply({ now: 1, activity: activity([point(2, 9), point(3), point(4)]) });
+    expect(state.activity?.points).toEqual([point(2, 9), point(3), point(4)]);
+    state.apply({ now: 1, activity: activity([point(5)], true) });
+    expect(state.activity?.points).toEqual([point(5)]);
   });
 
   test('stays as it was where a frame says nothing', () => {
-    const known = new Known();
-    known.apply({ now: 1, problems: ['Redis is away.'] });
-    known.apply({ now: 2 });
-    expect(known.problems).toEqual(['Redis is away.']);
-    known.apply({ now: 3, problems: [] });
-    expect(known.problems).toEqual([]);
+    const state = new PageState();
+    state.apply({ now: 1, problems: ['Redis is away.'] });
+    state.apply({ now: 2 });
+    expect(state.problems).toEqual(['Redis is away.']);
+    state.apply({ now: 3, problems: [] });
+    expect(state.problems).toEqual([]);
   });
 });

@@ -11,7 +11,7 @@ import type {
 } from '../../src/dashboard/frames.js';
 
 /** What the page has heard from the server. Each stream begins with everything, so this never grows beyond that. */
-export class Known {
+export class PageState {
   setup: Setup | undefined;
   readonly locks = new Map<string, LockRow>();
   /** Whether there are more locks than the server tells. */

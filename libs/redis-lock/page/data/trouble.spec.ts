@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Holder, LockRow } from '../../src/dashboard/frames.js';
-import { findTrouble, isInTrouble } from './trouble.js';
+import { findLongWaits, hasLongWaits } from './trouble.js';
 
 const NOW = 1_000_000;
 
@@ -37,11 +37,11 @@ describe('trouble', () => {
     ['a stuck holder whose callers give up after 5 s, while others come', lock('a', 240_000, 50, 4_900), true],
     ['a lock that changes hands, but not often enough', lock('a', 300, 50, 20_000), true],
   ])('%s', (_, row, expected) => {
-    expect(isInTrouble(row, NOW)).toBe(expected);
+    expect(hasLongWaits(row, NOW)).toBe(expected);
   });
 
   test('begins with the lock that takes most of the callers’ time', () => {
     const rows = [lock('nightly', 600_000, 1, 300_000), lock('fine', 10, 3, 5), lock('stuck', 240_000, 50, 4_000)];
-    expect(findTrouble(rows, NOW).map(({ key }) => key)).toEqual(['stuck', 'nightly']);
+    expect(findLongWaits(rows, NOW).map(({ key }) => key)).toEqual(['stuck', 'nightly']);
   });
 });

@@ -1,9 +1,9 @@
 import type { LockRow } from '../../src/dashboard/frames.js';
 
 /** Callers that have lost this much time with a lock, all together, are trouble: 12 of them for 5 s, or one for a minute. */
-const TOO_MUCH = 60_000;
+const MAX_LOST_MS = 60_000;
 /** What ends sooner is everyday life, however many callers there are. */
-const SHORT = 5_000;
+const MIN_BLOCKED_MS = 5_000;
 
 /** How long the first caller has waited for a lock. */
 export function waitedFor({ waiting, waitingSince }: LockRow, now: number): number {
@@ -27,11 +27,11 @@ function blockedFor(row: LockRow, now: number): number {
 
 const lostTime = (row: LockRow, now: number) => row.waiting * blockedFor(row, now);
 
-export function isInTrouble(row: LockRow, now: number): boolean {
-  return blockedFor(row, now) >= SHORT && lostTime(row, now) >= TOO_MUCH;
+export function hasLongWaits(row: LockRow, now: number): boolean {
+  return blockedFor(row, now) >= MIN_BLOCKED_MS && lostTime(row, now) >= MAX_LOST_MS;
 }
 
 /** The locks that callers have lost too much time with, the worst first. */
-export function findTrouble(rows: Iterable<LockRow>, now: number): readonly LockRow[] {
-  return [...rows].filter((row) => isInTrouble(row, now)).sort((a, b) => lostTime(b, now) - lostTime(a, now));
+export function findLongWaits(rows: Iterable<LockRow>, now: number): readonly LockRow[] {
+  return [...rows].filter((row) => hasLongWaits(row, now)).sort((a, b) => lostTime(b, now) - lostTime(a, now));
 }

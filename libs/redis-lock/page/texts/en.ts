@@ -38,8 +38,8 @@ export const en = {
     ` has been held for ${roughly(ms)} by ${holder}, and ${many(waiting, 'caller is waiting', 'callers are waiting')} for it.`,
   crowded: (ms: number, waiting: number) =>
     `: ${many(waiting, 'caller is waiting', 'callers are waiting')} for it, the first for ${roughly(ms)}.`,
-  otherTrouble: (n: number) => `Callers are also waiting too long for ${many(n, 'other lock', 'other locks')}.`,
-  inTrouble: 'Long waits',
+  otherLongWaits: (n: number) => `Callers are also waiting too long for ${many(n, 'other lock', 'other locks')}.`,
+  longWaits: 'Long waits',
 
   filter: 'Filter by key, template or host',
   showing: (n: number, all: number) => `${count(n)} of ${count(all)}`,
@@ -72,8 +72,8 @@ export const en = {
   writer: 'writer',
   nodes: (n: number) => `on ${many(n, 'node', 'nodes')}`,
   takes: (n: number) => many(n, 'permit', 'permits'),
-  rests: (time: string) => `cooldown until ${time}`,
-  restsLong: (time: string) => `The work has finished, but "minHold" keeps it locked until ${time}.`,
+  cooldown: (time: string) => `cooldown until ${time}`,
+  cooldownLong: (time: string) => `The work has finished, but "minHold" keeps it locked until ${time}.`,
   handedOff: 'handed off',
   handedOffLong: 'The holder has handed the lock off, and nobody has joined it yet.',
   unconfirmed: 'just granted',
@@ -91,8 +91,8 @@ export const en = {
   local: 'behind a caller in the same process',
   noQueue: 'The queue is empty.',
   firstOnly: (n: number) => `These are the first ${count(n)}.`,
-  deaf: 'polling',
-  deafLong: 'Its process isn’t subscribed to notifications, so it has to poll.',
+  polling: 'polling',
+  pollingLong: 'Its process isn’t subscribed to notifications, so it has to poll.',
   timeline: 'What happened',
   noEvents: 'No process has reported anything about this lock.',
   times: (n: number) => `${count(n)} times`,
@@ -133,8 +133,8 @@ export const en = {
     removeConsequences: ['The callers in this queue entry get an error, as if the lock were busy.'],
     confirm: 'Release the lock',
     removeConfirm: 'Remove from the queue',
-    told: (holder: string) => `The lock was taken from ${holder}. Its process was sent a notice.`,
-    notTold: (holder: string) =>
+    notified: (holder: string) => `The lock was taken from ${holder}. Its process was sent a notice.`,
+    notNotified: (holder: string) =>
       `The lock was taken from ${holder}. Its process couldn’t be notified: it will find out at its next renewal, or when its lease ends.`,
     removed: (waiter: string) => `${waiter} is no longer in the queue.`,
     nothing: (holder: string) => `Nothing has changed: ${holder} had already left.`,

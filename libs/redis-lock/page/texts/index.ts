@@ -16,7 +16,7 @@ export let text: Texts = en;
 const isLanguage = (name: string | undefined): name is Language => name !== undefined && name in LANGUAGES;
 
 /** Takes the language that the user has chosen, or else the first one that the browser asks for and the page knows. */
-export function findLanguage(): void {
+export function initLanguage(): void {
   const wanted = [readPreference('language'), ...navigator.languages.map((tag) => tag.split('-')[0])];
   useLanguage(wanted.find(isLanguage) ?? 'en');
 }

@@ -1,10 +1,10 @@
 import { html, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { keyed } from 'lit-html/directives/keyed.js';
-import type { Activity, Figures, HotKeyRow, Spread, TemplateRow } from '../../src/dashboard/frames.js';
+import type { Activity, Figures, HotKeyRow, Percentiles, TemplateRow } from '../../src/dashboard/frames.js';
 import { count, span } from '../texts/format.js';
 import { language, text } from '../texts/index.js';
-import { foreign, keyLink, nothingHere } from './parts.js';
+import { untrusted, keyLink, placeholder } from './parts.js';
 import type { Chart, Line } from './plot.js';
 import { theme } from './theme.js';
 import type { Ui } from './ui.js';
@@ -12,10 +12,10 @@ import type { Ui } from './ui.js';
 let template = '';
 
 /** What the locks have done in the last minutes. */
-export function activityView({ known: { activity }, redraw }: Ui): TemplateResult {
+export function activityView({ state: { activity }, redraw }: Ui): TemplateResult {
   const heading = html`<h1>${text.views.activity}</h1>`;
-  if (!activity) return html`${heading}${nothingHere(text.loading)}`;
-  if (isSilent(activity)) return html`${heading}${nothingHere(text.noReports)}`;
+  if (!activity) return html`${heading}${placeholder(text.loading)}`;
+  if (isEmpty(activity)) return html`${heading}${placeholder(text.noReports)}`;
   const names = activity.templates.map((row) => row.template);
   // A choice stays in the list while nothing happens there.
   if (template !== '' && !names.includes(template)) names.push(template);
@@ -38,7 +38,7 @@ export function activityView({ known: { activity }, redraw }: Ui): TemplateResul
   `;
 }
 
-const isSilent = ({ points, templates }: Activity) =>
+const isEmpty = ({ points, templates }: Activity) =>
   templates.length === 0 && points.every(({ total }) => sum(total) === 0);
 const sum = ({ acquired, timedOut, busy, lost }: Figures) => acquired + timedOut + busy + lost;
 
@@ -69,20 +69,20 @@ function charts(): readonly (readonly [string, Chart])[] {
     label: labels[name],
     value: (figures) => figures?.[name] ?? 0,
   });
-  const spread = (name: 'wait' | 'hold', part: keyof Spread): Line => ({
+  const spread = (name: 'wait' | 'hold', part: keyof Percentiles): Line => ({
     label: labels[part],
     value: (figures) => figures?.[name]?.[part],
   });
   return [
-    [titles.rate, { lines: [rate('acquired'), rate('handedOver')], format: count, least: 1 }],
-    [titles.wait, { lines: [spread('wait', 'p50'), spread('wait', 'p99')], format: span, least: 10 }],
-    [titles.hold, { lines: [spread('hold', 'p50'), spread('hold', 'p99')], format: span, least: 10 }],
-    [titles.trouble, { lines: [number('timedOut'), number('busy'), number('lost')], format: count, least: 4 }],
+    [titles.rate, { lines: [rate('acquired'), rate('handedOver')], format: count, minTop: 1 }],
+    [titles.wait, { lines: [spread('wait', 'p50'), spread('wait', 'p99')], format: span, minTop: 10 }],
+    [titles.hold, { lines: [spread('hold', 'p50'), spread('hold', 'p99')], format: span, minTop: 10 }],
+    [titles.trouble, { lines: [number('timedOut'), number('busy'), number('lost')], format: count, minTop: 4 }],
   ];
 }
 
 function templates(rows: readonly TemplateRow[]): TemplateResult {
-  const spread = (values: Spread | undefined) => (values ? `${span(values.p50)} / ${span(values.p99)}` : '–');
+  const spread = (values: Percentiles | undefined) => (values ? `${span(values.p50)} / ${span(values.p99)}` : '–');
   return html`
     <h2 id="templates">${text.templates}</h2>
     <table class="figures" aria-labelledby="templates">
@@ -102,7 +102,7 @@ function templates(rows: readonly TemplateRow[]): TemplateResult {
         ${rows.map(
           (row) =>
             html`<tr>
-              <th scope="row">${foreign(row.template)}</th>
+              <th scope="row">${untrusted(row.template)}</th>
               <td class="number">${count(row.acquired)}</td>
               <td class="number wide">${count(row.handedOver)}</td>
               <td class="number">${spread(row.wait)}</td>

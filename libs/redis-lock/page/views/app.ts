@@ -1,9 +1,9 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Connection } from '../data/connection.js';
-import type { Known } from '../data/known.js';
+import type { PageState } from '../data/known.js';
 import { hrefOf, type View } from '../data/route.js';
 import { isFailing } from '../data/tasks.js';
-import { findTrouble } from '../data/trouble.js';
+import { findLongWaits } from '../data/trouble.js';
 import { time } from '../texts/format.js';
 import { chooseLanguage, language, LANGUAGES, text } from '../texts/index.js';
 import { activityView } from './activity.js';
@@ -24,8 +24,8 @@ const VIEWS = {
 
 /** The whole page. */
 export function app(ui: Ui): TemplateResult {
-  const { known, connection, route, now, redraw } = ui;
-  const stale = known.setup && !connection.current;
+  const { state, connection, route, now, redraw } = ui;
+  const stale = state.setup && !connection.isLive;
   return html`
     <header>
       <nav aria-label=${text.navigation}>${(Object.keys(VIEWS) as View[]).map((view) => link(view, route.view))}</nav>
@@ -35,16 +35,16 @@ export function app(ui: Ui): TemplateResult {
       ${route.view === 'lock' ? lockView(ui, route.key ?? '') : VIEWS[route.view](ui)}
     </main>
     <footer class="muted">
-      ${known.setup && text.about(known.setup.instance, known.setup.prefix, known.setup.version)}
+      ${state.setup && text.about(state.setup.instance, state.setup.prefix, state.setup.version)}
     </footer>
-    <div class="banners">${lost(connection)} ${problems(known)}</div>
+    <div class="banners">${connectionBanner(connection)} ${problems(state)}</div>
     ${dialogView(now, redraw)}
   `;
 }
 
 /** What the tab says, so that trouble shows in it too. */
-export function title({ known, now }: Pick<Ui, 'known' | 'now'>): string {
-  const length = findTrouble(known.locks.values(), now).length + [...known.tasks.values()].filter(isFailing).length;
+export function title({ state, now }: Pick<Ui, 'state' | 'now'>): string {
+  const length = findLongWaits(state.locks.values(), now).length + [...state.tasks.values()].filter(isFailing).length;
   return length === 0 ? text.title : `(${length}) ${text.title}`;
 }
 
@@ -73,7 +73,7 @@ function preferences(redraw: () => void): TemplateResult {
 }
 
 /** The elements are always there, since a screen reader announces only what changes in them. */
-function lost({ lostSince }: Connection): TemplateResult {
+function connectionBanner({ lostSince }: Connection): TemplateResult {
   return html`<div role="alert">
     ${
       lostSince === undefined
@@ -86,7 +86,7 @@ function lost({ lostSince }: Connection): TemplateResult {
   </div>`;
 }
 
-function problems({ problems: all, deaf }: Known): TemplateResult {
+function problems({ problems: all, deaf }: PageState): TemplateResult {
   return html`<div role="status">
     ${
       all.length === 0 && !deaf

@@ -1,13 +1,13 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { keyed } from 'lit-html/directives/keyed.js';
 import { text } from '../texts/index.js';
-import { foreign } from './parts.js';
+import { untrusted } from './parts.js';
 
 /** What an action is done to. */
 type Kind = 'lock' | 'task';
 
 /** An action that waits for the user's confirmation. */
-export interface Question {
+export interface Confirmation {
   readonly kind: Kind;
   /** The key of the lock, or the name of the task. */
   readonly name: string;
@@ -21,16 +21,16 @@ export interface Question {
   readonly act: () => Promise<string>;
 }
 
-let question: Question | undefined;
+let pending: Confirmation | undefined;
 let busy = false;
 let problem: string | undefined;
-let outcome: (Pick<Question, 'kind' | 'name'> & { readonly words: string }) | undefined;
+let outcome: (Pick<Confirmation, 'kind' | 'name'> & { readonly words: string }) | undefined;
 
 const dialog = () => document.querySelector('dialog');
 
 /** Shows what would happen before anything does. */
-export function ask(about: Question, redraw: () => void): void {
-  question = about;
+export function openDialog(about: Confirmation, redraw: () => void): void {
+  pending = about;
   problem = undefined;
   outcome = undefined;
   redraw();
@@ -45,41 +45,41 @@ export function outcomeFor(kind: Kind, name: string): string | undefined {
 /** The dialog, which is part of every view, so that no change of the data closes it. */
 export function dialogView(now: number, redraw: () => void): TemplateResult {
   // Keyed, so that a choice in one question doesn't carry over to the next.
-  const shown = question ? keyed(question, content(question, now, redraw)) : nothing;
+  const shown = pending ? keyed(pending, content(pending, now, redraw)) : nothing;
   return html`<dialog aria-labelledby="question">${shown}</dialog>`;
 }
 
-function content(asked: Question, now: number, redraw: () => void): TemplateResult {
+function content(confirmation: Confirmation, now: number, redraw: () => void): TemplateResult {
   return html`
-    <h2 id="question">${asked.title}</h2>
-    <p class="key">${foreign(asked.name)}</p>
-    ${asked.details?.(now)}
+    <h2 id="question">${confirmation.title}</h2>
+    <p class="key">${untrusted(confirmation.name)}</p>
+    ${confirmation.details?.(now)}
     <ul>
-      ${asked.consequences.map((consequence) => html`<li>${consequence}</li>`)}
+      ${confirmation.consequences.map((consequence) => html`<li>${consequence}</li>`)}
     </ul>
     <p class="problem" role="alert">${problem}</p>
     <div class="buttons">
       <button type="button" autofocus @click=${() => dialog()?.close()}>${text.dialog.cancel}</button>
-      <button type="button" class="danger" ?disabled=${busy} @click=${() => void confirm(asked, redraw)}>
-        ${busy ? text.dialog.busy : asked.confirm}
+      <button type="button" class="danger" ?disabled=${busy} @click=${() => void confirm(confirmation, redraw)}>
+        ${busy ? text.dialog.busy : confirmation.confirm}
       </button>
     </div>
   `;
 }
 
-async function confirm(asked: Question, redraw: () => void): Promise<void> {
+async function confirm(confirmation: Confirmation, redraw: () => void): Promise<void> {
   if (busy) return;
   busy = true;
   problem = undefined;
   redraw();
   try {
-    outcome = { kind: asked.kind, name: asked.name, words: await asked.act() };
-    if (question === asked) dialog()?.close();
+    outcome = { kind: confirmation.kind, name: confirmation.name, words: await confirmation.act() };
+    if (pending === confirmation) dialog()?.close();
   } catch (error) {
     const words = text.dialog.failed(error instanceof Error ? error.message : String(error));
     // The user may have closed the dialog in the meantime.
-    if (question === asked && dialog()?.open) problem = words;
-    else outcome = { kind: asked.kind, name: asked.name, words };
+    if (pending === confirmation && dialog()?.open) problem = words;
+    else outcome = { kind: confirmation.kind, name: confirmation.name, words };
   } finally {
     busy = false;
     redraw();

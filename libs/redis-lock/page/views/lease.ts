@@ -17,7 +17,7 @@ export function leaseLeft({ until, lease, confirmed }: Holder, now: number): Tem
 /** The lease of a lock that ends first, or what else keeps it closed. */
 export function leaseOf({ holders, restsUntil, handedOff }: LockRow, now: number): TemplateResult | undefined {
   if (restsUntil !== undefined)
-    return html`<span title=${text.restsLong(time(restsUntil))}>${text.rests(time(restsUntil))}</span>`;
+    return html`<span title=${text.cooldownLong(time(restsUntil))}>${text.cooldown(time(restsUntil))}</span>`;
   if (handedOff) return html`<span title=${text.handedOffLong}>${text.handedOff}</span>`;
   const [first, ...others] = holders;
   if (!first) return undefined;

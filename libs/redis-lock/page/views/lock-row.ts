@@ -1,18 +1,18 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { LockRow } from '../../src/dashboard/frames.js';
-import { heldFor, isInTrouble, waitedFor } from '../data/trouble.js';
+import { heldFor, hasLongWaits, waitedFor } from '../data/trouble.js';
 import { age, count } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { leaseOf } from './lease.js';
-import { foreign, keyLink, processName } from './parts.js';
+import { untrusted, keyLink, processName } from './parts.js';
 
 /** A lock among the others. Each cell has two lines, so that no row changes its height. */
 export function lockRow(row: LockRow, now: number): TemplateResult {
-  const trouble = isInTrouble(row, now);
+  const trouble = hasLongWaits(row, now);
   return html`<tr role="row" class=${trouble ? 'trouble' : ''}>
     <th scope="row" role="rowheader">
       ${keyLink(row.key)}
-      <span class="second">${row.template === row.key ? undefined : foreign(row.template)}</span>
+      <span class="second">${row.template === row.key ? undefined : untrusted(row.template)}</span>
     </th>
     <td role="cell">${waiting(row, trouble, now)}</td>
     <td role="cell">${holder(row, now)}</td>
@@ -28,7 +28,7 @@ export function lockRow(row: LockRow, now: number): TemplateResult {
 function waiting(row: LockRow, trouble: boolean, now: number): TemplateResult {
   if (row.waiting === 0) return html`<span class="muted">0</span>`;
   return html`
-    <strong title=${trouble ? text.inTrouble : ''}>${trouble ? '⚠ ' : ''}${count(row.waiting)}</strong>
+    <strong title=${trouble ? text.longWaits : ''}>${trouble ? '⚠ ' : ''}${count(row.waiting)}</strong>
     <span class="second">${age(waitedFor(row, now))}</span>
   `;
 }

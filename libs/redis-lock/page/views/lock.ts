@@ -1,26 +1,28 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Holder, LockRow, OpenLock, Waiter } from '../../src/dashboard/frames.js';
-import { heldFor, isInTrouble } from '../data/trouble.js';
+import { heldFor, hasLongWaits } from '../data/trouble.js';
 import { age, count, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { leaseLeft } from './lease.js';
 import { share } from './lock-row.js';
-import { foreign, nothingHere, processName } from './parts.js';
+import { untrusted, placeholder, processName } from './parts.js';
 import { outcomeFor } from './dialog.js';
-import { askForRelease } from './release-dialog.js';
+import { confirmRelease } from './release-dialog.js';
 import { timeline } from './timeline.js';
 import type { Ui } from './ui.js';
 
 /** Everything about one lock. It stays when the lock becomes free, since that's what somebody may be waiting for. */
 export function lockView(ui: Ui, key: string): TemplateResult {
-  const { known, now } = ui;
-  const open = known.open?.key === key ? known.open : undefined;
+  const { state, now } = ui;
+  const open = state.open?.key === key ? state.open : undefined;
   // The list knows a part of it before the server has answered.
-  const row: LockRow | undefined = open ?? known.locks.get(key);
+  const row: LockRow | undefined = open ?? state.locks.get(key);
   return html`
-    <h1 class="key">${foreign(key)}</h1>
+    <h1 class="key">${untrusted(key)}</h1>
     <p class="muted">${row ? about(row) : undefined}</p>
-    <p class="verdict ${row && isInTrouble(row, now) ? 'trouble' : ''}">${row ? state(row, now) : text.loading}</p>
+    <p class="verdict ${row && hasLongWaits(row, now) ? 'trouble' : ''}">
+      ${row ? statusText(row, now) : text.loading}
+    </p>
     <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
     ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
     ${
@@ -39,36 +41,36 @@ export function lockView(ui: Ui, key: string): TemplateResult {
 
 function about(row: LockRow): TemplateResult {
   const parts = [text.kinds[row.kind], share(row)].filter(Boolean).join(' · ');
-  return html`${row.template === row.key ? undefined : html`${foreign(row.template)} · `}${parts}`;
+  return html`${row.template === row.key ? undefined : html`${untrusted(row.template)} · `}${parts}`;
 }
 
-function state(row: LockRow, now: number): string {
+function statusText(row: LockRow, now: number): string {
   const [first] = row.holders;
-  if (row.restsUntil !== undefined) return `${text.restsLong(time(row.restsUntil))} ${text.waitFor(row.waiting)}`;
+  if (row.restsUntil !== undefined) return `${text.cooldownLong(time(row.restsUntil))} ${text.waitFor(row.waiting)}`;
   if (row.handedOff) return `${text.handedOffLong} ${text.waitFor(row.waiting)}`;
   if (!first) return row.waiting > 0 ? `${text.free} ${text.waitFor(row.waiting)}` : text.free;
   const held = row.held === 1 ? text.heldBy(processName(first), heldFor(row, now)) : text.heldByMany(row.held);
   return `${held} ${text.waitFor(row.waiting)}`;
 }
 
-function holders({ known, now, redraw }: Ui, row: LockRow): TemplateResult {
+function holders({ state, now, redraw }: Ui, row: LockRow): TemplateResult {
   const line = (holder: Holder) =>
     html`<tr>
       <th scope="row">
         <span class="line"><bdi>${processName(holder)}</bdi></span>
-        <span class="second">${part(holder, row)}</span>
+        <span class="second">${shareText(holder, row)}</span>
       </th>
       <td>${age(now - holder.since)}<span class="second">${text.since(time(holder.since))}</span></td>
       <td class="lease">${leaseLeft(holder, now)}</td>
       <td class="number wide">${holder.token}</td>
       ${
-        known.setup?.actions
+        state.setup?.actions
           ? html`<td class="action">
               <button
                 type="button"
                 class="danger"
                 aria-label=${text.release.buttonFor(processName(holder))}
-                @click=${() => askForRelease({ key: row.key, whom: holder, holds: true }, redraw)}
+                @click=${() => confirmRelease({ key: row.key, member: holder, holds: true }, redraw)}
               >
                 ${text.release.button}
               </button>
@@ -85,7 +87,7 @@ function holders({ known, now, redraw }: Ui, row: LockRow): TemplateResult {
           <th scope="col">${text.columns.heldFor}</th>
           <th scope="col" class="lease">${text.columns.lease}</th>
           <th scope="col" class="number wide">${text.columns.token}</th>
-          ${known.setup?.actions ? html`<th scope="col" class="action">${text.columns.action}</th>` : nothing}
+          ${state.setup?.actions ? html`<th scope="col" class="action">${text.columns.action}</th>` : nothing}
         </tr>
       </thead>
       <tbody>
@@ -97,7 +99,7 @@ function holders({ known, now, redraw }: Ui, row: LockRow): TemplateResult {
 }
 
 /** What somebody has of a lock that several can hold. */
-function part({ mode, permits, nodes }: Partial<Holder>, { kind }: LockRow): string {
+function shareText({ mode, permits, nodes }: Partial<Holder>, { kind }: LockRow): string {
   const parts = [
     kind === 'readWrite' && mode ? text.modes[mode] : undefined,
     kind === 'semaphore' && permits !== undefined ? text.takes(permits) : undefined,
@@ -112,14 +114,14 @@ const MOST_WAITERS = 100;
 /** For how many callers somebody waits, and for what. */
 function waitersOf(waiter: Waiter, open: OpenLock): string {
   const callers = waiter.callers === undefined ? undefined : text.callers(waiter.callers);
-  const parts = [part(waiter, open), callers, waiter.member === '' ? text.local : undefined];
+  const parts = [shareText(waiter, open), callers, waiter.member === '' ? text.local : undefined];
   return parts.filter(Boolean).join(' · ');
 }
 
-function queue({ known, now, redraw }: Ui, open: OpenLock): TemplateResult {
+function queue({ state, now, redraw }: Ui, open: OpenLock): TemplateResult {
   if (open.waiters.length === 0)
     return html`<h2 id="queue">${text.queue}</h2>
-      ${nothingHere(text.noQueue)}`;
+      ${placeholder(text.noQueue)}`;
   const line = (waiter: Waiter, index: number) =>
     html`<tr>
       <td class="number place">${count(index + 1)}</td>
@@ -127,18 +129,18 @@ function queue({ known, now, redraw }: Ui, open: OpenLock): TemplateResult {
         <span class="line"><bdi>${processName(waiter)}</bdi></span>
         <span class="second">
           ${waitersOf(waiter, open)}
-          ${waiter.listening === false ? html`<span title=${text.deafLong}>${text.deaf}</span>` : nothing}
+          ${waiter.listening === false ? html`<span title=${text.pollingLong}>${text.polling}</span>` : nothing}
         </span>
       </th>
       <td>${age(now - waiter.since)}<span class="second">${text.since(time(waiter.since))}</span></td>
       ${
-        known.setup?.actions
+        state.setup?.actions
           ? html`<td class="action">
               <button
                 type="button"
                 aria-label=${text.release.removeFor(processName(waiter))}
                 ?hidden=${waiter.member === ''}
-                @click=${() => askForRelease({ key: open.key, whom: waiter, holds: false }, redraw)}
+                @click=${() => confirmRelease({ key: open.key, member: waiter, holds: false }, redraw)}
               >
                 ${text.release.remove}
               </button>
@@ -155,7 +157,7 @@ function queue({ known, now, redraw }: Ui, open: OpenLock): TemplateResult {
           <th scope="col" class="number place">#</th>
           <th scope="col">${text.columns.process}</th>
           <th scope="col">${text.columns.waitingFor}</th>
-          ${known.setup?.actions ? html`<th scope="col" class="action">${text.columns.action}</th>` : nothing}
+          ${state.setup?.actions ? html`<th scope="col" class="action">${text.columns.action}</th>` : nothing}
         </tr>
       </thead>
       <tbody>

@@ -6,31 +6,31 @@ import { heldFor, waitedFor } from '../data/trouble.js';
 import { text } from '../texts/index.js';
 import { filterBox } from './filter-box.js';
 import { lockRow } from './lock-row.js';
-import { nothingHere } from './parts.js';
+import { placeholder } from './parts.js';
 import { summary } from './summary.js';
 import { taskAlerts } from './task-alerts.js';
 import type { Ui } from './ui.js';
 
 /** A browser is quick with this many rows, however many locks there are. */
-const PAGE = 100;
+const PAGE_SIZE = 100;
 /** So many rows more are quick to draw. The others come with the next frame, so that the page always answers. */
-const AT_ONCE = 25;
+const ROWS_PER_FRAME = 25;
 /** Rows keep their places while the pointer is about to hit one. */
-const STILL = 3_000;
+const FREEZE_ORDER_MS = 3_000;
 
-let shown = PAGE;
+let rowLimit = PAGE_SIZE;
 let order: readonly string[] = [];
 let pointedAt = -Infinity;
 
 /** The locks, first those that most callers wait for. */
 export function locksView(ui: Ui): TemplateResult {
-  const { known, now } = ui;
-  const found = filtered([...known.locks.values()], ui.route.filter);
-  const rows = inOrder(found, now).slice(0, Math.min(shown, order.length + AT_ONCE));
-  if (rows.length < Math.min(shown, found.length)) requestAnimationFrame(ui.redraw);
+  const { state, now } = ui;
+  const found = filtered([...state.locks.values()], ui.route.filter);
+  const rows = inOrder(found, now).slice(0, Math.min(rowLimit, order.length + ROWS_PER_FRAME));
+  if (rows.length < Math.min(rowLimit, found.length)) requestAnimationFrame(ui.redraw);
   order = rows.map(({ key }) => key);
   return html`
-    ${summary(known, now)} ${taskAlerts(known)} ${filterBox(ui, text.filter, found.length, known.locks.size)}
+    ${summary(state, now)} ${taskAlerts(state)} ${filterBox(ui, text.filter, found.length, state.locks.size)}
     <table class="locks" role="table" @pointermove=${() => (pointedAt = performance.now())}>
       <thead role="rowgroup">
         <tr role="row">
@@ -50,14 +50,14 @@ export function locksView(ui: Ui): TemplateResult {
         )}
       </tbody>
     </table>
-    ${known.setup && found.length === 0 ? nothingHere(known.locks.size === 0 ? text.noLocks : text.noMatch) : nothing}
-    ${found.length > shown ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
-    ${known.more ? html`<p class="muted">${text.moreLocks}</p>` : nothing}
+    ${state.setup && found.length === 0 ? placeholder(state.locks.size === 0 ? text.noLocks : text.noMatch) : nothing}
+    ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
+    ${state.more ? html`<p class="muted">${text.moreLocks}</p>` : nothing}
   `;
 }
 
 function showMore(ui: Ui): void {
-  shown += PAGE;
+  rowLimit += PAGE_SIZE;
   ui.redraw();
 }
 
@@ -69,7 +69,9 @@ function filtered(rows: readonly LockRow[], filter: string): readonly LockRow[] 
 }
 
 function inOrder(rows: readonly LockRow[], now: number): readonly LockRow[] {
-  const places = new Map(performance.now() - pointedAt < STILL ? order.map((key, place) => [key, place]) : []);
+  const places = new Map(
+    performance.now() - pointedAt < FREEZE_ORDER_MS ? order.map((key, place) => [key, place]) : [],
+  );
   const place = ({ key }: LockRow) => places.get(key) ?? places.size;
   return rows.toSorted(
     (a, b) =>

@@ -5,7 +5,7 @@ import { hrefOfLock } from '../data/route.js';
 import { text } from '../texts/index.js';
 
 /** What somebody else has written. It can't turn the text around it, and shows what it would hide. */
-export const foreign = (words: string): TemplateResult => html`<bdi>${printable(words)}</bdi>`;
+export const untrusted = (words: string): TemplateResult => html`<bdi>${printable(words)}</bdi>`;
 
 /** The name of a process, as plain text. */
 export function processName({ host, pid, member }: Partial<Pick<Member, 'host' | 'pid' | 'member'>>): string {
@@ -13,7 +13,7 @@ export function processName({ host, pid, member }: Partial<Pick<Member, 'host' |
 }
 
 export const keyLink = (key: string): TemplateResult =>
-  html`<a class="key" href=${hrefOfLock(key)} title=${printable(key)}>${foreign(key)}</a>`;
+  html`<a class="key" href=${hrefOfLock(key)} title=${printable(key)}>${untrusted(key)}</a>`;
 
 /** Links to the first keys of many. */
 export function keyLinks(keys: readonly string[], all: number): TemplateResult {
@@ -25,4 +25,4 @@ export function keyLinks(keys: readonly string[], all: number): TemplateResult {
 }
 
 /** What stands where there is nothing to show. */
-export const nothingHere = (words: string): TemplateResult => html`<p class="nothing">${words}</p>`;
+export const placeholder = (words: string): TemplateResult => html`<p class="nothing">${words}</p>`;

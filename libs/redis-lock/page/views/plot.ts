@@ -13,7 +13,7 @@ export interface Chart {
   readonly lines: readonly Line[];
   readonly format: (value: number) => string;
   /** How far up the chart goes at least. */
-  readonly least: number;
+  readonly minTop: number;
 }
 
 export interface PlotData {
@@ -58,7 +58,7 @@ export class PlotElement extends HTMLElement {
     if (!this.isConnected || !this.#data) return;
     const color = (name: string) => resolve(this, name);
     const axis = { stroke: color('muted'), grid: { stroke: color('line'), width: 1 }, ticks: { show: false } };
-    const { lines, format, least } = this.chart;
+    const { lines, format, minTop } = this.chart;
     this.#plot = new uPlot(
       {
         width: this.clientWidth,
@@ -66,7 +66,7 @@ export class PlotElement extends HTMLElement {
         ms: 1,
         padding: [10, 10, 0, 0],
         cursor: { y: false, drag: { x: false, y: false } },
-        scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, least)] } },
+        scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, minTop)] } },
         axes: [
           { ...axis, size: 30, space: 90, values: (_, ticks) => ticks.map(time) },
           { ...axis, size: 62, values: (_, ticks) => ticks.map(format) },

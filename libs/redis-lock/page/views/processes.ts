@@ -3,14 +3,14 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { ProcessRow } from '../../src/dashboard/frames.js';
 import { age, count, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { keyLinks, nothingHere, processName } from './parts.js';
+import { keyLinks, placeholder, processName } from './parts.js';
 import type { Ui } from './ui.js';
 
 /** The processes with a lock client, and what each has to do with which lock. */
-export function processesView({ known, now }: Ui): TemplateResult {
+export function processesView({ state, now }: Ui): TemplateResult {
   const heading = html`<h1 id="processes">${text.views.processes}</h1>`;
-  if (!known.setup) return html`${heading}${nothingHere(text.loading)}`;
-  if (known.processes.length === 0) return html`${heading}${nothingHere(text.noProcesses)}`;
+  if (!state.setup) return html`${heading}${placeholder(text.loading)}`;
+  if (state.processes.length === 0) return html`${heading}${placeholder(text.noProcesses)}`;
   return html`${heading}
     <table class="processes" aria-labelledby="processes">
       <thead>
@@ -23,7 +23,7 @@ export function processesView({ known, now }: Ui): TemplateResult {
       </thead>
       <tbody>
         ${repeat(
-          known.processes,
+          state.processes,
           ({ id }) => id,
           (row) => processRow(row, now),
         )}

@@ -3,32 +3,32 @@ import type { Member } from '../../src/dashboard/frames.js';
 import { release } from '../data/actions.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { ask } from './dialog.js';
+import { openDialog } from './dialog.js';
 import { processName } from './parts.js';
 
 /** Whom a user wants to take a lock, or a place in the queue, from. */
 interface Target {
   readonly key: string;
-  readonly whom: Member;
+  readonly member: Member;
   readonly holds: boolean;
 }
 
 /** Shows who would lose what before anything happens. */
-export function askForRelease({ key, whom, holds }: Target, redraw: () => void): void {
+export function confirmRelease({ key, member, holds }: Target, redraw: () => void): void {
   const words = text.release;
-  const name = processName(whom);
+  const name = processName(member);
   const act = async (): Promise<string> => {
-    const { released, removed } = await release({ action: 'release', key, member: whom.member });
+    const { released, removed } = await release({ action: 'release', key, member: member.member });
     const [taken] = released;
-    if (taken) return taken.told ? words.told(name) : words.notTold(name);
+    if (taken) return taken.told ? words.notified(name) : words.notNotified(name);
     return removed.length > 0 ? words.removed(name) : words.nothing(name);
   };
-  ask(
+  openDialog(
     {
       kind: 'lock',
       name: key,
       title: holds ? words.title(name) : words.removeTitle(name),
-      details: (now) => html`<p>${(holds ? words.held : words.waited)(time(whom.since), now - whom.since)}</p>`,
+      details: (now) => html`<p>${(holds ? words.held : words.waited)(time(member.since), now - member.since)}</p>`,
       consequences: holds ? words.consequences : words.removeConsequences,
       confirm: holds ? words.confirm : words.removeConfirm,
       act,

@@ -1,12 +1,12 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { LockRow } from '../../src/dashboard/frames.js';
-import type { Known } from '../data/known.js';
-import { findTrouble, heldFor, waitedFor } from '../data/trouble.js';
+import type { PageState } from '../data/known.js';
+import { findLongWaits, heldFor, waitedFor } from '../data/trouble.js';
 import { text } from '../texts/index.js';
 import { keyLink, processName } from './parts.js';
 
 /** What somebody has to know who has only ten seconds. */
-export function summary({ setup, locks, more }: Known, now: number): TemplateResult {
+export function summary({ setup, locks, more }: PageState, now: number): TemplateResult {
   if (!setup)
     return html`<h1>${text.loading}</h1>
       <p class="verdict"></p>`;
@@ -16,12 +16,12 @@ export function summary({ setup, locks, more }: Known, now: number): TemplateRes
     if (row.held > 0) held++;
     waiting += row.waiting;
   }
-  const [worst, ...others] = findTrouble(locks.values(), now);
+  const [worst, ...others] = findLongWaits(locks.values(), now);
   return html`
     <h1>${text.summary(held, waiting, more)}</h1>
     <p class="verdict ${worst ? 'trouble' : ''}">
       ${worst ? html`<span aria-hidden="true">⚠</span> ${keyLink(worst.key)}${reason(worst, now)}` : text.calm}
-      ${others.length > 0 ? text.otherTrouble(others.length) : undefined}
+      ${others.length > 0 ? text.otherLongWaits(others.length) : undefined}
     </p>
   `;
 }

@@ -1,19 +1,19 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { TaskRow } from '../../src/dashboard/frames.js';
 import { currentFailure, isBehind } from '../../src/dashboard/task-state.js';
-import type { Known } from '../data/known.js';
+import type { PageState } from '../data/known.js';
 import { hrefOf, hrefOfFilter } from '../data/route.js';
 import { byUrgency, isFailing, nameOf } from '../data/tasks.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { foreign } from './parts.js';
+import { untrusted } from './parts.js';
 import { errorOf, missedText, pausedBy, pausedText, resultText } from './task-row.js';
 
 /** How many tasks the front page names. */
 const NAMED = 4;
 
 /** The tasks that have failed or are paused, for the front page. */
-export function taskAlerts({ tasks }: Known): TemplateResult | typeof nothing {
+export function taskAlerts({ tasks }: PageState): TemplateResult | typeof nothing {
   const rows = byUrgency([...tasks.values()].filter((row) => isFailing(row) || row.pause));
   if (rows.length === 0) return nothing;
   const rest = rows.length - NAMED;
@@ -32,7 +32,7 @@ function alertOf(row: TaskRow): TemplateResult {
     pause && `${pausedText(pause)} · ${pausedBy(pause)}`,
   ];
   return html`<li class=${isFailing(row) ? 'trouble' : 'paused'}>
-    <a class="key" href=${hrefOfFilter(nameOf(row), 'tasks')}>${foreign(nameOf(row))}</a>
+    <a class="key" href=${hrefOfFilter(nameOf(row), 'tasks')}>${untrusted(nameOf(row))}</a>
     ${facts.filter(Boolean).join(' · ')} ${failure && errorOf(failure)}
   </li>`;
 }

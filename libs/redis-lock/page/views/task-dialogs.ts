@@ -5,13 +5,13 @@ import { controlTask } from '../data/actions.js';
 import { nameOf } from '../data/tasks.js';
 import { roughly, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import type { Question } from './dialog.js';
+import type { Confirmation } from './dialog.js';
 import { processName } from './parts.js';
 
 const PAUSE_HOURS = [1, 4, 8, 12, 24, 72, 168];
 
 /** Offers the ticks that failed or were missed. If one of them is why the task is flagged, it's preselected. */
-export function runQuestion(row: TaskRow): Question {
+export function runConfirmation(row: TaskRow): Confirmation {
   const { title, consequences, confirm, ...words } = text.run;
   const task = nameOf(row);
   const ticks = ticksToRepeat(row);
@@ -27,7 +27,7 @@ export function runQuestion(row: TaskRow): Question {
   return { kind: 'task', name: task, title, consequences, confirm, act, ...(ticks.length > 0 && { details }) };
 }
 
-export function pauseQuestion(row: TaskRow): Question {
+export function pauseConfirmation(row: TaskRow): Confirmation {
   const { title, consequences, confirm, ...words } = text.pause;
   const task = nameOf(row);
   let until: string | undefined;
@@ -41,7 +41,7 @@ export function pauseQuestion(row: TaskRow): Question {
   return { kind: 'task', name: task, title, details, consequences, confirm, act };
 }
 
-export function resumeQuestion(row: TaskRow): Question {
+export function resumeConfirmation(row: TaskRow): Confirmation {
   const { title, consequences, confirm, done } = text.resume;
   const task = nameOf(row);
   const act = async (): Promise<string> => {

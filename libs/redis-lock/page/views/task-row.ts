@@ -7,24 +7,24 @@ import { hrefOfLock } from '../data/route.js';
 import { isFailing, nameOf } from '../data/tasks.js';
 import { age, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { ask, outcomeFor } from './dialog.js';
-import { foreign, processName } from './parts.js';
-import { pauseQuestion, resumeQuestion, runQuestion } from './task-dialogs.js';
+import { openDialog, outcomeFor } from './dialog.js';
+import { untrusted, processName } from './parts.js';
+import { pauseConfirmation, resumeConfirmation, runConfirmation } from './task-dialogs.js';
 import type { Ui } from './ui.js';
 
 type Pause = NonNullable<TaskRow['pause']>;
 type Content = TemplateResult | typeof nothing;
 
-const QUESTIONS = { run: runQuestion, pause: pauseQuestion, resume: resumeQuestion };
+const CONFIRMATIONS = { run: runConfirmation, pause: pauseConfirmation, resume: resumeConfirmation };
 
 /** A task among the others. */
 export function taskRow(row: TaskRow, ui: Ui): TemplateResult {
   const { now } = ui;
   return html`<tr role="row" class=${isFailing(row) ? 'trouble' : row.pause ? 'paused' : ''}>
     <th scope="row" role="rowheader">
-      <a class="key" href=${hrefOfLock(row.key)}>${foreign(nameOf(row))}</a>
-      ${row.schedule ? note(foreign(row.schedule)) : nothing}
-      ${ui.known.setup?.taskActions ? buttons(row, ui) : nothing}
+      <a class="key" href=${hrefOfLock(row.key)}>${untrusted(nameOf(row))}</a>
+      ${row.schedule ? note(untrusted(row.schedule)) : nothing}
+      ${ui.state.setup?.taskActions ? buttons(row, ui) : nothing}
     </th>
     ${cell(text.nextTick, next(row, now))} ${cell(text.lastRun, lastRun(row, now))}
     ${cell(text.lastSuccess, success(row, now))} ${cell(text.skippedBy, skips(row))} ${cell(text.earlier, earlier(row))}
@@ -41,18 +41,18 @@ function cell(label: string, content: Content): TemplateResult {
 
 const note = (content: unknown): TemplateResult => html`<span class="second">${content}</span>`;
 
-function buttons(row: TaskRow, { known, redraw }: Ui): TemplateResult {
+function buttons(row: TaskRow, { state, redraw }: Ui): TemplateResult {
   const name = nameOf(row);
-  const button = (action: keyof typeof QUESTIONS) =>
+  const button = (action: keyof typeof CONFIRMATIONS) =>
     html`<button
       type="button"
       aria-label=${text[action].buttonFor(printable(name))}
-      @click=${() => ask(QUESTIONS[action](row), redraw)}
+      @click=${() => openDialog(CONFIRMATIONS[action](row), redraw)}
     >
       ${text[action].button}
     </button>`;
   return html`<div class="action">
-      ${button('run')} ${known.setup?.keepsTaskRecords ? button(row.pause ? 'resume' : 'pause') : nothing}
+      ${button('run')} ${state.setup?.keepsTaskRecords ? button(row.pause ? 'resume' : 'pause') : nothing}
     </div>
     <p class="outcome" role="status">${outcomeFor('task', name)}</p>`;
 }
@@ -135,7 +135,7 @@ function outcome({ at, ms, failed, abandoned }: TaskRun, now: number): string {
 }
 
 export const errorOf = ({ error }: TaskRun): Content =>
-  typeof error === 'string' ? html`<span class="error">${foreign(error)}</span>` : nothing;
+  typeof error === 'string' ? html`<span class="error">${untrusted(error)}</span>` : nothing;
 
 export const missedText = ({ count, tick }: NonNullable<TaskRow['missed']>): string =>
   `⚠ ${text.missed(count, time(tick))}`;

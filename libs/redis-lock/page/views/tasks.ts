@@ -3,23 +3,23 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import { byUrgency, nameOf } from '../data/tasks.js';
 import { text } from '../texts/index.js';
 import { filterBox } from './filter-box.js';
-import { nothingHere } from './parts.js';
+import { placeholder } from './parts.js';
 import { taskRow } from './task-row.js';
 import type { Ui } from './ui.js';
 
 /** A browser is quick with this many rows, however many tasks there are. */
-const PAGE = 100;
+const PAGE_SIZE = 100;
 
-let shown = PAGE;
+let rowLimit = PAGE_SIZE;
 
 /** The scheduled tasks, first those that need attention. */
 export function tasksView(ui: Ui): TemplateResult {
-  const { setup, tasks, areTasksLoading } = ui.known;
+  const { setup, tasks, areTasksLoading } = ui.state;
   const heading = html`<h1 id="tasks">${text.scheduledTasks}</h1>`;
-  if (!setup) return html`${heading}${nothingHere(text.loading)}`;
+  if (!setup) return html`${heading}${placeholder(text.loading)}`;
   const noRecords = setup.keepsTaskRecords ? nothing : html`<p class="muted">${text.noRecords}</p>`;
   if (tasks.size === 0) {
-    return html`${heading}${noRecords}${nothingHere(areTasksLoading ? text.findingTasks : text.noTasks)}`;
+    return html`${heading}${noRecords}${placeholder(areTasksLoading ? text.findingTasks : text.noTasks)}`;
   }
   const wanted = ui.route.filter.trim().toLowerCase();
   const found = byUrgency([...tasks.values()].filter((row) => nameOf(row).toLowerCase().includes(wanted)));
@@ -33,18 +33,18 @@ export function tasksView(ui: Ui): TemplateResult {
       </thead>
       <tbody role="rowgroup">
         ${repeat(
-          found.slice(0, shown),
+          found.slice(0, rowLimit),
           ({ key }) => key,
           (row) => taskRow(row, ui),
         )}
       </tbody>
     </table>
-    ${found.length === 0 ? nothingHere(text.noTaskMatch) : nothing}
-    ${found.length > shown ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
+    ${found.length === 0 ? placeholder(text.noTaskMatch) : nothing}
+    ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
     ${setup.taskActions ? nothing : html`<p class="muted hint">${text.tasksReadOnly}</p>`}`;
 }
 
 function showMore(ui: Ui): void {
-  shown += PAGE;
+  rowLimit += PAGE_SIZE;
   ui.redraw();
 }

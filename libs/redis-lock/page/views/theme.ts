@@ -3,7 +3,7 @@ import { readPreference, writePreference } from '../data/preferences.js';
 /** The colours that the user has chosen: `light`, `dark`, or nothing for those of the system. */
 export const theme = (): string => document.documentElement.dataset['theme'] ?? '';
 
-export function findTheme(): void {
+export function initTheme(): void {
   useTheme(readPreference('theme') ?? '');
 }
 

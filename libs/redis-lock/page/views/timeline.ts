@@ -2,20 +2,20 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import type { LockEvent } from '../../src/dashboard/frames.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { foreign, nothingHere, processName } from './parts.js';
+import { untrusted, placeholder, processName } from './parts.js';
 
 const BAD: ReadonlySet<LockEvent['what']> = new Set(['renewalFailed', 'unknown', 'lost', 'forced', 'timedOut', 'busy']);
 
 /** What has happened to a lock, the latest first. */
 export function timeline(events: readonly LockEvent[]): TemplateResult {
-  if (events.length === 0) return nothingHere(text.noEvents);
+  if (events.length === 0) return placeholder(text.noEvents);
   return html`<ol class="timeline">
     ${events.toReversed().map(
       (event) =>
         html`<li class=${BAD.has(event.what) ? 'bad' : ''}>
           <time>${time(event.at)}</time>
           <div>
-            ${text.events[event.what](event.ms)}${event.detail === undefined ? nothing : html`: ${foreign(event.detail)}`}
+            ${text.events[event.what](event.ms)}${event.detail === undefined ? nothing : html`: ${untrusted(event.detail)}`}
             <span class="second">${facts(event)}</span>
           </div>
         </li>`,

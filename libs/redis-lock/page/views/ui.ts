@@ -1,10 +1,10 @@
 import type { Connection } from '../data/connection.js';
-import type { Known } from '../data/known.js';
+import type { PageState } from '../data/known.js';
 import type { Route } from '../data/route.js';
 
 /** All that the views draw from. */
 export interface Ui {
-  readonly known: Known;
+  readonly state: PageState;
   readonly connection: Connection;
   readonly route: Route;
   /** The time by the clock of the server, in whole seconds, so that no row changes more often without news. */

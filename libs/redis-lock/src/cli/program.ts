@@ -44,7 +44,7 @@ export function createProgram(): Command {
 
 /** Runs a command line, and sets the exit code of the process. */
 export async function runProgram(args: readonly string[]): Promise<void> {
-  leaveQuietly();
+  exitOnBrokenPipe();
   try {
     await createProgram().parseAsync(args, { from: 'user' });
   } catch (error) {
@@ -61,7 +61,7 @@ function fail(error: unknown): void {
 }
 
 /** Whoever reads the output may have seen enough, such as `head`. */
-function leaveQuietly(): void {
+function exitOnBrokenPipe(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
     process.exit();

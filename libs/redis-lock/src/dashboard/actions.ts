@@ -9,7 +9,7 @@ export interface ReleaseRequest {
 }
 
 /** The answer to it. */
-export interface ReleaseAnswer {
+export interface ReleaseResponse {
   /** Who has lost the lock, and whether its process could be told. */
   readonly released: readonly { readonly member: string; readonly told: boolean }[];
   /** Whose place in the queue is gone. */
@@ -29,4 +29,4 @@ export interface TaskResponse {
 }
 
 /** The body of an answer that isn't 200. */
-export type Refusal = { readonly message: string };
+export type ErrorResponse = { readonly message: string };

@@ -179,13 +179,13 @@ export interface Figures {
   readonly busy: number;
   readonly lost: number;
   /** How long callers waited until they had the lock or gave up; absent if nobody did. */
-  readonly wait?: Spread;
+  readonly wait?: Percentiles;
   /** How long the lock was held; absent if nobody released it. */
-  readonly hold?: Spread;
+  readonly hold?: Percentiles;
 }
 
 /** Each value is up to 20 % too high. */
-export interface Spread {
+export interface Percentiles {
   readonly p50: number;
   readonly p99: number;
 }

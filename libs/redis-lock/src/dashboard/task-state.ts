@@ -17,7 +17,7 @@ interface Task<Each extends Run = Run> {
 }
 
 /** Whether a run has ended, in whatever way. */
-export function isOver({ ms, failed, abandoned = false }: Run): boolean {
+export function hasEnded({ ms, failed, abandoned = false }: Run): boolean {
   return ms !== undefined || failed || abandoned;
 }
 
@@ -28,7 +28,7 @@ export function hasFailed({ failed, abandoned = false }: Run): boolean {
 
 /** The last run that has ended, if it failed. A run that is still going on hasn't made up for it yet. */
 export function currentFailure<Each extends Run>({ runs }: Task<Each>): Each | undefined {
-  const last = runs.find(isOver);
+  const last = runs.find(hasEnded);
   return last && hasFailed(last) ? last : undefined;
 }
 

@@ -7,7 +7,7 @@ import { Output, type OutputFlags } from '../output/output.js';
 const URL_FLAGS: readonly string[] = ['url', 'node', 'cluster', 'sentinel'] satisfies (keyof ConnectionFlags)[];
 
 /** What there is to say about a command. */
-export interface CommandText {
+export interface CommandHelp {
   /** Its name and arguments, such as `inspect <key>`. */
   readonly usage: string;
   /** One line, for the list of commands. */
@@ -20,7 +20,7 @@ export interface CommandText {
 }
 
 /** A command that was called. */
-export interface Call<Flags> {
+export interface Invocation<Flags> {
   readonly args: readonly string[];
   readonly flags: Flags;
   readonly target: Target;
@@ -33,8 +33,8 @@ export interface Call<Flags> {
  */
 export function addCommand<Flags = object>(
   parent: Command,
-  text: CommandText,
-  run: (call: Call<Flags>) => Promise<ExitCode>,
+  text: CommandHelp,
+  run: (call: Invocation<Flags>) => Promise<ExitCode>,
 ): Command {
   const { usage, summary, description, flags = [], examples, exits } = text;
   const command = parent.command(usage).summary(summary).description(description).allowExcessArguments(false);
@@ -44,38 +44,38 @@ export function addCommand<Flags = object>(
   return command
     .helpOption('-h, --help', 'show this help')
     .showHelpAfterError(`See: nestjs-redis-lock ${help}`)
-    .addHelpText('after', () => `\n${afterOptions(examples, exits)}`)
+    .addHelpText('after', () => `\n${helpFooter(examples, exits)}`)
     .action(async () => {
       // A parent takes the flags that it shares with its subcommand.
-      const given = command.optsWithGlobals<Flags & ConnectionFlags & OutputFlags>();
+      const values = command.optsWithGlobals<Flags & ConnectionFlags & OutputFlags>();
       const args = command.processedArgs.filter((arg): arg is string => arg !== undefined);
-      refuseUrls([...args, ...valuesWithoutUrl(given)]);
-      process.exitCode = await run({ args, flags: given, target: readTarget(given), output: new Output(given) });
+      rejectUrls([...args, ...nonUrlValues(values)]);
+      process.exitCode = await run({ args, flags: values, target: readTarget(values), output: new Output(values) });
     });
 }
 
 /** What the flags were given, but for those that take a URL, or explain themselves that they don't. */
-function valuesWithoutUrl(given: object): readonly unknown[] {
-  return Object.entries(given).flatMap(([name, value]) => (URL_FLAGS.includes(name) ? [] : [value as unknown]));
+function nonUrlValues(values: object): readonly unknown[] {
+  return Object.entries(values).flatMap(([name, value]) => (URL_FLAGS.includes(name) ? [] : [value as unknown]));
 }
 
 /** A URL in the wrong place would be shown with its password: as the name of a lock, of a user or of a master. */
-function refuseUrls(values: readonly unknown[]): void {
+function rejectUrls(values: readonly unknown[]): void {
   if (values.some((value) => typeof value === 'string' && /^rediss?:\/\//i.test(value))) {
     throw new UsageError('Unexpected Redis URL in the arguments', 'Pass it with --url, or set REDIS_URL.');
   }
 }
 
 function addFlags(command: Command, heading: string, flags: readonly Flag[]): void {
-  for (const [names, what] of flags) {
-    const option = command.createOption(names, what).helpGroup(heading);
+  for (const [names, description] of flags) {
+    const option = command.createOption(names, description).helpGroup(heading);
     // A list may also be given as several flags.
     if (names.includes(',…')) option.argParser((value, before?: string) => (before ? `${before},${value}` : value));
     command.addOption(option);
   }
 }
 
-function afterOptions(examples: readonly string[], [ok, finding]: CommandText['exits']): string {
+function helpFooter(examples: readonly string[], [ok, finding]: CommandHelp['exits']): string {
   const exits = [`0  ${ok}`, `1  ${finding}`, '2  Invalid usage, or the request to Redis failed'];
   const lines = ['Examples:', ...examples.map((each) => `  $ nestjs-redis-lock ${each}`), '', 'Exit codes:'];
   return [...lines, ...exits.map((each) => `  ${each}`)].join('\n');

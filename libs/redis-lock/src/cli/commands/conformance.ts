@@ -24,34 +24,34 @@ export function addConformance(program: Command): void {
     },
     async ({ target, output }) => {
       const { openServers } = await import('../conformance/servers.js');
-      const { findingOf, tryFeature } = await import('../conformance/examine.js');
+      const { checkFeature, toFinding } = await import('../conformance/examine.js');
       const { FEATURES } = await import('../conformance/features/index.js');
       const { readProtocol } = await import('../conformance/published-scripts.js');
       const { version, scripts } = readProtocol();
       const { all, close } = await openServers(target);
-      const tried: (Support & { readonly server: string })[] = [];
-      const say = (text: string): void => void (output.isJson || process.stdout.write(text));
+      const results: (Support & { readonly server: string })[] = [];
+      const print = (text: string): void => void (output.isJson || process.stdout.write(text));
       try {
         for (const { name, about, masters } of all) {
-          say(`Protocol ${version} on ${about} at ${name}\n`);
+          print(`Protocol ${version} on ${about} at ${name}\n`);
           // All at once, because some rules are about what happens seconds later.
-          const trials = FEATURES.map(async (feature) => tryFeature(feature, masters, target.prefix, scripts));
-          for (const trial of trials) {
-            const support = await trial;
-            tried.push({ server: name, ...support });
-            say(findingText(findingOf(support), output, false));
+          const pending = FEATURES.map(async (feature) => checkFeature(feature, masters, target.prefix, scripts));
+          for (const pendingResult of pending) {
+            const result = await pendingResult;
+            results.push({ server: name, ...result });
+            print(findingText(toFinding(result), output, false));
           }
         }
       } finally {
         await close();
       }
-      const possible = tried.filter(({ supported }) => supported !== undefined);
-      const supported = possible.filter((each) => each.supported);
-      const ok = supported.length === possible.length;
+      const applicable = results.filter(({ supported }) => supported !== undefined);
+      const supported = applicable.filter((each) => each.supported);
+      const ok = supported.length === applicable.length;
       const servers = all.map(({ name, about }) => ({ name, about }));
       output.write(
-        { ok, protocol: version, servers, features: tried },
-        () => `\n${supported.length} of ${possible.length} features are supported`,
+        { ok, protocol: version, servers, features: results },
+        () => `\n${supported.length} of ${applicable.length} features are supported`,
       );
       return ok ? EXIT.ok : EXIT.finding;
     },

@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 import type { LockClient } from '../../client/lock-client.js';
 import { isPermanent } from '../../store/redis/errors/redis-errors.js';
 import { withClient } from '../connection/session.js';
-import { LocalPage } from '../dashboard/local-page.js';
-import { askedToEnd } from '../ending.js';
+import { LocalServer } from '../dashboard/local-page.js';
+import { waitForExitSignal } from '../ending.js';
 import { EXIT, UsageError } from '../failures.js';
 import { printable } from '../output/printable.js';
 import { withoutPasswords } from '../output/without-passwords.js';
@@ -30,13 +30,13 @@ export function addDashboard(program: Command): void {
       exits: ['Stopped by the user', 'Never'],
     },
     async ({ flags: { port, actions = false, taskActions = false }, target, output }) => {
-      const at = portOf(port);
-      await withClient(target, refuseWhatLasts);
+      const portNumber = parsePort(port);
+      await withClient(target, failOnPermanentError);
       const { PageServer } = await import('../../dashboard/server/page-server.js');
       const serve = async (client: LockClient): Promise<void> => {
         const pages = new PageServer({ client, instance: 'default', actions, taskActions });
-        await using page = await LocalPage.open(pages, at);
-        const ended = askedToEnd();
+        await using page = await LocalServer.open(pages, portNumber);
+        const ended = waitForExitSignal();
         output.write({ url: page.url }, () => `Open ${page.url} (Ctrl-C to stop)`);
         await ended;
       };
@@ -46,7 +46,7 @@ export function addDashboard(program: Command): void {
   );
 }
 
-function portOf(text = String(PORT)): number {
+function parsePort(text = String(PORT)): number {
   if (/^\d{1,5}$/.test(text) && Number(text) < 65_536) return Number(text);
   throw new UsageError(
     '--port must be a number from 0 to 65535',
@@ -58,7 +58,7 @@ function portOf(text = String(PORT)): number {
  * A wrong password is better said here than on a page. If Redis is away, the page is there when it's back, and says until
  * then what is wrong.
  */
-async function refuseWhatLasts(client: LockClient): Promise<void> {
+async function failOnPermanentError(client: LockClient): Promise<void> {
   try {
     await client.list({ limit: 1 });
   } catch (error) {

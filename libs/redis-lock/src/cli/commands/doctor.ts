@@ -26,11 +26,11 @@ export function addDoctor(program: Command): void {
     },
     async ({ target, output }) => {
       const { closeSetup, openSetup } = await import('../doctor/setup.js');
-      const { examine } = await import('../doctor/examine.js');
+      const { runChecks } = await import('../doctor/examine.js');
       const findings: Finding[] = [];
       const setup = await openSetup(target);
       try {
-        for await (const finding of examine(setup)) {
+        for await (const finding of runChecks(setup)) {
           findings.push(finding);
           if (!output.isJson) process.stdout.write(findingText(finding, output, setup.servers.length > 1));
         }

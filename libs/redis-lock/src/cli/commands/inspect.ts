@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { withClient } from '../connection/session.js';
 import { EXIT } from '../failures.js';
-import { detailsText, isClosed } from '../locks/details-text.js';
+import { detailsText, isLocked } from '../locks/details-text.js';
 import { addCommand } from './command.js';
 
 /** `inspect` shows everything about one lock. */
@@ -18,7 +18,7 @@ export function addInspect(program: Command): void {
     async ({ args: [key = ''], target, output }) => {
       const lock = await withClient(target, async (client) => client.inspect(key));
       output.write(lock, () => detailsText(lock, output, target.prefix));
-      return isClosed(lock) ? EXIT.ok : EXIT.finding;
+      return isLocked(lock) ? EXIT.ok : EXIT.finding;
     },
   );
 }

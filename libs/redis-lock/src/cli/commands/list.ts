@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import { findLocks, withClient } from '../connection/session.js';
 import { EXIT } from '../failures.js';
 import { LOCK_COLUMNS } from '../locks/lock-columns.js';
-import { nothingText } from '../locks/prefix-text.js';
+import { noLocksText } from '../locks/prefix-text.js';
 import { tableText } from '../output/table.js';
 import { addCommand } from './command.js';
-import { numberOf } from './number-of.js';
+import { parsePositiveInteger } from './number-of.js';
 
 /** `list` shows what is locked. */
 export function addList(program: Command): void {
@@ -22,10 +22,10 @@ export function addList(program: Command): void {
       exits: ['Something is locked', 'Nothing is locked'],
     },
     async ({ args: [pattern], flags, target, output }) => {
-      const limit = numberOf(flags.limit, '--limit', 100);
+      const limit = parsePositiveInteger(flags.limit, '--limit', 100);
       const { locks, more } = await withClient(target, async (client) => findLocks(client, pattern, limit));
       output.write({ locks, more }, () => {
-        if (locks.length === 0) return nothingText(target.prefix);
+        if (locks.length === 0) return noLocksText(target.prefix);
         const rows = locks.toSorted((a, b) => (a.key < b.key ? -1 : 1));
         const rest = more ? '\nMore locks exist: raise --limit, or pass a pattern.' : '';
         return tableText(rows, LOCK_COLUMNS, output.colors, output.width) + rest;

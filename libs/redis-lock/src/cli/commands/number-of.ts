@@ -4,9 +4,9 @@ import { UsageError } from '../failures.js';
  * Reads a flag that takes a number from 1.
  * @throws UsageError
  */
-export function numberOf(text: string | undefined, flag: string, otherwise: number): number {
-  if (text === undefined) return otherwise;
+export function parsePositiveInteger(text: string | undefined, flag: string, fallback: number): number {
+  if (text === undefined) return fallback;
   if (!/^[1-9]\d{0,8}$/.test(text))
-    throw new UsageError(`${flag} must be a positive integer`, `For example: ${flag} ${otherwise}.`);
+    throw new UsageError(`${flag} must be a positive integer`, `For example: ${flag} ${fallback}.`);
   return Number(text);
 }

@@ -4,8 +4,8 @@ import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
 import { withClient } from '../connection/session.js';
 import { EXIT } from '../failures.js';
-import { detailsText, isClosed } from '../locks/details-text.js';
-import { holderText, placeOf } from '../locks/lock-columns.js';
+import { detailsText, isLocked } from '../locks/details-text.js';
+import { holderText, processText } from '../locks/lock-columns.js';
 import { underPrefix } from '../locks/prefix-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
@@ -36,9 +36,9 @@ export function addRelease(program: Command): void {
       if (!yes) requireTerminal();
       return withClient(target, async (client) => {
         const lock = await client.inspect(key);
-        const has = ({ holders, waiters }: LockDetails): boolean =>
+        const hasMember = ({ holders, waiters }: LockDetails): boolean =>
           [...holders, ...waiters].some((each) => each.member === member);
-        if (member === undefined ? !isClosed(lock) : !has(lock)) {
+        if (member === undefined ? !isLocked(lock) : !hasMember(lock)) {
           const what =
             member === undefined
               ? `${printable(key)} is free ${underPrefix(target.prefix)}.`
@@ -55,8 +55,8 @@ export function addRelease(program: Command): void {
           }
         }
         // Somebody else may have got the lock while you were asked, and keeps it.
-        const shown = yes ? [] : lock.holders.map((holder) => holder.member);
-        const forced = await takeAway(client, key, member === undefined ? shown : [member], by);
+        const confirmedHolders = yes ? [] : lock.holders.map((holder) => holder.member);
+        const forced = await forceRelease(client, key, member === undefined ? confirmedHolders : [member], by);
         // The lock is taken away, even if Redis doesn't say any more who has it now.
         const now = output.isJson ? undefined : await client.inspect(key).catch(() => undefined);
         output.write(
@@ -71,7 +71,7 @@ export function addRelease(program: Command): void {
 }
 
 /** @param members who loses the lock; if empty, whoever holds it, and whatever else keeps the key closed */
-async function takeAway(
+async function forceRelease(
   client: LockClient,
   key: string,
   members: readonly string[],
@@ -86,13 +86,13 @@ async function takeAway(
 
 function forcedText(key: string, { released, removed }: ForcedRelease): string {
   const lines = [
-    ...released.map((holder) => `Taken from ${placeOf(holder)}, ${toldText(holder)}.`),
+    ...released.map((holder) => `Taken from ${processText(holder)}, ${noticeText(holder)}.`),
     ...removed.map((member) => `Removed from the queue: ${printable(member)}.`),
   ];
   return lines.length > 0 ? lines.join('\n') : `The holder of ${printable(key)} has already released it.`;
 }
 
-function toldText({ told, remainingMs }: ForcedHolder): string {
+function noticeText({ told, remainingMs }: ForcedHolder): string {
   const risk = `may keep working for up to ${durationText(Math.max(1_000, remainingMs))}`;
   return told
     ? `which was sent a notice. If it misses the notice, it ${risk}`

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { eachLock, withClient } from '../connection/session.js';
 import { EXIT } from '../failures.js';
-import { nothingText } from '../locks/prefix-text.js';
+import { noLocksText } from '../locks/prefix-text.js';
 import { Tally, type Longest, type Statistics, type Sum } from '../locks/statistics.js';
 import { durationText } from '../output/duration-text.js';
 import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
 import { tableText, type Column } from '../output/table.js';
 import { addCommand } from './command.js';
-import { numberOf } from './number-of.js';
+import { parsePositiveInteger } from './number-of.js';
 
 /** `stats` adds up what is locked. */
 export function addStats(program: Command): void {
@@ -25,11 +25,11 @@ export function addStats(program: Command): void {
       exits: ['Something is locked', 'Nothing is locked'],
     },
     async ({ args: [pattern], flags, target, output }) => {
-      const tally = new Tally(numberOf(flags.top, '--top', 10));
+      const tally = new Tally(parsePositiveInteger(flags.top, '--top', 10));
       await withClient(target, async (client) => eachLock(client, pattern, (lock) => tally.add(lock)));
       const statistics = tally.result();
       output.write(statistics, () =>
-        statistics.locks > 0 ? statisticsText(statistics, output) : nothingText(target.prefix),
+        statistics.locks > 0 ? statisticsText(statistics, output) : noLocksText(target.prefix),
       );
       return statistics.locks > 0 ? EXIT.ok : EXIT.finding;
     },

@@ -13,7 +13,7 @@ import { durationText } from '../output/duration-text.js';
 import { printable } from '../output/printable.js';
 import { wrap } from '../output/wrap.js';
 import { nodeText, pauseText, summaryText, tickText } from '../tasks/task-text.js';
-import { addCommand, type Call } from './command.js';
+import { addCommand, type Invocation } from './command.js';
 
 interface ActionFlags {
   readonly yes?: boolean;
@@ -56,9 +56,9 @@ export function addRun(tasks: Command): void {
         flags,
         output,
       } = call;
-      const options = checked(() => resolveRunOptions({ tick: flags.tick, by: flags.by }, name));
+      const options = validateFlags(() => resolveRunOptions({ tick: flags.tick, by: flags.by }, name));
       const question = `Run ${printable(name)}${options.tick ? ` for the tick ${tickText(options.tick)}` : ''}?`;
-      return confirmed(call, RUN, question, async (client) => {
+      return confirmAndRun(call, RUN, question, async (client) => {
         const run = await client.startTask(name, options);
         if (typeof run === 'string') {
           const busy = `Nothing was started: ${printable(name)} is running, or in its cooldown.`;
@@ -67,7 +67,7 @@ export function addRun(tasks: Command): void {
         }
         const began = performance.now();
         process.stderr.write(`Started on ${nodeText(run)}. Ctrl-C stops waiting, but not the run.\n`);
-        const error = await run.ended.then(() => undefined, failureOf);
+        const error = await run.ended.then(() => undefined, describeRunError);
         const ms = Math.round(performance.now() - began);
         output.write({ ran: true, host: run.host, pid: run.pid, ms, failed: error !== undefined, error }, () =>
           error === undefined
@@ -81,7 +81,7 @@ export function addRun(tasks: Command): void {
 }
 
 /** A run's error arrives from its node as a plain one. A lock error means that the outcome is unknown, and is rethrown. */
-function failureOf(error: unknown): string {
+function describeRunError(error: unknown): string {
   if (!isLockError(error)) return String(error);
   throw new UsageError(
     'Lost contact with the node, so the outcome of the run is unknown',
@@ -110,9 +110,9 @@ export function addPause(tasks: Command): void {
         flags,
         output,
       } = call;
-      const options = checked(() => resolvePauseOptions({ until: flags.until, by: flags.by }, name));
+      const options = validateFlags(() => resolvePauseOptions({ until: flags.until, by: flags.by }, name));
       const question = `Pause ${printable(name)} until ${options.until ? clockText(options.until) : 'it is resumed'}?`;
-      return confirmed(call, `${PAUSE}\n${EARLIER_RELEASES}`, question, async (client) => {
+      return confirmAndRun(call, `${PAUSE}\n${EARLIER_RELEASES}`, question, async (client) => {
         const task = await client.pauseTask(name, options);
         const state = task.pause ? `is ${pauseText(task.pause)}` : 'was paused, and the pause has already ended';
         output.write(task, () => `${printable(name)} ${state}.`);
@@ -141,8 +141,8 @@ export function addResume(tasks: Command): void {
         flags,
         output,
       } = call;
-      const by = checked(() => resolveBy({ by: flags.by }, [], 'resumeTask', name));
-      return confirmed(call, RESUME, `Resume ${printable(name)}?`, async (client, before) => {
+      const by = validateFlags(() => resolveBy({ by: flags.by }, [], 'resumeTask', name));
+      return confirmAndRun(call, RESUME, `Resume ${printable(name)}?`, async (client, before) => {
         const task = await client.resumeTask(name, { by });
         const { nextTick = 0 } = task;
         const next = nextTick > Date.now() ? ` Its next tick is at ${clockText(nextTick)}.` : '';
@@ -154,8 +154,8 @@ export function addResume(tasks: Command): void {
 }
 
 /** Shows the task and what would happen to it, and acts if the user agrees or has passed `--yes`. */
-async function confirmed(
-  { args: [name = ''], flags: { yes }, target, output }: Call<ActionFlags>,
+async function confirmAndRun(
+  { args: [name = ''], flags: { yes }, target, output }: Invocation<ActionFlags>,
   consequences: string,
   question: string,
   act: (client: LockClient, task: TaskStatus) => Promise<ExitCode>,
@@ -183,7 +183,7 @@ async function confirmed(
  * Checks flags as the client checks its options, so that a mistake shows before the question.
  * @throws UsageError that names the flag.
  */
-function checked<Options>(resolve: () => Options): Options {
+function validateFlags<Options>(resolve: () => Options): Options {
   try {
     return resolve();
   } catch (error) {

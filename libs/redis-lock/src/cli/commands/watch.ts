@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import { parseDuration } from '../../shared/duration.js';
 import { findLocks, withClient, type FoundLocks } from '../connection/session.js';
-import { askedToEnd } from '../ending.js';
+import { waitForExitSignal } from '../ending.js';
 import { describeFailure, EXIT, UsageError } from '../failures.js';
 import { ageOf, LOCK_COLUMNS } from '../locks/lock-columns.js';
-import { nothingText } from '../locks/prefix-text.js';
+import { noLocksText } from '../locks/prefix-text.js';
 import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
 import { Screen } from '../output/screen.js';
@@ -13,7 +13,7 @@ import { tableText } from '../output/table.js';
 import { addCommand } from './command.js';
 
 /** How many locks a frame looks at. */
-const MOST = 1_000;
+const MAX_LOCKS = 1_000;
 
 /** The orders of the table, by the key that chooses them. */
 const ORDERS = {
@@ -41,49 +41,49 @@ export function addWatch(program: Command): void {
         throw new UsageError('A live table needs a terminal', 'Pass --json, or use list.');
       }
       await withClient(target, async (client) => {
-        const look = async (): Promise<FoundLocks> => findLocks(client, pattern, MOST);
+        const load = async (): Promise<FoundLocks> => findLocks(client, pattern, MAX_LOCKS);
         // Without Redis there is nothing to watch; once there was, it may come back.
-        const first = await look();
+        const first = await load();
         return output.isJson
-          ? writeLines(first, look, everyMs, output)
-          : drawTable(first, look, everyMs, output, nothingText(target.prefix));
+          ? writeLines(first, load, everyMs, output)
+          : drawTable(first, load, everyMs, output, noLocksText(target.prefix));
       });
       return EXIT.ok;
     },
   );
 }
 
-type Look = () => ReturnType<typeof findLocks>;
+type LoadLocks = () => ReturnType<typeof findLocks>;
 
-async function writeLines(first: FoundLocks, look: Look, everyMs: number, output: Output): Promise<void> {
-  const stopped = askedToEnd();
+async function writeLines(first: FoundLocks, load: LoadLocks, everyMs: number, output: Output): Promise<void> {
+  const stopped = waitForExitSignal();
   output.write({ at: new Date().toISOString(), ...first }, () => '');
-  while (!(await isOver(stopped, everyMs))) {
-    const found = await look().catch((error: unknown) => ({ error: describeFailure(error) }));
+  while (!(await waitForStop(stopped, everyMs))) {
+    const found = await load().catch((error: unknown) => ({ error: describeFailure(error) }));
     output.write({ at: new Date().toISOString(), ...found }, () => '');
   }
 }
 
 async function drawTable(
   first: FoundLocks,
-  look: Look,
+  load: LoadLocks,
   everyMs: number,
   output: Output,
-  nothing: string,
+  emptyText: string,
 ): Promise<void> {
   let order: (typeof ORDERS)[keyof typeof ORDERS] = ORDERS.w;
-  let shown = first;
+  let latest = first;
   let failure = '';
-  const draw = (): void => screen.draw(frameText(shown, order, failure, output, nothing));
+  const draw = (): void => screen.draw(frameText(latest, order, failure, output, emptyText));
   using screen = new Screen((key) => {
     if (Object.hasOwn(ORDERS, key)) order = ORDERS[key as keyof typeof ORDERS];
     draw();
   });
   process.stdout.on('resize', draw);
   draw();
-  while (!(await isOver(screen.closed, everyMs))) {
+  while (!(await waitForStop(screen.closed, everyMs))) {
     try {
-      [shown, failure] = [await look(), ''];
+      [latest, failure] = [await load(), ''];
     } catch (error) {
       failure = describeFailure(error);
     }
@@ -97,19 +97,19 @@ function frameText(
   order: (typeof ORDERS)[keyof typeof ORDERS],
   failure: string,
   { colors, width = 80 }: Output,
-  nothing: string,
+  emptyText: string,
 ): string {
   const time = new Date().toTimeString().slice(0, 8);
   const head = `${time}  ${locks.length}${more ? '+' : ''} locked, by ${order.name}`;
   const help = '  w waiting  a age  q quit';
   const state = failure === '' ? '' : colors.red(printable(failure).slice(0, width));
   const title = head + (head.length + help.length <= width ? colors.dim(help) : '');
-  const table = locks.length > 0 ? tableText(locks.toSorted(order.compare), LOCK_COLUMNS, colors, width) : nothing;
+  const table = locks.length > 0 ? tableText(locks.toSorted(order.compare), LOCK_COLUMNS, colors, width) : emptyText;
   return `${title}\n${state}\n${table}`;
 }
 
 /** Waits for the next look. Returns whether the end came first. */
-async function isOver(end: Promise<void>, ms: number): Promise<boolean> {
+async function waitForStop(end: Promise<void>, ms: number): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined;
   const next = new Promise<false>((resolve) => (timer = setTimeout(() => resolve(false), ms)));
   const isEnded = await Promise.race([end.then(() => true), next]);

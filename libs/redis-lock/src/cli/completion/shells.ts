@@ -11,7 +11,7 @@ export const SHELLS: Readonly<Record<Shell, (program: Command) => string>> = { b
 interface Entry {
   readonly name: string;
   readonly summary: string;
-  readonly flags: readonly { readonly long: string; readonly what: string; readonly takes: boolean }[];
+  readonly flags: readonly { readonly long: string; readonly help: string; readonly takesValue: boolean }[];
   readonly subcommands: readonly Entry[];
 }
 
@@ -21,8 +21,8 @@ function entriesOf(program: Command): readonly Entry[] {
     summary: command.summary(),
     flags: command.options.map(({ long, description, required }) => ({
       long: long ?? '',
-      what: description,
-      takes: required,
+      help: description,
+      takesValue: required,
     })),
     subcommands: entriesOf(command),
   }));
@@ -59,7 +59,9 @@ function zsh(program: Command): string {
   const safe = (text: string): string => text.replace(/[[\]:\\]/g, '\\$&');
   const entries = entriesOf(program);
   const argumentsOf = ({ flags, subcommands }: Entry): string => {
-    const specs = flags.map(({ long, what, takes }) => `*${long}[${safe(what)}]${takes ? ':value:_files' : ''}`);
+    const specs = flags.map(
+      ({ long, help, takesValue }) => `*${long}[${safe(help)}]${takesValue ? ':value:_files' : ''}`,
+    );
     if (subcommands.length > 0) specs.push(`1:command:(${subcommands.map(({ name }) => name).join(' ')})`);
     return `_arguments ${specs.map(quoted).join(' ')} '*:key:'`;
   };
@@ -85,21 +87,21 @@ if [ "$funcstack[1]" = "_nestjs_redis_lock" ]; then _nestjs_redis_lock "$@"; els
 }
 
 function fish(program: Command): string {
-  const seen = (...entries: readonly Entry[]): string =>
+  const afterSubcommand = (...entries: readonly Entry[]): string =>
     `__fish_seen_subcommand_from ${entries.map(({ name }) => name).join(' ')}`;
   const offer = (when: string, { name, summary }: Entry): string =>
     `complete -c ${NAME} -n '${when}' -f -a ${name} -d ${quoted(summary)}`;
   const offerFlags = (when: string, { flags }: Entry): string[] =>
     flags.map(
-      ({ long, what, takes }) =>
-        `complete -c ${NAME} -n '${when}' -l ${long.slice(2)}${takes ? ' -r' : ''} -d ${quoted(what)}`,
+      ({ long, help, takesValue }) =>
+        `complete -c ${NAME} -n '${when}' -l ${long.slice(2)}${takesValue ? ' -r' : ''} -d ${quoted(help)}`,
     );
   const lines = entriesOf(program).flatMap((entry) => [
     offer('__fish_use_subcommand', entry),
-    ...offerFlags(seen(entry), entry),
+    ...offerFlags(afterSubcommand(entry), entry),
     ...entry.subcommands.flatMap((sub) => [
-      offer(`${seen(entry)}; and not ${seen(...entry.subcommands)}`, sub),
-      ...offerFlags(`${seen(entry)}; and ${seen(sub)}`, sub),
+      offer(`${afterSubcommand(entry)}; and not ${afterSubcommand(...entry.subcommands)}`, sub),
+      ...offerFlags(`${afterSubcommand(entry)}; and ${afterSubcommand(sub)}`, sub),
     ]),
   ]);
   return `${lines.join('\n')}\n`;

@@ -8,23 +8,23 @@ import type { Server } from '../doctor/server.js';
 import type { Protocol } from './published-scripts.js';
 
 /** What the rules need of a server: commands, messages, and one of its slots if it belongs to a Cluster. */
-export interface Wire extends Pick<Server, 'call' | 'subscribe' | 'slot' | 'capabilities' | 'timeoutMs'> {
+export interface ServerConnection extends Pick<Server, 'call' | 'subscribe' | 'slot' | 'capabilities' | 'timeoutMs'> {
   /** Opens one more connection to the same server. */
-  another(): Promise<Pick<Server, 'call' | 'close'>>;
+  connectAgain(): Promise<Pick<Server, 'call' | 'close'>>;
 }
 
-export type Answer = readonly (string | number)[];
+export type Reply = readonly (string | number)[];
 
 /** A lease that outlasts a rule, in ms. */
 export const LEASE = 30_000;
 /** Short enough to wait for, and long enough for a few commands on a busy machine. */
-export const SHORT = 2_000;
+export const SHORT_LEASE = 2_000;
 /** What `notAfterUs` is if a command may run at any time. */
 export const ANY_TIME = String(Number.MAX_SAFE_INTEGER);
 /** A member's place in the queue: a new one, for a client whose inbox can't be seen, so that it's never passed over. */
-export const UNSEEN = ['0', '!'] as const;
+export const UNCOUNTED = ['0', '!'] as const;
 /** The same for a client whose inbox is counted. */
-export const SEEN = ['0', ''] as const;
+export const COUNTED = ['0', ''] as const;
 
 /** How long the counter of a rule lasts if it can't be deleted, in ms. */
 const COUNTER_MS = 60_000;
@@ -33,17 +33,17 @@ const COUNTER_MS = 60_000;
  * One lock under a prefix of its own, and a client that has only docs/protocol.md, the published scripts and a
  * connection.
  */
-export class Bench {
+export class TestLock {
   /** The prefix of this lock alone. It begins with that of the locks, so the same permissions apply. */
   readonly prefix: string;
-  private members = 0;
+  private memberCount = 0;
   private readonly names = new Set<string>();
-  private readonly ends: (() => Promise<void>)[] = [];
+  private readonly cleanups: (() => Promise<void>)[] = [];
   /** The connections that run scripts, in turn. */
-  private readonly runners: Pick<Wire, 'call'>[] = [];
+  private readonly extraConnections: Pick<ServerConnection, 'call'>[] = [];
 
   constructor(
-    readonly wire: Wire,
+    readonly connection: ServerConnection,
     private readonly scripts: Protocol['scripts'],
     prefix: string,
   ) {
@@ -57,8 +57,8 @@ export class Bench {
 
   /** The name of a key, by its name in the scripts. */
   key(part: string): string {
-    const tag = this.wire.slot === undefined ? 'lock' : tagOf(this.wire.slot);
-    const fence = `${this.prefix}:fence${this.wire.capabilities.perSlot ? `:{${tagOf(slotOf(tag))}}` : ''}`;
+    const tag = this.connection.slot === undefined ? 'lock' : tagOf(this.connection.slot);
+    const fence = `${this.prefix}:fence${this.connection.capabilities.perSlot ? `:{${tagOf(slotOf(tag))}}` : ''}`;
     const name = part === 'fence' ? fence : `${this.prefix}:{${tag}}${part === 'lock' ? '' : `:${part}`}`;
     this.names.add(name);
     return name;
@@ -66,12 +66,12 @@ export class Bench {
 
   /** A member that nobody else is. */
   member(client = 'a'): string {
-    return `${client}#${++this.members}`;
+    return `${client}#${++this.memberCount}`;
   }
 
   /** Sends a command about one of the keys. */
   call(command: string, part: string, ...args: readonly (string | number)[]): Promise<unknown> {
-    return this.wire.call(command, this.key(part), ...args);
+    return this.connection.call(command, this.key(part), ...args);
   }
 
   /** Runs a script by its digest, and sends it in full where the server doesn't know it. */
@@ -79,78 +79,80 @@ export class Bench {
     const published = this.scripts[script] ?? assert.fail(`there is no script ${script}`);
     const { keys } = published;
     // This prefix has no earlier tokens, and Redlock runs its scripts as they are.
-    const relays = this.wire.capabilities.relays && !script.startsWith('redlock/');
-    const { lua, unwrap } = adaptScript(published, { ...this.wire.capabilities, relays, tokenFloor: 0 });
+    const relays = this.connection.capabilities.relays && !script.startsWith('redlock/');
+    const { lua, unwrap } = adaptScript(published, { ...this.connection.capabilities, relays, tokenFloor: 0 });
     const names = (keys.length > 0 ? keys : ['lock']).map((part) => this.key(part));
-    const runner = this.runners.shift() ?? this.wire;
-    if (runner !== this.wire) this.runners.push(runner);
-    const answer = await runner.call('EVALSHA', sha1(lua), names.length, ...names, ...args).catch((error: Error) => {
+    const sender = this.extraConnections.shift() ?? this.connection;
+    if (sender !== this.connection) this.extraConnections.push(sender);
+    const reply = await sender.call('EVALSHA', sha1(lua), names.length, ...names, ...args).catch((error: Error) => {
       if (!error.message.startsWith('NOSCRIPT')) throw error;
-      return runner.call('EVAL', lua, names.length, ...names, ...args);
+      return sender.call('EVAL', lua, names.length, ...names, ...args);
     });
     // A rule notices a message that doesn't arrive.
-    return unwrap(answer, (channel, message) => void runner.call('PUBLISH', channel, message).catch(() => undefined));
+    return unwrap(reply, (channel, message) => void sender.call('PUBLISH', channel, message).catch(() => undefined));
   }
 
-  /** @param place where the member queues, such as {@link SEEN}. If absent, it doesn't. */
-  async acquire(member: string, leaseMs = LEASE, ...place: readonly [] | readonly [string, string]): Promise<Answer> {
-    const answer = (await this.run('acquire', member, leaseMs, ANY_TIME, ...place)) as Answer | string;
-    return typeof answer === 'string' ? ['acquired', answer, leaseMs] : answer;
+  /** @param place where the member queues, such as {@link COUNTED}. If absent, it doesn't. */
+  async acquire(member: string, leaseMs = LEASE, ...place: readonly [] | readonly [string, string]): Promise<Reply> {
+    const reply = (await this.run('acquire', member, leaseMs, ANY_TIME, ...place)) as Reply | string;
+    return typeof reply === 'string' ? ['acquired', reply, leaseMs] : reply;
   }
 
   /** Acquires the lock, which must be free, and returns the token. */
-  async take(member: string, leaseMs = LEASE): Promise<string> {
+  async acquireFree(member: string, leaseMs = LEASE): Promise<string> {
     const [status, token] = await this.acquire(member, leaseMs);
     assert.equal(status, 'acquired', 'a free lock is refused');
     return String(token);
   }
 
   /** Queues a member behind the holder, and returns the answer. */
-  async queue(member: string, place: typeof SEEN | typeof UNSEEN): Promise<Answer> {
-    const answer = await this.acquire(member, LEASE, ...place);
-    assert.equal(answer[0], 'held', 'a held lock is granted again');
-    return answer;
+  async queue(member: string, place: typeof COUNTED | typeof UNCOUNTED): Promise<Reply> {
+    const reply = await this.acquire(member, LEASE, ...place);
+    assert.equal(reply[0], 'held', 'a held lock is granted again');
+    return reply;
   }
 
-  async release(member: string, token: string, minHoldMs = 0): Promise<Answer> {
-    const answer = (await this.run('release', member, token, minHoldMs)) as Answer | string;
-    return typeof answer === 'string' ? [answer] : answer;
+  async release(member: string, token: string, minHoldMs = 0): Promise<Reply> {
+    const reply = (await this.run('release', member, token, minHoldMs)) as Reply | string;
+    return typeof reply === 'string' ? [reply] : reply;
   }
 
   /** The member that holds the lock, and its token. */
   async holder(): Promise<readonly [member: string, token: string]> {
-    const answer = (await this.run('inspect')) as Answer | null;
-    const [, member = '', token = ''] = /^(.*)\/(\d+)$/.exec(String(answer?.[1] ?? '')) ?? [];
+    const reply = (await this.run('inspect')) as Reply | null;
+    const [, member = '', token = ''] = /^(.*)\/(\d+)$/.exec(String(reply?.[1] ?? '')) ?? [];
     return [member, token];
   }
 
   /** Subscribes to a client's inbox. The messages appear in the list that is returned. */
-  async listen(client: string, wire = this.wire): Promise<readonly string[]> {
+  async subscribeToInbox(client: string, connection = this.connection): Promise<readonly string[]> {
     const messages: string[] = [];
-    this.ends.push(await wire.subscribe(`${this.prefix}:inbox:${client}`, (_, message) => messages.push(message)));
+    this.cleanups.push(
+      await connection.subscribe(`${this.prefix}:inbox:${client}`, (_, message) => messages.push(message)),
+    );
     return messages;
   }
 
   /** Spreads what follows over so many connections: a server may run their scripts at the same time. */
-  async spread(connections: number): Promise<void> {
-    const opened = await Promise.all(Array.from({ length: connections }, async () => this.wire.another()));
-    this.runners.push(...opened);
-    this.ends.push(...opened.map((each) => async () => each.close()));
+  async spreadOverConnections(connections: number): Promise<void> {
+    const opened = await Promise.all(Array.from({ length: connections }, async () => this.connection.connectAgain()));
+    this.extraConnections.push(...opened);
+    this.cleanups.push(...opened.map((each) => async () => each.close()));
   }
 
   /**
    * Waits until something is so.
-   * @param otherwise what is wrong if it never is.
+   * @param failureMessage what is wrong if it never is.
    * @param expectedMs how long it takes on a quick server. A slow one may take as long for it as for any answer.
    */
-  async until(isSo: () => boolean | Promise<boolean>, otherwise: string, expectedMs = 0): Promise<void> {
-    const end = performance.now() + expectedMs + this.wire.timeoutMs;
-    for (; !(await isSo()); await sleep(20)) assert.ok(performance.now() < end, otherwise);
+  async waitUntil(condition: () => boolean | Promise<boolean>, failureMessage: string, expectedMs = 0): Promise<void> {
+    const end = performance.now() + expectedMs + this.connection.timeoutMs;
+    for (; !(await condition()); await sleep(20)) assert.ok(performance.now() < end, failureMessage);
   }
 
   /** Leaves nothing behind. */
   async close(): Promise<void> {
-    await Promise.allSettled(this.ends.map(async (end) => end()));
-    await Promise.allSettled([...this.names].map(async (name) => this.wire.call('DEL', name)));
+    await Promise.allSettled(this.cleanups.map(async (end) => end()));
+    await Promise.allSettled([...this.names].map(async (name) => this.connection.call('DEL', name)));
   }
 }

@@ -2,12 +2,12 @@ import { AssertionError } from 'node:assert/strict';
 import { explainRedisError } from '../../store/redis/errors/redis-errors.js';
 import { count, fail, pass, skip, type Outcome } from '../doctor/check.js';
 import type { Finding } from '../doctor/examine.js';
-import { Bench, type Wire } from './bench.js';
+import { TestLock, type ServerConnection } from './bench.js';
 import type { Feature } from './feature.js';
 import type { Protocol } from './published-scripts.js';
 
 /** A rule of the protocol that doesn't hold, and why. */
-export interface Broken {
+export interface BrokenRule {
   readonly rule: string;
   readonly why: string;
   /** The server's answer, if it was a wrong one, and the right one. */
@@ -22,45 +22,45 @@ export interface Support {
   readonly supported: boolean | undefined;
   readonly only: Feature['only'];
   readonly rules: number;
-  readonly broken: readonly Broken[];
+  readonly broken: readonly BrokenRule[];
   readonly without: string;
 }
 
 /** Where locks are kept: one server, or the masters of a Cluster. */
-export type Masters = readonly [Wire, ...Wire[]];
+export type Masters = readonly [ServerConnection, ...ServerConnection[]];
 
 /** Tries every rule of a feature, each with a lock of its own, at the same time. */
-export async function tryFeature(
+export async function checkFeature(
   { name, without, only, rules }: Feature,
   masters: Masters,
   prefix: string,
   scripts: Protocol['scripts'],
 ): Promise<Support> {
-  const support = { feature: name, only, rules: Object.keys(rules).length, without };
+  const result = { feature: name, only, rules: Object.keys(rules).length, without };
   const applies = { cluster: masters[0].slot !== undefined, alone: !masters[0].capabilities.perSlot };
-  if (only !== undefined && !applies[only]) return { ...support, supported: undefined, broken: [] };
-  const tried = Object.entries(rules).map(async ([rule, run]): Promise<readonly Broken[]> => {
-    const bench = new Bench(masters[0], scripts, prefix);
+  if (only !== undefined && !applies[only]) return { ...result, supported: undefined, broken: [] };
+  const results = Object.entries(rules).map(async ([rule, run]): Promise<readonly BrokenRule[]> => {
+    const lock = new TestLock(masters[0], scripts, prefix);
     try {
-      await bench.open();
-      await run(bench, masters);
+      await lock.open();
+      await run(lock, masters);
       return [];
     } catch (error) {
-      return [{ rule, ...reasonOf(error) }];
+      return [{ rule, ...describeError(error) }];
     } finally {
-      await bench.close();
+      await lock.close();
     }
   });
-  const broken = (await Promise.all(tried)).flat();
-  return { ...support, supported: broken.length === 0, broken };
+  const broken = (await Promise.all(results)).flat();
+  return { ...result, supported: broken.length === 0, broken };
 }
 
 /** What a person reads about it. */
-export function findingOf(support: Support): Finding {
-  return { check: support.feature, servers: [], ...outcomeOf(support) };
+export function toFinding(result: Support): Finding {
+  return { check: result.feature, servers: [], ...toOutcome(result) };
 }
 
-function outcomeOf({ supported, only, rules, broken, without }: Support): Outcome {
+function toOutcome({ supported, only, rules, broken, without }: Support): Outcome {
   if (supported === undefined) return skip(`Only for ${only === 'cluster' ? 'a Cluster' : 'a standalone server'}`);
   const [first] = broken;
   if (!first) return pass(count(rules, 'rule'));
@@ -69,11 +69,11 @@ function outcomeOf({ supported, only, rules, broken, without }: Support): Outcom
 }
 
 /** What Redis has answered, with what that means if it is known, or in what way its answer was wrong. */
-function reasonOf(error: unknown): Omit<Broken, 'rule'> {
+function describeError(error: unknown): Omit<BrokenRule, 'rule'> {
   const text = (error as Error).message.trim();
   if (!(error instanceof AssertionError)) {
-    const means = explainRedisError(error);
-    return { why: means === undefined ? text : `${means} (${text})` };
+    const meaning = explainRedisError(error);
+    return { why: meaning === undefined ? text : `${meaning} (${text})` };
   }
   // What Node adds to our own words is for programmers.
   const [why = ''] = text.split('\n');

@@ -1,4 +1,4 @@
-import type { Bench, Wire } from './bench.js';
+import type { TestLock, ServerConnection } from './bench.js';
 
 /** A part of the library that a server can support or not. */
 export interface Feature {
@@ -8,5 +8,5 @@ export interface Feature {
   /** Where it makes sense. @default everywhere */
   readonly only?: 'cluster' | 'alone';
   /** What the protocol relies on, by what it says. A rule that is broken throws. */
-  readonly rules: Readonly<Record<string, (bench: Bench, masters: readonly Wire[]) => Promise<void>>>;
+  readonly rules: Readonly<Record<string, (lock: TestLock, masters: readonly ServerConnection[]) => Promise<void>>>;
 }

@@ -5,7 +5,7 @@ import { closeSetup, openSetup } from '../doctor/setup.js';
 import type { Masters } from './examine.js';
 
 /** What is examined by itself: a server, or a Cluster. */
-export interface Examined {
+export interface ServerGroup {
   readonly name: string;
   /** The server and its version, as it calls itself. */
   readonly about: string;
@@ -18,7 +18,7 @@ export interface Examined {
  */
 export async function openServers(
   target: Target,
-): Promise<{ readonly all: readonly Examined[]; readonly close: () => Promise<void> }> {
+): Promise<{ readonly all: readonly ServerGroup[]; readonly close: () => Promise<void> }> {
   const setup = await openSetup(target);
   const close = async (): Promise<void> => closeSetup(setup);
   try {
@@ -32,7 +32,7 @@ export async function openServers(
       target.topology === 'cluster' ? [[first, ...others]] : setup.servers.map((server) => [server]);
     const all = groups.map(async (masters) => {
       const { name } = masters[0] as Server;
-      return { name, about: await versionOf(masters[0] as Server), masters };
+      return { name, about: await readVersion(masters[0] as Server), masters };
     });
     return { all: await Promise.all(all), close };
   } catch (error) {
@@ -48,7 +48,7 @@ async function isClusterNode(server: Server): Promise<boolean> {
 }
 
 /** Servers that speak like Redis name the version of Redis that they resemble, and their own. */
-async function versionOf(server: Server): Promise<string> {
+async function readVersion(server: Server): Promise<string> {
   const info = await server.call('INFO', 'server').then(String, () => '');
   const versions = [...info.matchAll(/^(?!gcc)(\w+)_version:(\S+)/gm)].map(([, name, version]) => `${name} ${version}`);
   return versions.join(', ') || 'a server of unknown version';

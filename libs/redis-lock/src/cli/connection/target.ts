@@ -34,9 +34,9 @@ const SENTINEL_PORT = 26379;
  */
 export function readTarget(flags: ConnectionFlags, env: NodeJS.ProcessEnv = process.env): Target {
   const timeoutMs = parseDuration(flags.timeout ?? '5s', '--timeout', 'flags', { min: 1 });
-  const access = accessOf(flags, env, timeoutMs);
+  const commonOptions = parseCommonOptions(flags, env, timeoutMs);
   return {
-    ...placeOf(flags, env, access),
+    ...parseTopology(flags, env, commonOptions),
     prefix: parsePrefix(flags.prefix ?? DEFAULTS.prefix, '--prefix', 'flags'),
     timeoutMs,
   };
@@ -53,10 +53,10 @@ export function clientOptions({ topology, servers, prefix, timeoutMs }: Target):
   return { ...common, connection: { cluster, options: { redisOptions } } };
 }
 
-function placeOf(
+function parseTopology(
   flags: ConnectionFlags,
   env: NodeJS.ProcessEnv,
-  access: ServerOptions,
+  commonOptions: ServerOptions,
 ): Pick<Target, 'topology' | 'servers' | 'sentinels'> {
   const { url, sentinel, cluster, node, masterName } = flags;
   const given = Object.entries({ url, sentinel, cluster, node }).filter(([, value]) => value !== undefined);
@@ -70,43 +70,46 @@ function placeOf(
     throw new UsageError('--sentinel and --master-name must be used together', 'Pass both.');
   }
   if (cluster !== undefined) {
-    const servers = parseAddresses(cluster, '--cluster', DEFAULT_PORT).map((address) => ({ ...access, ...address }));
+    const servers = parseAddresses(cluster, '--cluster', DEFAULT_PORT).map((address) => ({
+      ...commonOptions,
+      ...address,
+    }));
     return { topology: 'cluster', servers, sentinels: [] };
   }
   if (sentinel !== undefined)
-    return sentinelsOf(parseAddresses(sentinel, '--sentinel', SENTINEL_PORT), flags, env, access);
+    return toSentinelTopology(parseAddresses(sentinel, '--sentinel', SENTINEL_PORT), flags, env, commonOptions);
   if (node !== undefined) {
     return {
       topology: 'redlock',
-      servers: splitUrls(node).map((each) => serverAt(each, '--node', access)),
+      servers: splitUrls(node).map((each) => parseServerUrl(each, '--node', commonOptions)),
       sentinels: [],
     };
   }
   const [text, source] = url === undefined ? [env['REDIS_URL'], '$REDIS_URL'] : [url, '--url'];
   if (!text) throw new UsageError('No Redis server specified', 'Pass --url redis://localhost:6379, or set REDIS_URL.');
-  return { topology: 'redis', servers: [serverAt(text, source, access)], sentinels: [] };
+  return { topology: 'redis', servers: [parseServerUrl(text, source, commonOptions)], sentinels: [] };
 }
 
-function sentinelsOf(
+function toSentinelTopology(
   addresses: { host: string; port: number }[],
   { masterName }: ConnectionFlags,
   env: NodeJS.ProcessEnv,
-  access: ServerOptions,
+  commonOptions: ServerOptions,
 ): Pick<Target, 'topology' | 'servers' | 'sentinels'> {
-  const { tls, connectTimeout } = access;
+  const { tls, connectTimeout } = commonOptions;
   const password = env['REDIS_SENTINEL_PASSWORD'];
-  const master: ServerOptions = { ...access, sentinels: addresses, name: masterName };
+  const master: ServerOptions = { ...commonOptions, sentinels: addresses, name: masterName };
   if (tls) Object.assign(master, { sentinelTLS: tls, enableTLSForSentinelMode: true });
   if (password) master.sentinelPassword = password;
-  const own: ServerOptions = { connectTimeout, ...(tls ? { tls } : {}), ...(password ? { password } : {}) };
+  const sentinelOptions: ServerOptions = { connectTimeout, ...(tls ? { tls } : {}), ...(password ? { password } : {}) };
   return {
     topology: 'sentinel',
     servers: [master],
-    sentinels: addresses.map((address) => ({ ...own, ...address })),
+    sentinels: addresses.map((address) => ({ ...sentinelOptions, ...address })),
   };
 }
 
-function serverAt(url: string, source: string, access: ServerOptions): ServerOptions {
+function parseServerUrl(url: string, source: string, commonOptions: ServerOptions): ServerOptions {
   // Not the text itself: it may contain a password.
   if (!isRedisUrl(url)) {
     throw new UsageError(
@@ -115,11 +118,15 @@ function serverAt(url: string, source: string, access: ServerOptions): ServerOpt
     );
   }
   const options = parseRedisUrl(url);
-  return { ...options, ...access, ...(options.tls && access.tls ? { tls: { ...options.tls, ...access.tls } } : {}) };
+  return {
+    ...options,
+    ...commonOptions,
+    ...(options.tls && commonOptions.tls ? { tls: { ...options.tls, ...commonOptions.tls } } : {}),
+  };
 }
 
 /** What applies to every server, and wins over its URL. */
-function accessOf(flags: ConnectionFlags, env: NodeJS.ProcessEnv, connectTimeout: number): ServerOptions {
+function parseCommonOptions(flags: ConnectionFlags, env: NodeJS.ProcessEnv, connectTimeout: number): ServerOptions {
   const { user, db, tlsCa, tlsCert, tlsKey } = flags;
   const options: ServerOptions = { connectTimeout };
   const password = env['REDIS_PASSWORD'];

@@ -14,8 +14,8 @@ const OWN_HOST = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::(\d+))?$/i;
 const GRACE_MS = 300;
 
 /** Serves the page for locks to the browsers of this machine. */
-export class LocalPage {
-  private readonly server = createServer((request, response) => void this.answer(request, response));
+export class LocalServer {
+  private readonly server = createServer((request, response) => void this.onRequest(request, response));
 
   private constructor(private readonly pages: PageServer) {}
 
@@ -23,10 +23,10 @@ export class LocalPage {
    * @param port 0: any that is free.
    * @throws UsageError if somebody else has the port.
    */
-  static async open(pages: PageServer, port: number): Promise<LocalPage> {
-    const page = new LocalPage(pages);
+  static async open(pages: PageServer, port: number): Promise<LocalServer> {
+    const local = new LocalServer(pages);
     try {
-      await once(page.server.listen(port, ADDRESS), 'listening');
+      await once(local.server.listen(port, ADDRESS), 'listening');
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
       throw new UsageError(
@@ -34,7 +34,7 @@ export class LocalPage {
         'Choose another port, or use --port 0 to pick a free one.',
       );
     }
-    return page;
+    return local;
   }
 
   get url(): string {
@@ -54,10 +54,10 @@ export class LocalPage {
     return (this.server.address() as AddressInfo).port;
   }
 
-  private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  private async onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     // Or else a connection would outlive its last answer, and keep the server from closing.
     response.shouldKeepAlive = false;
-    if (this.isForUs(request)) return this.pages.handle({ request, response });
+    if (this.hasLocalHostHeader(request)) return this.pages.handle({ request, response });
     response.writeHead(403, { 'content-type': 'text/plain' }).end(`This dashboard is only available at ${this.url}\n`);
   }
 
@@ -65,7 +65,7 @@ export class LocalPage {
    * A page of another site can let its own name lead to this machine, and would then count as ours for the browser. The
    * browser still says which name it was.
    */
-  private isForUs({ headers }: IncomingMessage): boolean {
+  private hasLocalHostHeader({ headers }: IncomingMessage): boolean {
     const [name, port = 80] = OWN_HOST.exec(headers.host ?? '') ?? [];
     return name !== undefined && Number(port) === this.port;
   }

@@ -31,7 +31,7 @@ export interface Check {
   /** The answer of a replica would say nothing about locks: it takes no writes, and grants none. */
   readonly needsMaster?: true;
   /** Asks each server that can be reached. */
-  readonly each?: (server: Server, setup: Setup) => Promise<Outcome>;
+  readonly perServer?: (server: Server, setup: Setup) => Promise<Outcome>;
   /** Asks once, about all of them together. */
   readonly once?: (setup: Setup) => Promise<Outcome>;
 }
@@ -54,14 +54,18 @@ export function skip(found: string): Outcome {
 
 /**
  * Fails with the words that the library has for an error: `<what it means>; <remedy> (<the error>)`.
- * @param otherwise the remedy if the library has none.
+ * @param fallbackRemedy the remedy if the library has none.
  */
-export function explained({ what }: LockUnavailableError, { message }: Error, otherwise: string): Outcome {
-  const [means = '', ...remedies] = what.replace(` (${message})`, '').split('; ');
+export function failWithExplanation(
+  { what }: LockUnavailableError,
+  { message }: Error,
+  fallbackRemedy: string,
+): Outcome {
+  const [meaning = '', ...remedies] = what.replace(` (${message})`, '').split('; ');
   const remedy = remedies.join('; ');
   return fail(
-    `${means} (${message})`,
-    remedy === '' ? otherwise : `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.`,
+    `${meaning} (${message})`,
+    remedy === '' ? fallbackRemedy : `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.`,
   );
 }
 

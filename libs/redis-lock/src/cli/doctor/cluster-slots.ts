@@ -10,8 +10,8 @@ export interface SlotRange {
 
 /** Returns which master has which slots, as one node sees it. A node that doesn't know its address has the one we used. */
 export async function readSlots(node: Server): Promise<readonly SlotRange[]> {
-  const answer = (await node.call('CLUSTER', 'SLOTS')) as [number, number, [string | null, number]][];
-  return answer.map(([first, last, [host, port]]) => ({
+  const reply = (await node.call('CLUSTER', 'SLOTS')) as [number, number, [string | null, number]][];
+  return reply.map(([first, last, [host, port]]) => ({
     first,
     last,
     host: host || (node.options.host ?? 'localhost'),

@@ -1,7 +1,7 @@
 import { isRefusal, notConnectedError } from '../../store/redis/errors/redis-errors.js';
-import { explained, fail, pass, skip, type Check, type Outcome, type Setup } from './check.js';
+import { failWithExplanation, fail, pass, skip, type Check, type Outcome, type Setup } from './check.js';
 import { CHECKS } from './checks/index.js';
-import { Untold, type Server } from './server.js';
+import { NotReportedError, type Server } from './server.js';
 
 /** A line of the report. */
 export interface Finding extends Outcome {
@@ -14,42 +14,44 @@ export interface Finding extends Outcome {
 export const CONNECTION = 'connection';
 
 /** Runs all checks that apply, one after another, so that none disturbs the measurements of another. */
-export async function* examine(setup: Setup): AsyncGenerator<Finding> {
+export async function* runChecks(setup: Setup): AsyncGenerator<Finding> {
   const reached = setup.servers.filter(({ failure }) => !failure);
-  yield* merged(CONNECTION, setup.servers, setup.servers.map(connection));
+  yield* groupByOutcome(CONNECTION, setup.servers, setup.servers.map(connectionOutcome));
   for (const check of CHECKS.filter(({ only }) => only?.includes(setup.topology) ?? true)) {
-    if (check.once) yield { check: check.name, servers: [], ...(await outcomeOf(async () => check.once?.(setup))) };
-    else if (check.each) yield* merged(check.name, reached, await askEach(check, reached, setup));
+    if (check.once) yield { check: check.name, servers: [], ...(await runSafely(async () => check.once?.(setup))) };
+    else if (check.perServer) yield* groupByOutcome(check.name, reached, await checkEachServer(check, reached, setup));
   }
 }
 
-async function askEach(check: Check, servers: readonly Server[], setup: Setup): Promise<readonly Outcome[]> {
+async function checkEachServer(check: Check, servers: readonly Server[], setup: Setup): Promise<readonly Outcome[]> {
   const outcomes: Outcome[] = [];
   for (const server of servers) {
-    const isMoot = check.needsMaster && (await server.isReplica());
+    const isSkipped = check.needsMaster && (await server.isReplica());
     outcomes.push(
-      isMoot ? skip('Cannot be checked on a replica') : await outcomeOf(async () => check.each?.(server, setup)),
+      isSkipped
+        ? skip('Cannot be checked on a replica')
+        : await runSafely(async () => check.perServer?.(server, setup)),
     );
   }
   return outcomes;
 }
 
 /** Servers with the same outcome share a line. */
-function* merged(check: string, servers: readonly Server[], outcomes: readonly Outcome[]): Generator<Finding> {
+function* groupByOutcome(check: string, servers: readonly Server[], outcomes: readonly Outcome[]): Generator<Finding> {
   const lines = new Map<string, Finding & { readonly servers: string[] }>();
   for (const [index, { name }] of servers.entries()) {
     const outcome = outcomes[index] ?? skip('Not checked');
-    const same = JSON.stringify(outcome);
-    const line = lines.get(same) ?? { check, servers: [], ...outcome };
+    const outcomeKey = JSON.stringify(outcome);
+    const line = lines.get(outcomeKey) ?? { check, servers: [], ...outcome };
     line.servers.push(name);
-    lines.set(same, line);
+    lines.set(outcomeKey, line);
   }
   yield* lines.values();
 }
 
-function connection({ failure }: Server): Outcome {
+function connectionOutcome({ failure }: Server): Outcome {
   if (!failure) return pass('Reached');
-  return explained(
+  return failWithExplanation(
     notConnectedError('', failure),
     failure,
     'Check the address, the network and that Redis is running.',
@@ -57,12 +59,12 @@ function connection({ failure }: Server): Outcome {
 }
 
 /** What Redis keeps to itself can't be checked. Any other error is what is wrong. */
-async function outcomeOf(run: () => Promise<Outcome | undefined>): Promise<Outcome> {
+async function runSafely(run: () => Promise<Outcome | undefined>): Promise<Outcome> {
   try {
     return (await run()) ?? skip('Not checked');
   } catch (error) {
     const message = (error as Error).message.trim();
-    if (isRefusal(error) || error instanceof Untold) return skip(`Not reported by Redis: ${message}`);
+    if (isRefusal(error) || error instanceof NotReportedError) return skip(`Not reported by Redis: ${message}`);
     // The role has failed already.
     if (/cluster support disabled/.test(message)) return skip('This Redis is not a Cluster');
     return fail(`No valid reply from Redis: ${message}`, "Check the server's log and load.");

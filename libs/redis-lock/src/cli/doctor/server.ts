@@ -11,10 +11,10 @@ import { Outage } from '../../store/redis/server/outage.js';
 import { Reachability } from '../../store/redis/server/reachability.js';
 import type { Script } from '../../store/redis/scripts/script.js';
 import type { ServerOptions } from '../connection/target.js';
-import { measure, type Timing } from './probes/timing.js';
+import { measureTiming, type Timing } from './probes/timing.js';
 
 /** Redis answers, but keeps to itself what was asked for. */
-export class Untold extends Error {}
+export class NotReportedError extends Error {}
 
 /** A server that is examined. The connection isn't repaired: if it breaks, that is what the doctor has to say. */
 export class Server {
@@ -53,8 +53,8 @@ export class Server {
       redis.once('ready', () => resolve(true));
       redis.once('end', () => resolve(false));
     });
-    const late = (): Error => new Error('it did not respond in time');
-    const isReady = await withTimeout(settled, 2 * timeoutMs + TLS_MS, late).catch((error: Error) => {
+    const timeoutError = (): Error => new Error('it did not respond in time');
+    const isReady = await withTimeout(settled, 2 * timeoutMs + TLS_MS, timeoutError).catch((error: Error) => {
       server.failure = server.reachability.reason ?? error;
       return undefined;
     });
@@ -80,9 +80,9 @@ export class Server {
 
   /** Sends a command. Rejects if Redis refuses it, or doesn't answer in time. */
   async call(command: string, ...args: readonly (string | number)[]): Promise<unknown> {
-    const answer = this.redis.call(command, ...args.map(String));
-    const late = (): Error => new Error(`${command} timed out after ${this.timeoutMs} ms`);
-    return withTimeout(answer, this.timeoutMs, late).catch((error: Error) => {
+    const reply = this.redis.call(command, ...args.map(String));
+    const timeoutError = (): Error => new Error(`${command} timed out after ${this.timeoutMs} ms`);
+    return withTimeout(reply, this.timeoutMs, timeoutError).catch((error: Error) => {
       throw isDisconnectNoise(error) ? (this.outage.reason ?? new Error('the connection was lost')) : error;
     });
   }
@@ -104,18 +104,18 @@ export class Server {
 
   /** Returns a field of INFO, or undefined if it has none. */
   async info(section: string, field: string): Promise<string | undefined> {
-    const asked = this.infos.get(section) ?? this.call('INFO', section).then(String);
-    this.infos.set(section, asked);
-    return new RegExp(`^${field}:(.*?)\\r?$`, 'm').exec(await asked)?.[1];
+    const pending = this.infos.get(section) ?? this.call('INFO', section).then(String);
+    this.infos.set(section, pending);
+    return new RegExp(`^${field}:(.*?)\\r?$`, 'm').exec(await pending)?.[1];
   }
 
   /**
    * Returns a field of INFO that a check can't do without.
    * @throws Untold if the service leaves it out.
    */
-  async told(section: string, field: string): Promise<string> {
+  async requiredInfo(section: string, field: string): Promise<string> {
     const value = await this.info(section, field);
-    if (value === undefined) throw new Untold(`INFO does not report ${field}`);
+    if (value === undefined) throw new NotReportedError(`INFO does not report ${field}`);
     return value;
   }
 
@@ -129,28 +129,31 @@ export class Server {
    * @throws Untold if the service doesn't have it.
    */
   async config(name: string): Promise<string> {
-    const value = fieldsOf(await this.call('CONFIG', 'GET', name))[name];
-    if (value === undefined) throw new Untold(`CONFIG GET ${name} returned nothing`);
+    const value = parseFields(await this.call('CONFIG', 'GET', name))[name];
+    if (value === undefined) throw new NotReportedError(`CONFIG GET ${name} returned nothing`);
     return value;
   }
 
   /** Measures round trips and clocks once, however many checks want to know. */
-  times(): Promise<Timing> {
-    this.timing ??= measure(async () => this.call('TIME'));
+  getTiming(): Promise<Timing> {
+    this.timing ??= measureTiming(async () => this.call('TIME'));
     return this.timing;
   }
 
   /** Opens one more connection to it. */
-  async another(): Promise<Server> {
+  async connectAgain(): Promise<Server> {
     return Server.connect(this.options, this.timeoutMs, this.slot);
   }
 
   /** Subscribes to a channel with a connection of its own. Returns what ends that. */
-  async subscribe(channel: string, heard: (channel: string, message: string) => void): Promise<() => Promise<void>> {
+  async subscribe(
+    channel: string,
+    onMessage: (channel: string, message: string) => void,
+  ): Promise<() => Promise<void>> {
     const inbox = openRedis(this.options, this.timeoutMs, false);
     const close = async (): Promise<void> => closeRedis(inbox, this.timeoutMs);
     inbox.on('error', () => undefined);
-    inbox.on('message', heard);
+    inbox.on('message', onMessage);
     try {
       await withTimeout(
         new Promise((resolve) => inbox.once('ready', resolve)),
@@ -172,7 +175,7 @@ export class Server {
 }
 
 /** Reads an answer that lists fields and values, one after another. */
-export function fieldsOf(answer: unknown): Readonly<Record<string, string>> {
-  const flat = Array.isArray(answer) ? (answer as unknown[]) : Object.entries(answer ?? {}).flat();
+export function parseFields(reply: unknown): Readonly<Record<string, string>> {
+  const flat = Array.isArray(reply) ? (reply as unknown[]) : Object.entries(reply ?? {}).flat();
   return Object.fromEntries(flat.flatMap((name, at) => (at % 2 === 0 ? [[String(name), String(flat[at + 1])]] : [])));
 }

@@ -10,7 +10,7 @@ export async function openSetup(target: Target): Promise<Setup> {
   const connect = async (all: Target['servers']): Promise<Server[]> =>
     Promise.all(all.map(async (options) => Server.connect(options, timeoutMs)));
   const [given, sentinels] = await Promise.all([connect(target.servers), connect(target.sentinels)]);
-  const servers = topology === 'cluster' ? await mastersOf(given, timeoutMs) : given;
+  const servers = topology === 'cluster' ? await connectToMasters(given, timeoutMs) : given;
   // Redlock runs its scripts as they are.
   const probed = topology === 'redlock' ? [] : servers.filter(({ failure }) => !failure);
   await Promise.all(probed.map((server) => server.probe(prefix)));
@@ -23,7 +23,7 @@ export async function closeSetup({ servers, sentinels }: Setup): Promise<void> {
 }
 
 /** The masters that the first node knows that answers. If it knows none, the checks ask the node itself for the reason. */
-async function mastersOf(seeds: readonly Server[], timeoutMs: number): Promise<readonly Server[]> {
+async function connectToMasters(seeds: readonly Server[], timeoutMs: number): Promise<readonly Server[]> {
   const node = seeds.find(({ failure }) => !failure);
   if (!node) return seeds;
   const ranges = await readSlots(node).catch(() => []);

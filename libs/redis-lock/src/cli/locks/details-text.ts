@@ -3,8 +3,8 @@ import { clockText } from '../output/clock-text.js';
 import { durationText } from '../output/duration-text.js';
 import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
-import { tableWithWholeEnd, type Column } from '../output/table.js';
-import { kindText, placeOf } from './lock-columns.js';
+import { tableWithFullLastColumn, type Column } from '../output/table.js';
+import { kindText, processText } from './lock-columns.js';
 import { underPrefix } from './prefix-text.js';
 
 const agoText = (time: number): string => durationText(Date.now() - time);
@@ -16,19 +16,23 @@ const since = { head: 'SINCE', text: (of: { since: number }): string => clockTex
 const member = { head: 'MEMBER', text: (of: { member: string }): string => printable(of.member) } as const;
 
 const HOLDERS: readonly [...Column<LockHolding>[], Column<LockHolding>] = [
-  { head: 'HOLDER', text: placeOf },
+  { head: 'HOLDER', text: processText },
   { head: 'HELD FOR', text: (holder) => agoText(holder.since), align: 'right' },
   since,
   { head: 'LEASE', text: ({ remainingMs }) => durationText(remainingMs), align: 'right' },
-  { head: 'TOKEN', text: ({ token }) => String(token), goes: 1 },
+  { head: 'TOKEN', text: ({ token }) => String(token), dropOrder: 1 },
   member,
 ];
 
 const WAITERS: readonly [...Column<LockWaiter>[], Column<LockWaiter>] = [
-  { head: 'WAITER', text: placeOf },
+  { head: 'WAITER', text: processText },
   { head: 'WAITING', text: (waiter) => agoText(waiter.since), align: 'right' },
   since,
-  { head: 'LISTENS', text: ({ listening }) => (listening === undefined ? '?' : listening ? 'yes' : 'no'), goes: 1 },
+  {
+    head: 'LISTENS',
+    text: ({ listening }) => (listening === undefined ? '?' : listening ? 'yes' : 'no'),
+    dropOrder: 1,
+  },
   member,
 ];
 
@@ -39,8 +43,8 @@ export function detailsText(lock: LockDetails, { colors, width }: Output, prefix
   const { key, holders, waiters, waiting, permits } = lock;
   const kind = permits === undefined ? kindText(lock) : `semaphore of ${permits}`;
   const parts = [`${colors.bold(printable(key))} ${stateText(lock, prefix)}${kind === '' ? '' : ` (${kind})`}`];
-  if (holders.length > 0) parts.push(tableWithWholeEnd(holders, HOLDERS, colors, width));
-  if (waiters.length > 0) parts.push(tableWithWholeEnd(waiters, WAITERS, colors, width));
+  if (holders.length > 0) parts.push(tableWithFullLastColumn(holders, HOLDERS, colors, width));
+  if (waiters.length > 0) parts.push(tableWithFullLastColumn(waiters, WAITERS, colors, width));
   if (waiting > waiters.length) parts.push(`${waiting - waiters.length} more waiting.`);
   return parts.join('\n\n');
 }
@@ -53,6 +57,6 @@ function stateText({ holders: [first], restMs, handedOff, waiting }: LockDetails
 }
 
 /** Whether anything keeps others out. */
-export function isClosed({ holders, restMs, handedOff }: LockDetails): boolean {
+export function isLocked({ holders, restMs, handedOff }: LockDetails): boolean {
   return holders.length > 0 || restMs !== undefined || handedOff;
 }

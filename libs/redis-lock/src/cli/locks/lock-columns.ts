@@ -4,7 +4,7 @@ import { printable } from '../output/printable.js';
 import type { Column } from '../output/table.js';
 
 /** Where somebody runs, as `<host>:<pid>`; or its full name if it isn't one of ours. */
-export function placeOf({
+export function processText({
   host,
   pid,
   member,
@@ -24,7 +24,7 @@ export function ageOf({ holders }: LockDetails): number {
 /** Who keeps a key closed, in a few words. */
 export function holderText({ holders, restMs, handedOff }: LockDetails): string {
   const [first, ...others] = holders;
-  if (first) return placeOf(first) + (others.length > 0 ? ` +${others.length}` : '');
+  if (first) return processText(first) + (others.length > 0 ? ` +${others.length}` : '');
   if (restMs !== undefined) return 'nobody: minHold';
   return handedOff ? 'handed off' : 'nobody';
 }
@@ -39,14 +39,14 @@ export function kindText({ kind }: LockDetails): string {
 /** The columns of a list of locks. */
 export const LOCK_COLUMNS: readonly Column<LockDetails>[] = [
   { head: 'KEY', text: ({ key }) => printable(key), shrinks: true },
-  { head: 'KIND', text: kindText, goes: 2 },
-  { head: 'HOLDER', text: holderText, goes: 1 },
+  { head: 'KIND', text: kindText, dropOrder: 2 },
+  { head: 'HOLDER', text: holderText, dropOrder: 1 },
   { head: 'HELD FOR', text: (lock) => (lock.holders.length > 0 ? durationText(ageOf(lock)) : ''), align: 'right' },
   {
     head: 'LEASE',
     text: ({ holders, restMs = 0 }) => durationText(Math.max(restMs, ...holders.map(({ remainingMs }) => remainingMs))),
     align: 'right',
-    goes: 3,
+    dropOrder: 3,
   },
   { head: 'WAITING', text: ({ waiting }) => String(waiting), align: 'right' },
 ];

@@ -7,6 +7,6 @@ export function underPrefix(prefix: string): string {
 }
 
 /** What a list says if it's empty. */
-export function nothingText(prefix: string): string {
+export function noLocksText(prefix: string): string {
   return `Nothing is locked ${underPrefix(prefix)}.`;
 }

@@ -1,5 +1,5 @@
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
-import { ageOf, placeOf } from './lock-columns.js';
+import { ageOf, processText } from './lock-columns.js';
 import { stripKeyValues } from '../../shared/key-label.js';
 
 /** The lock of a record, who set it, and for how long, in ms. */
@@ -46,8 +46,8 @@ export class Tally {
     this.locks++;
     this.waiting += waiting;
     count(this.templates, stripKeyValues(key), 1, waiting);
-    for (const holder of holders) count(this.processes, placeOf(holder), 1, 0);
-    for (const waiter of waiters) count(this.processes, placeOf(waiter), 0, 1);
+    for (const holder of holders) count(this.processes, processText(holder), 1, 0);
+    for (const waiter of waiters) count(this.processes, processText(waiter), 0, 1);
     const [holder] = [...holders].sort((a, b) => a.since - b.since);
     if (holder) this.longestHeld = longer(this.longestHeld, { key, member: holder.member, ms: ageOf(lock) });
     const [waiter] = [...waiters].sort((a, b) => a.since - b.since);

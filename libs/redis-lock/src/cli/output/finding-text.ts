@@ -14,13 +14,13 @@ const COLORS: Readonly<Record<Status, keyof Colors & ('green' | 'yellow' | 'red'
 const NAME_WIDTH = 18;
 const INDENT = 5 + NAME_WIDTH;
 
-/** The lines about one thing that was checked. @param isOneOfMany whether it must say which server it is about. */
+/** The lines about one thing that was checked. @param showServers whether it must say which server it is about. */
 export function findingText(
   { status, check, servers, found, remedy }: Finding,
   { colors, width }: Output,
-  isOneOfMany: boolean,
+  showServers: boolean,
 ): string {
-  const where = isOneOfMany && servers.length > 0 ? ` [${servers.join(', ')}]` : '';
+  const where = showServers && servers.length > 0 ? ` [${servers.join(', ')}]` : '';
   const texts = [printable(found) + where, ...(remedy === undefined ? [] : [`→ ${printable(remedy)}`])];
   const [first = '', ...rest] = texts.flatMap((text) => wrap(text, width === undefined ? Infinity : width - INDENT));
   const head = `${colors[COLORS[status]](status)} ${check.padEnd(NAME_WIDTH)}${first}`;

@@ -1,7 +1,7 @@
 import { emitKeypressEvents } from 'node:readline';
 
-const SHOW = '\x1b[?1049h\x1b[?25l';
-const HIDE = '\x1b[?25h\x1b[?1049l';
+const ENTER_FULL_SCREEN = '\x1b[?1049h\x1b[?25l';
+const LEAVE_FULL_SCREEN = '\x1b[?25h\x1b[?1049l';
 const TOP = '\x1b[H';
 const CLEAR_LINE = '\x1b[K';
 const CLEAR_BELOW = '\x1b[J';
@@ -13,17 +13,17 @@ export class Screen {
   /** Resolves when the user or the system ends the program. */
   readonly closed: Promise<void>;
   private close!: () => void;
-  private readonly restore = (): void => void process.stdout.write(HIDE);
+  private readonly restore = (): void => void process.stdout.write(LEAVE_FULL_SCREEN);
 
-  /** @param pressed is called with the name of each key, except for those that quit */
-  constructor(private readonly pressed: (key: string) => void) {
+  /** @param onKey is called with the name of each key, except for those that quit */
+  constructor(private readonly onKey: (key: string) => void) {
     this.closed = new Promise((resolve) => (this.close = resolve));
-    process.stdout.write(SHOW);
+    process.stdout.write(ENTER_FULL_SCREEN);
     process.once('exit', this.restore);
     for (const signal of SIGNALS) process.once(signal, this.close);
     emitKeypressEvents(process.stdin);
     process.stdin.setRawMode(true);
-    process.stdin.on('keypress', this.read);
+    process.stdin.on('keypress', this.onKeypress);
     process.stdin.once('end', this.close);
     process.stdin.resume();
   }
@@ -37,14 +37,17 @@ export class Screen {
   [Symbol.dispose](): void {
     process.off('exit', this.restore);
     for (const signal of SIGNALS) process.off(signal, this.close);
-    process.stdin.off('keypress', this.read);
+    process.stdin.off('keypress', this.onKeypress);
     process.stdin.setRawMode(false);
     process.stdin.pause();
     this.restore();
   }
 
-  private readonly read = (_: string | undefined, key: { readonly name?: string; readonly ctrl?: boolean }): void => {
+  private readonly onKeypress = (
+    _: string | undefined,
+    key: { readonly name?: string; readonly ctrl?: boolean },
+  ): void => {
     if (key.name === 'q' || (key.ctrl && (key.name === 'c' || key.name === 'd'))) this.close();
-    else if (key.name !== undefined) this.pressed(key.name);
+    else if (key.name !== undefined) this.onKey(key.name);
   };
 }

@@ -9,12 +9,12 @@ export interface Column<Row> {
   /** The column may lose its end in a narrow terminal. */
   readonly shrinks?: true;
   /** The column may go in a narrow terminal, the one with the highest number first. */
-  readonly goes?: number;
+  readonly dropOrder?: number;
 }
 
 /** What separates two columns, in characters. */
 const GAP = 2;
-const NARROWEST = 12;
+const MIN_WIDTH = 12;
 
 const NO_LINES = Object.fromEntries(
   'top-mid top-left top-right bottom bottom-mid bottom-left bottom-right left left-mid mid mid-mid right right-mid middle'
@@ -35,28 +35,30 @@ export function tableText<Row>(
 ): string {
   const { lines, widest } = draw(rows, columns, colors);
   if (widest <= width) return lines;
-  const [going] = columns.filter(({ goes }) => goes !== undefined).sort((a, b) => (b.goes ?? 0) - (a.goes ?? 0));
+  const [toDrop] = columns
+    .filter(({ dropOrder }) => dropOrder !== undefined)
+    .sort((a, b) => (b.dropOrder ?? 0) - (a.dropOrder ?? 0));
   const shrinking = columns.findIndex(({ shrinks }) => shrinks);
   const column = columns[shrinking];
-  const own = column ? draw(rows, [column], colors).widest : 0;
-  const fits = own - (widest - width);
-  if (going && fits < Math.min(own, NARROWEST)) {
+  const fullWidth = column ? draw(rows, [column], colors).widest : 0;
+  const availableWidth = fullWidth - (widest - width);
+  if (toDrop && availableWidth < Math.min(fullWidth, MIN_WIDTH)) {
     return tableText(
       rows,
-      columns.filter((each) => each !== going),
+      columns.filter((each) => each !== toDrop),
       colors,
       width,
     );
   }
   if (!column) return lines;
-  return draw(rows, columns, colors, { [shrinking]: Math.max(NARROWEST, fits) + GAP }).lines;
+  return draw(rows, columns, colors, { [shrinking]: Math.max(MIN_WIDTH, availableWidth) + GAP }).lines;
 }
 
 /**
  * Writes a table whose last column is never shortened. If the table is wider than the terminal, this column gets lines
  * of its own.
  */
-export function tableWithWholeEnd<Row>(
+export function tableWithFullLastColumn<Row>(
   rows: readonly Row[],
   columns: readonly [...Column<Row>[], Column<Row>],
   colors: Colors,

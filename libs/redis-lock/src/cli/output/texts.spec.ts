@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import pc from 'picocolors';
 import { clockText } from './clock-text.js';
 import { durationText } from './duration-text.js';
-import { tableText, tableWithWholeEnd, type Column } from './table.js';
+import { tableText, tableWithFullLastColumn, type Column } from './table.js';
 import { wrap } from './wrap.js';
 
 test.each([
@@ -35,7 +35,7 @@ describe('A table', () => {
   }
   const columns: readonly Column<Row>[] = [
     { head: 'KEY', text: ({ key }) => key, shrinks: true },
-    { head: 'KIND', text: ({ kind }) => kind, goes: 1 },
+    { head: 'KIND', text: ({ kind }) => kind, dropOrder: 1 },
     { head: 'WAITING', text: ({ waiting }) => String(waiting), align: 'right' },
   ];
   const rows = [{ key: 'scheduler:nightly-report', kind: 'lock', waiting: 12 }];
@@ -55,7 +55,7 @@ describe('A table', () => {
 
   test('gives a last column that must be whole lines of its own', () => {
     const all = [{ head: 'KIND', text: ({ kind }: Row) => kind }, { head: 'KEY', text: ({ key }: Row) => key }] as const; // prettier-ignore
-    const lines = (width: number): string => tableWithWholeEnd(rows, all, pc.createColors(false), width);
+    const lines = (width: number): string => tableWithFullLastColumn(rows, all, pc.createColors(false), width);
     expect(lines(30)).toBe('KIND  KEY\nlock  scheduler:nightly-report');
     expect(lines(29)).toBe('KIND\n  KEY\nlock\n  scheduler:nightly-report');
   });

@@ -1,10 +1,10 @@
-const NARROWEST = 20;
+const MIN_WIDTH = 20;
 
 /** Breaks a text into lines of a width, between two words where that is possible. */
 export function wrap(text: string, width: number): string[] {
-  const most = Math.max(NARROWEST, width);
-  if (text.length <= most) return [text];
-  const space = text.lastIndexOf(' ', most);
-  const end = space > 0 ? space : most;
+  const limit = Math.max(MIN_WIDTH, width);
+  if (text.length <= limit) return [text];
+  const space = text.lastIndexOf(' ', limit);
+  const end = space > 0 ? space : limit;
   return [text.slice(0, end), ...wrap(text.slice(end).trimStart(), width)];
 }

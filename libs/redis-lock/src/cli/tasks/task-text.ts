@@ -1,7 +1,7 @@
 import type { TaskStatus } from '../../client/tasks/task-status.js';
-import { currentFailure, hasFailed, isBehind, isOver } from '../../dashboard/task-state.js';
+import { currentFailure, hasFailed, isBehind, hasEnded } from '../../dashboard/task-state.js';
 import type { RecordedRun } from '../../shared/telemetry.js';
-import { placeOf } from '../locks/lock-columns.js';
+import { processText } from '../locks/lock-columns.js';
 import { clockText } from '../output/clock-text.js';
 import { durationText } from '../output/duration-text.js';
 import type { Output } from '../output/output.js';
@@ -16,15 +16,15 @@ const TASKS: readonly Column<TaskStatus>[] = [
   { head: 'SCHEDULE', text: ({ schedule }) => printable(schedule ?? '-'), shrinks: true },
   { head: 'NEXT TICK', text: (task) => (task.pause ? 'paused' : nextText(task)) },
   { head: 'LAST RUN', text: ({ runs: [last] }) => (last ? `${outcomeOf(last)} ${clockText(last.at)}` : '-') },
-  { head: 'LAST SUCCESS', text: ({ lastSuccess }) => (lastSuccess ? clockText(lastSuccess) : '-'), goes: 1 },
-  { head: 'RECENT', text: ({ runs }) => recentText(runs.slice(0, RECENT)), goes: 2 },
+  { head: 'LAST SUCCESS', text: ({ lastSuccess }) => (lastSuccess ? clockText(lastSuccess) : '-'), dropOrder: 1 },
+  { head: 'RECENT', text: ({ runs }) => recentText(runs.slice(0, RECENT)), dropOrder: 2 },
 ];
 
 const RUNS: readonly Column<RecordedRun>[] = [
   { head: 'STARTED', text: ({ at }) => clockText(at) },
   { head: 'RESULT', text: resultText },
   { head: 'TOOK', text: ({ ms }) => (ms === undefined ? '-' : durationText(ms)), align: 'right' },
-  { head: 'NODE', text: nodeText, goes: 1 },
+  { head: 'NODE', text: nodeText, dropOrder: 1 },
   { head: 'TICK', text: ({ tick }) => (tick === undefined ? '-' : tickText(tick)) },
   { head: 'BY', text: ({ by }) => printable(by ?? '-'), shrinks: true },
 ];
@@ -68,7 +68,7 @@ export function pauseText({ since, until, by }: NonNullable<TaskStatus['pause']>
 
 /** Names the process of a run. */
 export function nodeText({ host, pid }: Pick<RecordedRun, 'host' | 'pid'>): string {
-  return placeOf({ host, pid, member: '' });
+  return processText({ host, pid, member: '' });
 }
 
 function notesOf(task: TaskStatus): string[] {
@@ -90,7 +90,7 @@ function nextText({ nextTick }: TaskStatus): string {
 function outcomeOf(run: RecordedRun): string {
   if (run.abandoned) return 'abandoned';
   if (run.failed) return 'failed';
-  return isOver(run) ? 'ok' : 'running';
+  return hasEnded(run) ? 'ok' : 'running';
 }
 
 function resultText(run: RecordedRun): string {
@@ -99,7 +99,7 @@ function resultText(run: RecordedRun): string {
 }
 
 function recentText(runs: readonly RecordedRun[]): string {
-  const ended = runs.filter(isOver);
+  const ended = runs.filter(hasEnded);
   return ended.length === 0 ? '-' : `${ended.filter((run) => !hasFailed(run)).length}/${ended.length} ok`;
 }
 

@@ -6,49 +6,49 @@ import { runOutsideContext } from '../../shared/async-context.js';
 import { stripKeyValues } from '../../shared/key-label.js';
 import { clientOf } from '../../store/layout.js';
 import type { Frame, LockRow } from '../frames.js';
-import { addedUp } from '../reporting/hot-key-log.js';
+import { mergeHotKeys } from '../reporting/hot-key-log.js';
 import type { Reporter } from '../reporting/reporter.js';
-import { ActivityView } from './activity-view.js';
-import { Gathering } from './gathering.js';
-import { rowOf } from './lock-rows.js';
-import { LockWatch } from './lock-watch.js';
+import { ActivityTotals } from './activity-view.js';
+import { ReportCollector } from './gathering.js';
+import { toLockRow } from './lock-rows.js';
+import { LockPoller } from './lock-watch.js';
 import { OpenLocks } from './open-locks.js';
-import { processesOf } from './process-rows.js';
-import { Shown, type State } from './shown.js';
-import { tasksOf } from './task-rows.js';
-import { TaskWatch } from './task-watch.js';
+import { toProcessRows } from './process-rows.js';
+import { FrameBuilder, type DashboardState } from './shown.js';
+import { mergeTaskRows } from './task-rows.js';
+import { TaskPoller } from './task-watch.js';
 
 /** The time between two frames, in ms. */
 const FRAME_MS = 500;
 
 /** A page hears something at least this often, in ms, so that it notices when the connection is dead. */
-const SILENCE_MS = 5_000;
+const HEARTBEAT_MS = 5_000;
 
 /** An open page. */
 export interface Viewer {
   /** The lock that it has open. */
   readonly key: string | undefined;
-  show(frame: string): void;
+  send(frame: string): void;
 }
 
-interface Seat {
+interface ViewerState {
   /** Whether it has been told about the locks, and so needs only what changes. */
   isUpToDate: boolean;
-  heardAt: number;
+  sentAt: number;
   /** What it was last told about the lock that it has open. */
   open: string | undefined;
 }
 
 /** Finds out what the pages of one server show, as long as anybody looks. All pages share one look at Redis. */
-export class Board {
-  private readonly viewers = new Map<Viewer, Seat>();
-  private readonly gathering: Gathering;
-  private readonly watch: LockWatch;
-  private readonly tasks: TaskWatch;
+export class LiveFeed {
+  private readonly viewers = new Map<Viewer, ViewerState>();
+  private readonly collector: ReportCollector;
+  private readonly lockPoller: LockPoller;
+  private readonly tasks: TaskPoller;
   private readonly openLocks: OpenLocks;
-  private shown = new Shown();
-  private ticking: NodeJS.Timeout | undefined;
-  private readonly activity: ActivityView;
+  private frames = new FrameBuilder();
+  private timer: NodeJS.Timeout | undefined;
+  private readonly activity: ActivityTotals;
 
   /** @param reporter of this process, if it has one. */
   constructor(
@@ -56,51 +56,51 @@ export class Board {
     reporter?: Reporter,
   ) {
     const rowFor = (lock: LockDetails, before: LockRow | undefined): LockRow => ({
-      ...rowOf(lock, { template: stripKeyValues(lock.key), before }),
+      ...toLockRow(lock, { template: stripKeyValues(lock.key), before }),
       ...this.waitingFor(lock),
     });
     this.openLocks = new OpenLocks({
       client,
       rowOf: rowFor,
-      eventsOf: (key) => this.gathering.eventsOf(key),
-      waitsOf: (key) => this.gathering.waits.get(key),
+      eventsOf: (key) => this.collector.eventsOf(key),
+      waitsOf: (key) => this.collector.waits.get(key),
     });
-    this.gathering = new Gathering(
+    this.collector = new ReportCollector(
       randomUUID(),
       client.deps.store.peers,
-      reporter && ((question) => reporter.report(question)),
+      reporter && ((request) => reporter.report(request)),
       () => this.openLocks.keys,
     );
-    this.activity = new ActivityView(this.gathering);
-    this.watch = new LockWatch({
+    this.activity = new ActivityTotals(this.collector);
+    this.lockPoller = new LockPoller({
       client,
       rowOf: rowFor,
-      servers: () => this.gathering.servers,
-      urgent: () => this.gathering.waits.keys(),
+      servers: () => this.collector.servers,
+      urgent: () => this.collector.waits.keys(),
     });
-    this.tasks = new TaskWatch({
+    this.tasks = new TaskPoller({
       client,
-      servers: () => this.gathering.servers,
-      reported: () => this.gathering.reports.flatMap(({ tasks }) => tasks.map(({ key }) => key)),
+      servers: () => this.collector.servers,
+      reported: () => this.collector.reports.flatMap(({ tasks }) => tasks.map(({ key }) => key)),
     });
   }
 
   /** Lets the pages see at once what an action has done to a task. */
   async taskChanged(name: string): Promise<void> {
-    await this.tasks.changed(name);
+    await this.tasks.reload(name);
   }
 
   /** Shows a page everything, then what changes. Returns what to call when the page has gone. */
   add(viewer: Viewer): () => void {
     const { key } = viewer;
     if (this.viewers.size === 0) runOutsideContext(() => this.start());
-    const seat: Seat = { isUpToDate: false, heardAt: 0, open: undefined };
-    this.viewers.set(viewer, seat);
+    const viewerState: ViewerState = { isUpToDate: false, sentAt: 0, open: undefined };
+    this.viewers.set(viewer, viewerState);
     if (key !== undefined) {
       this.openLocks.open(key);
-      this.gathering.ask();
+      this.collector.requestReports();
     }
-    this.tell(viewer, seat, {});
+    this.sendFrame(viewer, viewerState, {});
     return () => {
       if (!this.viewers.delete(viewer)) return;
       if (key !== undefined) this.openLocks.close(key);
@@ -109,26 +109,26 @@ export class Board {
   }
 
   private start(): void {
-    this.shown = new Shown();
-    this.gathering.start();
-    this.watch.start();
+    this.frames = new FrameBuilder();
+    this.collector.start();
+    this.lockPoller.start();
     void this.tasks.refresh();
-    this.ticking = setInterval(() => this.tick(), FRAME_MS);
+    this.timer = setInterval(() => this.tick(), FRAME_MS);
   }
 
   private async stop(): Promise<void> {
-    clearInterval(this.ticking);
-    this.watch.stop();
-    await this.gathering.stop();
+    clearInterval(this.timer);
+    this.lockPoller.stop();
+    await this.collector.stop();
   }
 
   private tick(): void {
     // If Redis is away, the look at all locks says so.
-    this.openLocks.look().catch(() => undefined);
+    this.openLocks.refreshNext().catch(() => undefined);
     void this.tasks.refresh();
     try {
-      const news = this.shown.news(this.state());
-      for (const [viewer, seat] of this.viewers) this.tell(viewer, seat, news);
+      const changes = this.frames.update(this.state());
+      for (const [viewer, viewerState] of this.viewers) this.sendFrame(viewer, viewerState, changes);
     } catch (error) {
       // Locks are more important than a page that shows them.
       this.client.warnings.warn('DASHBOARD_FAILED', `The lock dashboard failed to refresh: ${inspect(error)}`, {
@@ -137,49 +137,49 @@ export class Board {
     }
   }
 
-  private tell(viewer: Viewer, seat: Seat, news: Omit<Frame, 'now'>): void {
-    const open = viewer.key === undefined ? undefined : this.openLocks.of(viewer.key);
+  private sendFrame(viewer: Viewer, viewerState: ViewerState, changes: Omit<Frame, 'now'>): void {
+    const open = viewer.key === undefined ? undefined : this.openLocks.get(viewer.key);
     const text = JSON.stringify(open);
     const frame = {
-      ...(seat.isUpToDate ? news : this.shown.everything()),
-      ...(text !== seat.open && { open }),
+      ...(viewerState.isUpToDate ? changes : this.frames.fullFrame()),
+      ...(text !== viewerState.open && { open }),
     };
     const now = Date.now();
-    if (Object.keys(frame).length === 0 && now - seat.heardAt < SILENCE_MS) return;
-    seat.isUpToDate ||= 'locks' in frame;
-    seat.open = text;
-    seat.heardAt = now;
-    viewer.show(JSON.stringify({ now, ...frame } satisfies Frame));
+    if (Object.keys(frame).length === 0 && now - viewerState.sentAt < HEARTBEAT_MS) return;
+    viewerState.isUpToDate ||= 'locks' in frame;
+    viewerState.open = text;
+    viewerState.sentAt = now;
+    viewer.send(JSON.stringify({ now, ...frame } satisfies Frame));
   }
 
-  private state(): State {
-    const { watch, tasks, gathering, activity } = this;
-    const { reports } = gathering;
+  private state(): DashboardState {
+    const { lockPoller, tasks, collector, activity } = this;
+    const { reports } = collector;
     activity.update();
     return {
-      rows: watch.hasLooked ? watch.rows : undefined,
-      more: watch.more,
+      rows: lockPoller.hasScanned ? lockPoller.rows : undefined,
+      more: lockPoller.more,
       points: activity.points,
-      edition: activity.edition,
-      summary: { templates: activity.templates, hotKeys: addedUp(reports.flatMap(({ hotKeys }) => hotKeys)) },
-      processes: processesOf(watch.rows.values(), reports),
-      tasks: tasksOf(tasks.rows, reports),
+      revision: activity.revision,
+      summary: { templates: activity.templates, hotKeys: mergeHotKeys(reports.flatMap(({ hotKeys }) => hotKeys)) },
+      processes: toProcessRows(lockPoller.rows.values(), reports),
+      tasks: mergeTaskRows(tasks.rows, reports),
       areTasksLoading: tasks.isLoading,
-      deaf: gathering.isDeaf,
+      deaf: collector.isPubSubRefused,
       problems: this.problems(),
     };
   }
 
   private problems(): string[] {
-    const { watch, tasks, client } = this;
-    if (watch.error) return [`Could not list the locks in Redis: ${watch.error}`];
+    const { lockPoller, tasks, client } = this;
+    if (lockPoller.error) return [`Could not list the locks in Redis: ${lockPoller.error}`];
     const problems = client.engine.health.problems().map(({ message }) => message);
     return tasks.error ? [...problems, `Could not read the tasks in Redis: ${tasks.error}`] : problems;
   }
 
   /** How many callers wait. One that waits behind a holder of its own process isn't in Redis, but its process reports it. */
   private waitingFor({ key, waiters, waiting: queued }: LockDetails): Pick<LockRow, 'waiting' | 'waitingSince'> {
-    const reported = this.gathering.waits.get(key);
+    const reported = this.collector.waits.get(key);
     // Who doesn't listen has died in the queue.
     const others = waiters.filter(({ member, listening }) => listening !== false && !reported?.has(clientOf(member)));
     const counted = [...(reported?.values() ?? [])].filter(({ callers }) => callers > 0);

@@ -4,7 +4,7 @@ import { processOf } from '../../shared/process-name.js';
 import { clientOf } from '../../store/layout.js';
 import type { LockEvent, LockRow, OpenLock, Waiter } from '../frames.js';
 import type { Waits } from '../reporting/messages.js';
-import { holderOf, waiterOf } from './lock-rows.js';
+import { toHolder, toWaiter } from './lock-rows.js';
 
 export interface OpenLocksDeps {
   readonly client: LockClient;
@@ -17,7 +17,7 @@ export interface OpenLocksDeps {
 /** The locks whose own page somebody has open. One of them is looked at each time. */
 export class OpenLocks {
   private readonly viewers = new Map<string, number>();
-  private readonly known = new Map<string, OpenLock>();
+  private readonly byKey = new Map<string, OpenLock>();
 
   constructor(private readonly deps: OpenLocksDeps) {}
 
@@ -26,8 +26,8 @@ export class OpenLocks {
   }
 
   /** Undefined until it has been looked at. */
-  of(key: string): OpenLock | undefined {
-    const lock = this.known.get(key);
+  get(key: string): OpenLock | undefined {
+    const lock = this.byKey.get(key);
     return lock && { ...lock, events: this.deps.eventsOf(key) };
   }
 
@@ -39,18 +39,18 @@ export class OpenLocks {
     const left = (this.viewers.get(key) ?? 0) - 1;
     if (left > 0) return void this.viewers.set(key, left);
     this.viewers.delete(key);
-    this.known.delete(key);
+    this.byKey.delete(key);
   }
 
   /** Looks at the one that nobody has looked at for longest. */
-  async look(): Promise<void> {
+  async refreshNext(): Promise<void> {
     const [next] = this.keys;
     const count = next === undefined ? undefined : this.viewers.get(next);
     if (next === undefined || count === undefined) return;
     this.viewers.delete(next);
     this.viewers.set(next, count);
     const lock = await this.deps.client.inspect(next);
-    if (this.viewers.has(next)) this.known.set(next, this.detailed(lock, this.known.get(next)));
+    if (this.viewers.has(next)) this.byKey.set(next, this.toOpenLock(lock, this.byKey.get(next)));
   }
 
   /** Who is in the queue, and who waits behind a caller of their own process. */
@@ -60,7 +60,7 @@ export class OpenLocks {
     const isAlone = (id: string): boolean => ids.indexOf(id) === ids.lastIndexOf(id);
     const inRedis = queued.map((waiter, index) => {
       const callers = isAlone(ids[index] ?? '') ? reported.get(ids[index] ?? '')?.callers : undefined;
-      return { ...waiterOf(waiter), ...(callers && { callers }) };
+      return { ...toWaiter(waiter), ...(callers && { callers }) };
     });
     const others = [...reported].filter(([id, { callers }]) => callers > 0 && !ids.includes(id));
     const local = others.map(([id, { callers, since }]): Waiter => {
@@ -69,12 +69,12 @@ export class OpenLocks {
     return [...inRedis, ...local];
   }
 
-  private detailed(lock: LockDetails, before: OpenLock | undefined): OpenLock {
+  private toOpenLock(lock: LockDetails, before: OpenLock | undefined): OpenLock {
     const { holders, waiters } = lock;
     const earlier = new Map(before?.holders.map((holder) => [holder.member, holder]));
     return {
       ...this.deps.rowOf(lock, before),
-      holders: holders.map((holder) => holderOf(holder, earlier.get(holder.member))),
+      holders: holders.map((holder) => toHolder(holder, earlier.get(holder.member))),
       waiters: this.waitersOf(lock.key, waiters),
       events: [],
     };

@@ -3,14 +3,14 @@ import type { Activity, ActivityPoint, Frame, LockRow, ProcessRow, TaskRow } fro
 import { TIMING } from './activity-view.js';
 
 /** What the pages are to show now. */
-export interface State {
+export interface DashboardState {
   /** Undefined until the first look. A lock that hasn't changed has the same row as before. */
   readonly rows: ReadonlyMap<string, LockRow> | undefined;
   readonly more: boolean;
   /** The whole memory, the oldest first. */
   readonly points: readonly ActivityPoint[];
   /** Changes if points have changed that pages already have. */
-  readonly edition: number;
+  readonly revision: number;
   readonly summary: Pick<Activity, 'templates' | 'hotKeys'>;
   readonly processes: readonly ProcessRow[];
   /** By key. */
@@ -21,14 +21,14 @@ export interface State {
 }
 
 /** What all pages have been told so far, and so what a new one has to be told, and what is news. */
-export class Shown {
-  private state: State | undefined;
+export class FrameBuilder {
+  private state: DashboardState | undefined;
   private rows: ReadonlyMap<string, LockRow> = new Map();
-  private texts: Partial<Record<keyof State, string>> = {};
-  private latest = 0;
+  private lastJson: Partial<Record<keyof DashboardState, string>> = {};
+  private latestPointAt = 0;
 
   /** Everything, for a page that knows nothing yet. */
-  everything(): Omit<Frame, 'now'> {
+  fullFrame(): Omit<Frame, 'now'> {
     const { state } = this;
     if (!state) return {};
     const { rows, more, points, summary, processes, tasks, areTasksLoading, problems, deaf } = state;
@@ -44,27 +44,27 @@ export class Shown {
   }
 
   /** What pages that know the state before have to hear. */
-  news(state: State): Omit<Frame, 'now'> {
-    const { rows, more, summary, processes, problems, deaf, edition } = state;
+  update(state: DashboardState): Omit<Frame, 'now'> {
+    const { rows, more, summary, processes, problems, deaf, revision } = state;
     const hadMore = this.state?.more ?? false;
-    const all = this.state?.edition !== edition;
-    const taskNews = this.taskNews(state);
+    const all = this.state?.revision !== revision;
+    const taskChanges = this.taskChanges(state);
     this.state = state;
-    const [changed, gone] = this.changesOf(rows ?? new Map<string, LockRow>());
-    const points = state.points.filter(({ at }) => all || at > this.latest);
-    this.latest = points.at(-1)?.at ?? this.latest;
-    const hasActivity = this.isNew('summary', summary) || points.length > 0 || all;
+    const [changed, gone] = this.diffRows(rows ?? new Map<string, LockRow>());
+    const points = state.points.filter(({ at }) => all || at > this.latestPointAt);
+    this.latestPointAt = points.at(-1)?.at ?? this.latestPointAt;
+    const hasActivity = this.hasChanged('summary', summary) || points.length > 0 || all;
     return {
       ...(changed.length + gone.length > 0 || more !== hadMore ? { locks: { all: false, changed, gone, more } } : {}),
       ...(hasActivity && { activity: { ...TIMING, all, points, ...summary } }),
-      ...(this.isNew('processes', processes) && { processes }),
-      ...taskNews,
-      ...(this.isNew('problems', problems) && { problems }),
-      ...(this.isNew('deaf', deaf) && { deaf }),
+      ...(this.hasChanged('processes', processes) && { processes }),
+      ...taskChanges,
+      ...(this.hasChanged('problems', problems) && { problems }),
+      ...(this.hasChanged('deaf', deaf) && { deaf }),
     };
   }
 
-  private taskNews({ tasks, areTasksLoading: isLoading }: State): Pick<Frame, 'tasks' | 'taskList'> {
+  private taskChanges({ tasks, areTasksLoading: isLoading }: DashboardState): Pick<Frame, 'tasks' | 'taskList'> {
     const before = this.state?.tasks;
     const changed = [...tasks.values()].filter((row) => !isDeepStrictEqual(row, before?.get(row.key)));
     const gone = [...(before?.keys() ?? [])].filter((key) => !tasks.has(key));
@@ -72,17 +72,17 @@ export class Shown {
     return { tasks: changed, taskList: { all: !before, gone, isLoading } };
   }
 
-  private changesOf(rows: ReadonlyMap<string, LockRow>): [changed: LockRow[], gone: string[]] {
+  private diffRows(rows: ReadonlyMap<string, LockRow>): [changed: LockRow[], gone: string[]] {
     const changed = [...rows.values()].filter((row) => this.rows.get(row.key) !== row);
     const gone = [...this.rows.keys()].filter((key) => !rows.has(key));
     this.rows = new Map(rows);
     return [changed, gone];
   }
 
-  private isNew(name: keyof State, value: unknown): boolean {
+  private hasChanged(name: keyof DashboardState, value: unknown): boolean {
     const text = JSON.stringify(value);
-    if (this.texts[name] === text) return false;
-    this.texts[name] = text;
+    if (this.lastJson[name] === text) return false;
+    this.lastJson[name] = text;
     return true;
   }
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { TaskRow, TaskRun, TaskSkip } from '../frames.js';
 import type { Report } from '../reporting/messages.js';
-import { tasksOf } from './task-rows.js';
+import { mergeTaskRows } from './task-rows.js';
 
 const KEY = 'scheduler:report';
 
@@ -19,7 +19,7 @@ const skip = (host: string, at: number, code = 'LOCK_BUSY'): TaskSkip => ({ host
 
 function shown(stored: TaskRow | undefined, ...reported: TaskRow[]): TaskRow | undefined {
   const reports = reported.map((each) => ({ tasks: [each] }) as unknown as Report);
-  return tasksOf(new Map(stored && [[KEY, stored]]), reports).get(KEY);
+  return mergeTaskRows(new Map(stored && [[KEY, stored]]), reports).get(KEY);
 }
 
 describe('The row of a task', () => {

@@ -2,40 +2,40 @@ import { taskKey } from '../../client/tasks/task-keys.js';
 import type { TaskStatus } from '../../client/tasks/task-status.js';
 import type { TaskRow, TaskRun, TaskSkip } from '../frames.js';
 import type { Report } from '../reporting/messages.js';
-import { isOver } from '../task-state.js';
+import { hasEnded } from '../task-state.js';
 
 /** How many runs of a task a row has. */
-const RUNS = 10;
+const MAX_RUNS = 10;
 
 /** Where a task was skipped: at most this many processes. */
-const SKIPPED = 10;
+const MAX_SKIPS = 10;
 
 /** How long after a tick its run may take to reach the record, in ms. */
 const GRACE_MS = 5_000;
 
 /** A task that was just read from the store, as a page shows it. */
-export function taskRowOf({ name, runs, ...status }: TaskStatus): TaskRow {
+export function toTaskRow({ name, runs, ...status }: TaskStatus): TaskRow {
   const isOverdue = !status.pause && status.nextTick !== undefined && status.nextTick < Date.now() - GRACE_MS;
-  return { key: taskKey(name), ...status, isOverdue, runs: runs.slice(0, RUNS), skipped: [] };
+  return { key: taskKey(name), ...status, isOverdue, runs: runs.slice(0, MAX_RUNS), skipped: [] };
 }
 
 /**
  * All tasks by key: those in the store, with what processes report on top. Reports are newer than a paced read, and are
  * all there is on a store without records. A task that nobody reports keeps its row.
  */
-export function tasksOf(stored: ReadonlyMap<string, TaskRow>, reports: readonly Report[]): Map<string, TaskRow> {
+export function mergeTaskRows(stored: ReadonlyMap<string, TaskRow>, reports: readonly Report[]): Map<string, TaskRow> {
   const byKey = new Map(stored);
   const reported = new Map<string, TaskRow[]>();
   for (const row of reports.flatMap(({ tasks }) => tasks)) {
     reported.set(row.key, [...(reported.get(row.key) ?? []), row]);
   }
-  for (const [key, rows] of reported) byKey.set(key, merged(key, stored.get(key), rows));
+  for (const [key, rows] of reported) byKey.set(key, mergeRow(key, stored.get(key), rows));
   return byKey;
 }
 
-function merged(key: string, stored: TaskRow | undefined, reported: readonly TaskRow[]): TaskRow {
+function mergeRow(key: string, stored: TaskRow | undefined, reported: readonly TaskRow[]): TaskRow {
   const rows = stored ? [...reported, stored] : reported;
-  const runs = latestOf(rows.flatMap((row) => row.runs));
+  const runs = latestRuns(rows.flatMap((row) => row.runs));
   const skips = reported.flatMap(({ skipped }) => skipped).filter((skip) => !isFromRunner(skip, runs));
   return {
     ...stored,
@@ -43,16 +43,16 @@ function merged(key: string, stored: TaskRow | undefined, reported: readonly Tas
     runs,
     lastSuccess: Math.max(...rows.map(({ lastSuccess }) => lastSuccess ?? 0)) || undefined,
     missed: rows.flatMap(({ missed }) => missed ?? []).sort((one, other) => other.tick - one.tick)[0],
-    skipped: skips.sort((one, other) => other.at - one.at).slice(0, SKIPPED),
+    skipped: skips.sort((one, other) => other.at - one.at).slice(0, MAX_SKIPS),
   };
 }
 
 /** The latest runs, each of them once: several processes know the same ones. Of two versions, the later one wins. */
-function latestOf(runs: readonly TaskRun[]): TaskRun[] {
+function latestRuns(runs: readonly TaskRun[]): TaskRun[] {
   // A process may not have heard yet that a run is over.
-  const overLast = runs.toSorted((one, other) => Number(isOver(one)) - Number(isOver(other)));
-  const unique = new Map(overLast.map((run) => [`${run.at} ${run.host} ${run.pid}`, run]));
-  return [...unique.values()].sort((one, other) => other.at - one.at).slice(0, RUNS);
+  const endedLast = runs.toSorted((one, other) => Number(hasEnded(one)) - Number(hasEnded(other)));
+  const unique = new Map(endedLast.map((run) => [`${run.at} ${run.host} ${run.pid}`, run]));
+  return [...unique.values()].sort((one, other) => other.at - one.at).slice(0, MAX_RUNS);
 }
 
 /** Whether the process has run the last tick. It skipped an earlier one then, or found the lock taken by its own run. */

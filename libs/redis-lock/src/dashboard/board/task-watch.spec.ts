@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import type { TaskStatus } from '../../client/tasks/task-status.js';
-import { TaskWatch } from './task-watch.js';
+import { TaskPoller } from './task-watch.js';
 
 /** A store with so many idle tasks, and a watch of it. */
 function setUp(count: number, servers = 1) {
   const tasks = new Map<string, Partial<TaskStatus>>(Array.from({ length: count }, (_, n) => [`task-${n}`, {}]));
   const store = { tasks, reads: 0, scans: 0, scanMs: 0, isDown: false, reported: [] as string[] };
-  const watch = new TaskWatch({
+  const watch = new TaskPoller({
     client: {
       keepsTaskRecords: true,
       taskNames: async () => {

@@ -3,25 +3,25 @@ import { TASK_PREFIX, taskKey } from '../../client/tasks/task-keys.js';
 import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import type { TaskRow } from '../frames.js';
-import { isOver } from '../task-state.js';
-import { taskRowOf } from './task-rows.js';
+import { hasEnded } from '../task-state.js';
+import { toTaskRow } from './task-rows.js';
 
 /** How many tasks are read again in one round, and the time between two rounds of one server, in ms. */
 const ROUND = { tasks: 20, everyMs: 2_000 };
 
 /** How many tasks are read at once when they are new. A page shows each batch as it arrives. */
-const FIRST_READ = 200;
+const FIRST_READ_BATCH = 200;
 
 /** The shortest time between two searches for tasks, in ms. */
 const SCAN_EVERY_MS = 30_000;
 
 /** A search scans the whole database, so it's followed by a rest that is this many times as long as it took. */
-const SCAN_REST = 100;
+const SCAN_PAUSE_FACTOR = 100;
 
 /** How long what was read outlasts the last page, in ms. A page reconnects whenever it opens or leaves a lock. */
-const KEPT_MS = 10_000;
+const CACHE_MS = 10_000;
 
-export interface TaskWatchDeps {
+export interface TaskPollerDeps {
   readonly client: Pick<LockClient, 'keepsTaskRecords' | 'taskNames' | 'describeTasks'>;
   /** The keys of the tasks that processes report, which may be newer than the last search. */
   readonly reported: () => Iterable<string>;
@@ -30,7 +30,7 @@ export interface TaskWatchDeps {
 }
 
 /** Reads the records of all tasks, and then a few at a time, so that the load doesn't grow with their number. */
-export class TaskWatch {
+export class TaskPoller {
   /** By key. */
   readonly rows = new Map<string, TaskRow>();
   /** What went wrong the last time. */
@@ -43,7 +43,7 @@ export class TaskWatch {
   private roundAt = -Infinity;
   private refreshedAt = -Infinity;
 
-  constructor(private readonly deps: TaskWatchDeps) {}
+  constructor(private readonly deps: TaskPollerDeps) {}
 
   /** Whether there may be tasks that haven't been read yet. */
   get isLoading(): boolean {
@@ -55,7 +55,7 @@ export class TaskWatch {
     const idleMs = time.now() - this.refreshedAt;
     this.refreshedAt = time.now();
     if (this.isReading || !this.deps.client.keepsTaskRecords) return;
-    if (idleMs > KEPT_MS) this.forget();
+    if (idleMs > CACHE_MS) this.reset();
     if (time.now() < this.roundAt) return;
     this.isReading = true;
     try {
@@ -70,11 +70,11 @@ export class TaskWatch {
   }
 
   /** Reads a task at once, because somebody has just changed it. If that fails, its turn comes later. */
-  async changed(name: string): Promise<void> {
+  async reload(name: string): Promise<void> {
     if (this.deps.client.keepsTaskRecords) await this.read([taskKey(name)]).catch(() => undefined);
   }
 
-  private forget(): void {
+  private reset(): void {
     this.rows.clear();
     this.readAt.clear();
     this.hasRead = false;
@@ -82,7 +82,7 @@ export class TaskWatch {
   }
 
   private async round(): Promise<void> {
-    await this.read(this.due());
+    await this.read(this.dueKeys());
     if (time.now() >= this.scanAt) await this.scan();
     await this.readNew([...this.deps.reported()]);
   }
@@ -94,21 +94,22 @@ export class TaskWatch {
       if (error instanceof LockArgumentError) return [];
       throw error;
     });
-    const restMs = Math.max(SCAN_EVERY_MS, SCAN_REST * (time.now() - began)) * this.deps.servers();
+    const pauseMs = Math.max(SCAN_EVERY_MS, SCAN_PAUSE_FACTOR * (time.now() - began)) * this.deps.servers();
     await this.readNew(names.map(taskKey));
-    this.scanAt = time.now() + restMs;
+    this.scanAt = time.now() + pauseMs;
     this.hasRead = true;
   }
 
   /** Up to half of a round goes to tasks that must have changed. The rest take turns, since any may have been paused. */
-  private due(): string[] {
+  private dueKeys(): string[] {
     const stale = [...this.readAt].filter(([key, at]) => isStale(this.rows.get(key), at)).map(([key]) => key);
     return [...new Set([...stale.slice(0, ROUND.tasks / 2), ...this.readAt.keys()])].slice(0, ROUND.tasks);
   }
 
   private async readNew(keys: readonly string[]): Promise<void> {
     const unread = [...new Set(keys)].filter((key) => !this.readAt.has(key));
-    for (let from = 0; from < unread.length; from += FIRST_READ) await this.read(unread.slice(from, from + FIRST_READ));
+    for (let from = 0; from < unread.length; from += FIRST_READ_BATCH)
+      await this.read(unread.slice(from, from + FIRST_READ_BATCH));
   }
 
   private async read(keys: readonly string[]): Promise<void> {
@@ -120,7 +121,7 @@ export class TaskWatch {
       this.readAt.delete(key);
       this.readAt.set(key, at);
     }
-    for (const row of found.map(taskRowOf)) this.rows.set(row.key, row);
+    for (const row of found.map(toTaskRow)) this.rows.set(row.key, row);
   }
 }
 
@@ -131,5 +132,5 @@ function isStale(row: TaskRow | undefined, readAt: number): boolean {
   const now = time.wallNow();
   const isTickDue = !pause && !isOverdue && nextTick !== undefined && nextTick <= now;
   const hasPassed = (at: number | undefined): boolean => at !== undefined && at > readAt && at <= now;
-  return isTickDue || !runs.every(isOver) || hasPassed(retry?.at) || hasPassed(pause?.until);
+  return isTickDue || !runs.every(hasEnded) || hasPassed(retry?.at) || hasPassed(pause?.until);
 }

@@ -20,7 +20,7 @@ import { LockDashboard } from './lock-dashboard.js';
 const HIDE_FROM_SWAGGER = SetMetadata('swagger/apiExcludeController', [true]);
 
 /** How Fastify writes and calls the rest of a path, which may be empty. If it isn't, the page isn't there. */
-const BELOW = '*';
+const WILDCARD = '*';
 
 /** A request of Fastify has Node's inside; one of Express is Node's. */
 type AnyRequest = IncomingMessage | { readonly raw: IncomingMessage };
@@ -39,8 +39,12 @@ export function createController({ path, guards = [], by }: LockDashboardOptions
     constructor(@Inject(LockDashboard) private readonly dashboard: LockDashboard) {}
 
     @Get()
-    async show(@Req() request: AnyRequest, @Res() response: AnyResponse, @Param(BELOW) below?: string): Promise<void> {
-      if (below) throw new NotFoundException();
+    async show(
+      @Req() request: AnyRequest,
+      @Res() response: AnyResponse,
+      @Param(WILDCARD) subPath?: string,
+    ): Promise<void> {
+      if (subPath) throw new NotFoundException();
       await this.dashboard.pages.handle({ request: rawOf(request), response: takeOver(response) });
     }
 
@@ -49,9 +53,9 @@ export function createController({ path, guards = [], by }: LockDashboardOptions
       @Req() request: AnyRequest,
       @Res() response: AnyResponse,
       @Body() body: unknown,
-      @Param(BELOW) below?: string,
+      @Param(WILDCARD) subPath?: string,
     ): Promise<void> {
-      if (below) throw new NotFoundException();
+      if (subPath) throw new NotFoundException();
       const who = by?.(request as never);
       await this.dashboard.pages.handle({ request: rawOf(request), response: takeOver(response), body, by: who });
     }
@@ -63,9 +67,9 @@ export function createController({ path, guards = [], by }: LockDashboardOptions
  * Lets a page answer at `/locks/` too, which Fastify tells from `/locks` unless its options say otherwise. It has to be
  * called before Nest reads the routes.
  */
-export function allowSlash(controller: Type): void {
+export function allowTrailingSlash(controller: Type): void {
   const prototype = controller.prototype as Record<'show' | 'act', unknown>;
-  const paths = ['', BELOW];
+  const paths = ['', WILDCARD];
   Get(paths)(prototype, 'show', { value: prototype.show });
   Post(paths)(prototype, 'act', { value: prototype.act });
 }

@@ -1,7 +1,7 @@
 import { Inject, Module, type DynamicModule, type NestModule, type Type } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import { checkDashboardOptions, type LockDashboardOptions } from './dashboard-options.js';
-import { allowSlash, createController } from './dashboard.controller.js';
+import { allowTrailingSlash, createController } from './dashboard.controller.js';
 import { DASHBOARD_OPTIONS, LockDashboard } from './lock-dashboard.js';
 
 const CONTROLLER = Symbol('LockDashboardModule: controller');
@@ -43,6 +43,6 @@ export class LockDashboardModule implements NestModule {
 
   /** Nest calls this before it reads the routes. */
   configure(): void {
-    if (this.host.httpAdapter?.getType() === 'fastify') allowSlash(this.controller);
+    if (this.host.httpAdapter?.getType() === 'fastify') allowTrailingSlash(this.controller);
   }
 }

@@ -1,7 +1,7 @@
 import { newTally, POINT_MS, POINTS, type Point, type Tally } from './messages.js';
 
 /** The most templates that a point has by themselves. */
-const MOST_TEMPLATES = 50;
+const MAX_TEMPLATES = 50;
 
 /** Stands for all templates beyond that. */
 const OTHERS = '(others)';
@@ -13,9 +13,9 @@ export class ActivityLog {
   /** What is counted now for a template. */
   tally(template: string): Tally {
     const { tallies } = this.current();
-    const known = tallies.get(template);
-    if (known) return known;
-    if (tallies.size >= MOST_TEMPLATES && template !== OTHERS) return this.tally(OTHERS);
+    const existing = tallies.get(template);
+    if (existing) return existing;
+    if (tallies.size >= MAX_TEMPLATES && template !== OTHERS) return this.tally(OTHERS);
     const tally = newTally();
     tallies.set(template, tally);
     return tally;
@@ -23,9 +23,9 @@ export class ActivityLog {
 
   /** The points that began after a time and are over. */
   after(time: number): Point[] {
-    const isOver = Date.now() - POINT_MS;
+    const lastComplete = Date.now() - POINT_MS;
     return this.points
-      .filter(({ at }) => at > time && at <= isOver)
+      .filter(({ at }) => at > time && at <= lastComplete)
       .map(({ at, tallies }) => ({ at, tallies: Object.fromEntries(tallies) }));
   }
 

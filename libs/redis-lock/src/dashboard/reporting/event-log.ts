@@ -1,13 +1,13 @@
 import type { LockEvent } from '../frames.js';
 
 /** How many events are remembered. */
-const EVENTS = 20_000;
+const CAPACITY = 20_000;
 
 /** How many of them a page gets about one lock. */
-const SHOWN = 50;
+const MAX_PER_KEY = 50;
 
 /** What happened, as it's told. */
-interface Told {
+interface LoggedEvent {
   readonly key: string;
   readonly what: LockEvent['what'];
   readonly at: number;
@@ -17,39 +17,39 @@ interface Told {
 }
 
 /** What is told once, however often it happens in a row. It would push out the rest. */
-const FOLDED: ReadonlySet<LockEvent['what']> = new Set(['renewed', 'renewalFailed', 'timedOut', 'busy']);
+const COLLAPSED: ReadonlySet<LockEvent['what']> = new Set(['renewed', 'renewalFailed', 'timedOut', 'busy']);
 
 /** Remembers what happened to all locks lately in this process. Every lock passes here, so adding must be quick. */
 export class EventLog {
-  private readonly events: Told[] = [];
+  private readonly events: LoggedEvent[] = [];
   private next = 0;
 
   constructor(private readonly where: Pick<LockEvent, 'host' | 'pid'>) {}
 
   add(key: string, what: LockEvent['what'], ms?: number, token?: number, detail?: string): void {
     this.events[this.next] = { key, what, at: Date.now(), ms, token, detail };
-    this.next = (this.next + 1) % EVENTS;
+    this.next = (this.next + 1) % CAPACITY;
   }
 
   /** The latest events of some locks, the oldest first. */
-  of(keys: readonly string[]): Map<string, LockEvent[]> {
+  forKeys(keys: readonly string[]): Map<string, LockEvent[]> {
     const found = new Map(keys.map((key) => [key, [] as LockEvent[]]));
     if (keys.length === 0) return found;
     const { events, next } = this;
     for (let index = 0; index < events.length; index++) {
-      const told = events[(next + index) % events.length];
-      const known = told && found.get(told.key);
-      if (known) this.addTo(known, told);
+      const event = events[(next + index) % events.length];
+      const eventsOfKey = event && found.get(event.key);
+      if (eventsOfKey) this.addTo(eventsOfKey, event);
     }
     return found;
   }
 
-  private addTo(events: LockEvent[], told: Told): void {
+  private addTo(events: LockEvent[], event: LoggedEvent): void {
     const last = events.at(-1);
-    const isRepeated = last?.what === told.what && FOLDED.has(told.what);
+    const isRepeated = last?.what === event.what && COLLAPSED.has(event.what);
     if (isRepeated) events.pop();
-    events.push({ ...withoutUndefined(told), ...this.where, times: isRepeated ? last.times + 1 : 1 });
-    if (events.length > SHOWN) events.shift();
+    events.push({ ...withoutUndefined(event), ...this.where, times: isRepeated ? last.times + 1 : 1 });
+    if (events.length > MAX_PER_KEY) events.shift();
   }
 }
 
@@ -59,7 +59,7 @@ function withoutUndefined({
   ms,
   token,
   detail,
-}: Omit<Told, 'key'>): Omit<LockEvent, 'host' | 'pid' | 'times'> {
+}: Omit<LoggedEvent, 'key'>): Omit<LockEvent, 'host' | 'pid' | 'times'> {
   return {
     at,
     what,

@@ -9,12 +9,12 @@ import type { LockStore } from '../../store/lock-store.js';
 const JUST_ENDED_MS = 10_000;
 
 /** Copies a task's runs to where the dashboard of an earlier release reads them, after each run of this process. */
-export class HistoryCopy {
+export class LegacyTaskHistory {
   private readonly host = hostname();
 
   constructor(private readonly store: LockStore) {}
 
-  recorded({ template, runs }: TaskHistory): void {
+  onRecorded({ template, runs }: TaskHistory): void {
     const [run] = runs;
     // In a store without records, the runs are kept there anyway.
     if (!this.store.answers || run?.ms === undefined || run.host !== this.host || run.pid !== process.pid) return;

@@ -15,16 +15,16 @@ export class HotKeyLog {
   private since = Date.now();
 
   waited(key: string, ms: number): void {
-    this.forget();
+    this.rotate();
     this.current.record(key, ms);
   }
 
   rows(): HotKeyRow[] {
-    this.forget();
-    return addedUp([...this.earlier.top(HOTTEST), ...this.current.top(HOTTEST)]);
+    this.rotate();
+    return mergeHotKeys([...this.earlier.top(HOTTEST), ...this.current.top(HOTTEST)]);
   }
 
-  private forget(): void {
+  private rotate(): void {
     const halves = Math.floor((Date.now() - this.since) / HALF_MS);
     if (halves < 1) return;
     this.earlier = halves === 1 ? this.current : new HotKeys();
@@ -34,11 +34,11 @@ export class HotKeyLog {
 }
 
 /** Adds up what several say about the same keys, and returns those with the longest waits. */
-export function addedUp(rows: readonly HotKeyRow[]): HotKeyRow[] {
+export function mergeHotKeys(rows: readonly HotKeyRow[]): HotKeyRow[] {
   const byKey = new Map<string, HotKeyRow>();
   for (const { key, waits, waitedMs } of rows) {
-    const known = byKey.get(key);
-    byKey.set(key, { key, waits: waits + (known?.waits ?? 0), waitedMs: waitedMs + (known?.waitedMs ?? 0) });
+    const sum = byKey.get(key);
+    byKey.set(key, { key, waits: waits + (sum?.waits ?? 0), waitedMs: waitedMs + (sum?.waitedMs ?? 0) });
   }
   return [...byKey.values()].sort((one, other) => other.waitedMs - one.waitedMs).slice(0, HOTTEST);
 }

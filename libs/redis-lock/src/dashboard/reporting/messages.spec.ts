@@ -1,18 +1,18 @@
 import { describe, expect, test } from '@jest/globals';
-import { readMessage } from './messages.js';
+import { parseMessage } from './messages.js';
 
 describe('A message from another process', () => {
   const question = { ask: 'a', after: 0, keys: ['order:7'] };
   const report = { id: 'a', host: 'b', pid: 1, since: 0, points: [], waits: [], events: {}, tasks: [], hotKeys: [] };
 
   test.each([question, report])('is read if it is one of ours: %j', (message) => {
-    expect(readMessage(JSON.stringify(message))).toEqual(message);
+    expect(parseMessage(JSON.stringify(message))).toEqual(message);
   });
 
   test.each(['', 'null', '5', '"ask"', '[]', '{}', '{"ask":1}', '{"ask":"a"}', '{"id":"a"}', '{"id":"a","points":5}'])(
     'is ignored if it is not: %s',
     (text) => {
-      expect(readMessage(text)).toBeUndefined();
+      expect(parseMessage(text)).toBeUndefined();
     },
   );
 });

@@ -1,11 +1,11 @@
 import type { HotKeyRow, LockEvent, TaskRow } from '../frames.js';
-import type { Distribution } from './distribution.js';
+import type { Histogram } from './distribution.js';
 
 /**
  * The channel on which pages ask all processes for their reports. The answers come back on one of the page's own. The
  * number is the version of the messages: who speaks another one isn't heard.
  */
-export const EVERYBODY = 'everybody/1';
+export const BROADCAST_CHANNEL = 'everybody/1';
 
 /** How long each point of the activity lasts, in ms. All processes begin them at the same time. */
 export const POINT_MS = 3_000;
@@ -14,32 +14,32 @@ export const POINT_MS = 3_000;
 export const POINTS = 100;
 
 /** The most keys in a question. */
-export const MOST_KEYS = 20;
+export const MAX_KEYS = 20;
 
 /** Asks all processes what their locks do. */
-export interface Question {
+export interface ReportRequest {
   /** The channel for the answers. */
   readonly ask: string;
   /** Only points that began later, in ms since the epoch. */
   readonly after: number;
-  /** The keys whose events somebody is looking at, {@link MOST_KEYS} at most. */
+  /** The keys whose events somebody is looking at, {@link MAX_KEYS} at most. */
   readonly keys: readonly string[];
 }
 
 /** Returns undefined for what isn't a message of ours: whoever may publish can write anything. */
-export function readMessage(text: string): Question | Report | undefined {
+export function parseMessage(text: string): ReportRequest | Report | undefined {
   try {
-    const message = JSON.parse(text) as Partial<Question & Report> | null;
-    const isQuestion = typeof message?.ask === 'string' && typeof message.after === 'number' && isList(message.keys);
+    const message = JSON.parse(text) as Partial<ReportRequest & Report> | null;
+    const isRequest = typeof message?.ask === 'string' && typeof message.after === 'number' && isList(message.keys);
     const isReport =
-      typeof message?.id === 'string' && Boolean(message.events) && REPORTED.every((name) => isList(message[name]));
-    return isQuestion || isReport ? (message as Question | Report) : undefined;
+      typeof message?.id === 'string' && Boolean(message.events) && REPORT_LISTS.every((name) => isList(message[name]));
+    return isRequest || isReport ? (message as ReportRequest | Report) : undefined;
   } catch {
     return undefined;
   }
 }
 
-const REPORTED = ['points', 'waits', 'tasks', 'hotKeys'] as const;
+const REPORT_LISTS = ['points', 'waits', 'tasks', 'hotKeys'] as const;
 
 function isList(value: unknown): boolean {
   return Array.isArray(value) && value.every((each) => each !== null);
@@ -82,8 +82,8 @@ export interface Tally {
   timedOut: number;
   busy: number;
   lost: number;
-  readonly waits: Distribution;
-  readonly holds: Distribution;
+  readonly waits: Histogram;
+  readonly holds: Histogram;
 }
 
 export function newTally(): Tally {

@@ -16,13 +16,13 @@ import type { LockEvent } from '../frames.js';
 import { ActivityLog } from './activity-log.js';
 import { record } from './distribution.js';
 import { EventLog } from './event-log.js';
-import { HistoryCopy } from './history-copy.js';
+import { LegacyTaskHistory } from './history-copy.js';
 import { HotKeyLog } from './hot-key-log.js';
-import { EVERYBODY, MOST_KEYS, readMessage, type Question, type Report, type Waits } from './messages.js';
+import { BROADCAST_CHANNEL, MAX_KEYS, parseMessage, type ReportRequest, type Report, type Waits } from './messages.js';
 import { TaskReports } from './task-reports.js';
 
 /** How many keys with waiting callers a report has. */
-const MOST_WAITS = 200;
+const MAX_WAITS = 200;
 
 /** Remembers what the locks of this process do, and tells every page that asks. Nothing is sent until one does. */
 export class Reporter implements ClientTelemetry {
@@ -31,13 +31,15 @@ export class Reporter implements ClientTelemetry {
   private readonly events = new EventLog(this.where);
   private readonly tasks = new TaskReports(this.where);
   private readonly hotKeys = new HotKeyLog();
-  private readonly historyCopy: HistoryCopy;
+  private readonly legacyHistory: LegacyTaskHistory;
   private readonly subscription: PeerSubscription | undefined;
 
   constructor(private readonly client: LockClient) {
-    this.historyCopy = new HistoryCopy(client.deps.store);
+    this.legacyHistory = new LegacyTaskHistory(client.deps.store);
     client.engine.monitor.addTelemetry(this);
-    this.subscription = client.deps.store.peers?.listen([EVERYBODY], { heard: (message) => this.answer(message) });
+    this.subscription = client.deps.store.peers?.listen([BROADCAST_CHANNEL], {
+      heard: (message) => this.onMessage(message),
+    });
   }
 
   acquiring(lock: ObservedLock): AcquireTelemetry {
@@ -50,16 +52,16 @@ export class Reporter implements ClientTelemetry {
 
   taskDue({ template, outcome, code = 'LOCK_BUSY' }: TaskRun): void {
     if (outcome === 'skipped') this.tasks.skipped(template, code);
-    else this.tasks.ran(template);
+    else this.tasks.onRan(template);
   }
 
   taskRecorded(history: TaskHistory): void {
-    this.historyCopy.recorded(history);
-    this.tasks.recorded(history);
+    this.legacyHistory.onRecorded(history);
+    this.tasks.onRecorded(history);
   }
 
   /** What a page gets to know. */
-  report({ after, keys }: Question): Report {
+  report({ after, keys }: ReportRequest): Report {
     const { client, activity, events, tasks, hotKeys, where } = this;
     return {
       id: client.engine.instance,
@@ -67,7 +69,7 @@ export class Reporter implements ClientTelemetry {
       since: client.engine.monitor.counts.since,
       points: activity.after(after),
       waits: this.waits(),
-      events: Object.fromEntries(events.of(keys.slice(0, MOST_KEYS))),
+      events: Object.fromEntries(events.forKeys(keys.slice(0, MAX_KEYS))),
       tasks: tasks.rows(),
       hotKeys: hotKeys.rows(),
     };
@@ -115,14 +117,14 @@ export class Reporter implements ClientTelemetry {
       const { callers = 0, since = Infinity } = byKey.get(key) ?? {};
       byKey.set(key, { key, callers: callers + own, since: Math.min(since, Math.round(Date.now() - waitedMs)) });
     }
-    return [...byKey.values()].sort((one, other) => other.callers - one.callers).slice(0, MOST_WAITS);
+    return [...byKey.values()].sort((one, other) => other.callers - one.callers).slice(0, MAX_WAITS);
   }
 
-  private answer(message: string): void {
-    const question = readMessage(message);
-    if (!question || !('ask' in question)) return;
+  private onMessage(message: string): void {
+    const request = parseMessage(message);
+    if (!request || !('ask' in request)) return;
     // If Redis is away, the page hears nothing, and says so.
-    this.client.deps.store.peers?.say(question.ask, JSON.stringify(this.report(question))).catch(() => undefined);
+    this.client.deps.store.peers?.say(request.ask, JSON.stringify(this.report(request))).catch(() => undefined);
   }
 }
 

@@ -2,10 +2,10 @@ import type { TaskHistory } from '../../shared/telemetry.js';
 import type { TaskRow, TaskSkip } from '../frames.js';
 
 /** How many tasks a report has. Their names may come from the data of an application. */
-const TASKS = 200;
+const MAX_TASKS = 200;
 
 /** How many runs of each. */
-const RUNS = 5;
+const MAX_RUNS = 5;
 
 interface Entry extends TaskRow {
   readonly pausedUntil?: number | undefined;
@@ -21,8 +21,8 @@ export class TaskReports {
 
   constructor(private readonly where: Pick<TaskSkip, 'host' | 'pid'>) {}
 
-  recorded({ template, runs, lastSuccess, missed, pausedUntil }: TaskHistory): void {
-    this.change(template, { runs: runs.slice(0, RUNS), lastSuccess, missed, pausedUntil });
+  onRecorded({ template, runs, lastSuccess, missed, pausedUntil }: TaskHistory): void {
+    this.change(template, { runs: runs.slice(0, MAX_RUNS), lastSuccess, missed, pausedUntil });
   }
 
   /** A paused tick isn't listed: no other process has run it. */
@@ -32,7 +32,7 @@ export class TaskReports {
   }
 
   /** This process has run the task, so its last skip is out of date. */
-  ran(key: string): void {
+  onRan(key: string): void {
     this.change(key, { skipped: [] });
   }
 
@@ -45,6 +45,6 @@ export class TaskReports {
     this.byKey.delete(key);
     this.byKey.set(key, row);
     const [oldest] = this.byKey.keys();
-    if (this.byKey.size > TASKS && oldest !== undefined) this.byKey.delete(oldest);
+    if (this.byKey.size > MAX_TASKS && oldest !== undefined) this.byKey.delete(oldest);
   }
 }

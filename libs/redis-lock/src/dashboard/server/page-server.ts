@@ -4,12 +4,12 @@ import { inspect } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
 import { processName } from '../../shared/process-name.js';
 import { isLockError } from '../../shared/lock.errors.js';
-import { Board } from '../board/board.js';
-import type { Refusal, ReleaseAnswer, ReleaseRequest, TaskRequest, TaskResponse } from '../actions.js';
+import { LiveFeed } from '../board/board.js';
+import type { ErrorResponse, ReleaseResponse, ReleaseRequest, TaskRequest, TaskResponse } from '../actions.js';
 import type { Frame, Setup } from '../frames.js';
 import type { Reporter } from '../reporting/reporter.js';
 import { PAGE_FILES, VERSION } from './page-files.js';
-import { readAction, refuseOtherSites, RefusedRequest } from './requests.js';
+import { readAction, requireSameOrigin, HttpError } from './requests.js';
 
 export interface PageServerOptions {
   readonly client: LockClient;
@@ -40,7 +40,7 @@ export interface Exchange {
 const STREAM_MS = 10 * 60_000;
 
 /** A page that has this much to read yet, in bytes, doesn't read any more. */
-const MOST_UNREAD = 8 * 1_024 * 1_024;
+const MAX_BUFFERED_BYTES = 8 * 1_024 * 1_024;
 
 const HEADERS = {
   'content-security-policy':
@@ -64,14 +64,14 @@ const TYPES: Readonly<Record<string, string>> = {
  * the query, so it works wherever somebody mounts it, and however proxies rewrite the path.
  */
 export class PageServer {
-  private readonly board: Board;
+  private readonly board: LiveFeed;
   private readonly streams = new Set<ServerResponse>();
   private readonly setup: Setup;
   private isClosing = false;
 
   constructor(private readonly options: PageServerOptions) {
     const { client, reporter, instance, actions, taskActions } = options;
-    this.board = new Board(client, reporter);
+    this.board = new LiveFeed(client, reporter);
     const { prefix } = client.deps.settings;
     this.setup = {
       instance,
@@ -87,21 +87,21 @@ export class PageServer {
   async handle(exchange: Exchange): Promise<void> {
     const { request, response } = exchange;
     try {
-      if (this.isClosing) throw new RefusedRequest(503, 'The application is shutting down.');
+      if (this.isClosing) throw new HttpError(503, 'The application is shutting down.');
       if (request.method === 'POST') return send(response, 200, JSON.stringify(await this.act(exchange)), 'json');
       const query = new URLSearchParams(/\?(.*)$/s.exec(request.url ?? '')?.[1]);
       if (query.has('stream')) return this.stream(response, query.get('lock') ?? undefined);
       const name = query.get('file') ?? 'html';
-      if (!Object.hasOwn(PAGE_FILES, name)) throw new RefusedRequest(404, 'File not found.');
-      const isForEver = query.has('v');
-      const cached = isForEver && { 'cache-control': 'private, max-age=31536000, immutable' };
+      if (!Object.hasOwn(PAGE_FILES, name)) throw new HttpError(404, 'File not found.');
+      const isImmutable = query.has('v');
+      const cached = isImmutable && { 'cache-control': 'private, max-age=31536000, immutable' };
       const type = name.split('.').at(-1) ?? name;
       send(response, 200, PAGE_FILES[name as keyof typeof PAGE_FILES], type, cached || {});
     } catch (error) {
-      const { status, message } = this.refusalOf(error);
+      const { status, message } = this.toErrorResponse(error);
       // Nobody reads the rest of a body that is too long, so the connection can't be used again.
       const headers = status === 413 ? { connection: 'close' } : {};
-      send(response, status, JSON.stringify({ message } satisfies Refusal), 'json', headers);
+      send(response, status, JSON.stringify({ message } satisfies ErrorResponse), 'json', headers);
     }
   }
 
@@ -111,39 +111,39 @@ export class PageServer {
     for (const response of this.streams) response.end();
   }
 
-  private refusalOf(error: unknown): { readonly status: number; readonly message: string } {
-    if (error instanceof RefusedRequest) return error;
+  private toErrorResponse(error: unknown): { readonly status: number; readonly message: string } {
+    if (error instanceof HttpError) return error;
     if (isLockError(error))
       return { status: error.code === 'LOCK_ARGUMENT' ? 400 : error.httpStatus, message: error.message };
     this.options.client.warnings.warn('DASHBOARD_FAILED', `The lock dashboard failed: ${inspect(error)}`);
     return { status: 500, message: 'The request failed. See the server log.' };
   }
 
-  private async act({ request, body, by }: Exchange): Promise<ReleaseAnswer | TaskResponse> {
+  private async act({ request, body, by }: Exchange): Promise<ReleaseResponse | TaskResponse> {
     const { actions, taskActions } = this.options;
-    refuseOtherSites(request);
-    if (!actions && !taskActions) throw new RefusedRequest(403, 'This page is read-only.');
-    const asked = await readAction(request, body);
+    requireSameOrigin(request);
+    if (!actions && !taskActions) throw new HttpError(403, 'This page is read-only.');
+    const action = await readAction(request, body);
     const who = by ?? `the lock dashboard on ${processName()}`;
-    if (asked.action === 'release') {
-      if (!actions) throw new RefusedRequest(403, 'This page may not release locks.');
-      return this.release(asked, who);
+    if (action.action === 'release') {
+      if (!actions) throw new HttpError(403, 'This page may not release locks.');
+      return this.release(action, who);
     }
-    if (!taskActions) throw new RefusedRequest(403, 'This page may not run, pause or resume tasks.');
-    const response = await this.control(asked, who);
-    await this.board.taskChanged(asked.task);
+    if (!taskActions) throw new HttpError(403, 'This page may not run, pause or resume tasks.');
+    const response = await this.controlTask(action, who);
+    await this.board.taskChanged(action.task);
     return response;
   }
 
-  private async release({ key, member }: ReleaseRequest, by: string): Promise<ReleaseAnswer> {
+  private async release({ key, member }: ReleaseRequest, by: string): Promise<ReleaseResponse> {
     const { released, removed } = await this.options.client.forceRelease(key, { by, ...(member && { member }) });
     return { released: released.map(({ member: holder, told }) => ({ member: holder, told })), removed };
   }
 
-  private async control(asked: TaskRequest, by: string): Promise<TaskResponse> {
+  private async controlTask(action: TaskRequest, by: string): Promise<TaskResponse> {
     const { client } = this.options;
-    if (asked.action === 'run') {
-      const { task, tick } = asked;
+    if (action.action === 'run') {
+      const { task, tick } = action;
       // A run can outlast any proxy's patience. Its outcome reaches the page through the record.
       const run = await client.startTask(task, { by, tick });
       if (typeof run === 'string') return {};
@@ -156,8 +156,8 @@ export class PageServer {
       }
       return { started: { host, pid } };
     }
-    if (asked.action === 'resume') await client.resumeTask(asked.task, { by });
-    else await client.pauseTask(asked.task, { by, until: asked.until });
+    if (action.action === 'resume') await client.resumeTask(action.task, { by });
+    else await client.pauseTask(action.task, { by, until: action.until });
     return {};
   }
 
@@ -166,15 +166,15 @@ export class PageServer {
     if (!response.socket || response.socket.destroyed) return;
     response.writeHead(200, { ...HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' });
     if (response.req.method === 'HEAD') return void response.end();
-    const show = (frame: string): void => {
+    const sendFrame = (frame: string): void => {
       // Its end is on the way. An error of this stream would end the process.
       if (response.writableEnded) return;
       // It would miss what has changed. When it's back, it hears everything again.
-      if (response.writableLength > MOST_UNREAD) response.destroy();
+      if (response.writableLength > MAX_BUFFERED_BYTES) response.destroy();
       else response.write(`data: ${frame}\n\n`);
     };
-    show(JSON.stringify({ now: Date.now(), setup: this.setup } satisfies Frame));
-    const leave = this.board.add({ key, show });
+    sendFrame(JSON.stringify({ now: Date.now(), setup: this.setup } satisfies Frame));
+    const unsubscribe = this.board.add({ key, send: sendFrame });
     const limit = setTimeout(() => response.end(), STREAM_MS).unref();
     this.streams.add(response);
     // Whoever has gone doesn't need an answer.
@@ -182,7 +182,7 @@ export class PageServer {
     response.once('close', () => {
       clearTimeout(limit);
       this.streams.delete(response);
-      leave();
+      unsubscribe();
     });
   }
 }

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { ReleaseRequest, TaskRequest } from '../actions.js';
 
 /** An answer other than 200, with what to tell the page. */
-export class RefusedRequest extends Error {
+export class HttpError extends Error {
   constructor(
     readonly status: number,
     message: string,
@@ -12,7 +12,7 @@ export class RefusedRequest extends Error {
 }
 
 /** The longest body of an action, in bytes. A key has up to 1,024, and JSON can make six of one. */
-const LONGEST = 16_384;
+const MAX_BODY_BYTES = 16_384;
 
 /**
  * Lets only our own page act. Browsers say where a request comes from: with `Sec-Fetch-Site` over HTTPS and on this
@@ -21,7 +21,7 @@ const LONGEST = 16_384;
  * @throws RefusedRequest
  * @see https://cheatsheetseries.owasp.org/cheatsheets/Cross-Site_Request_Forgery_Prevention_Cheat_Sheet.html
  */
-export function refuseOtherSites({ headers }: IncomingMessage): void {
+export function requireSameOrigin({ headers }: IncomingMessage): void {
   const site = headers['sec-fetch-site'];
   if (site === 'same-origin') return;
   const { origin = '' } = headers;
@@ -30,7 +30,7 @@ export function refuseOtherSites({ headers }: IncomingMessage): void {
     .split(',', 1)[0]
     ?.trim();
   if (site === undefined && from && (from === headers.host || from === forwarded)) return;
-  throw new RefusedRequest(403, 'This request must come from the dashboard itself.');
+  throw new HttpError(403, 'This request must come from the dashboard itself.');
 }
 
 /**
@@ -40,25 +40,25 @@ export function refuseOtherSites({ headers }: IncomingMessage): void {
  */
 export async function readAction(request: IncomingMessage, parsed: unknown): Promise<ReleaseRequest | TaskRequest> {
   if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {
-    throw new RefusedRequest(415, 'The body must be JSON.');
+    throw new HttpError(415, 'The body must be JSON.');
   }
   const body = (parsed ?? (await readJson(request)) ?? {}) as Readonly<Record<string, unknown>>;
   const { action, key, member, task, tick, until } = body;
   switch (action) {
     case 'release':
       if (typeof key === 'string' && isOptionalText(member)) return { action, key, ...(member && { member }) };
-      throw new RefusedRequest(400, 'The body must have "key" and optionally "member", as strings.');
+      throw new HttpError(400, 'The body must have "key" and optionally "member", as strings.');
     case 'run':
       if (typeof task === 'string' && (tick === undefined || typeof tick === 'number')) return { action, task, tick };
-      throw new RefusedRequest(400, 'The body must have "task" as a string, and optionally "tick" as a number.');
+      throw new HttpError(400, 'The body must have "task" as a string, and optionally "tick" as a number.');
     case 'pause':
       if (typeof task === 'string' && isOptionalText(until)) return { action, task, until };
-      throw new RefusedRequest(400, 'The body must have "task" and optionally "until", as strings.');
+      throw new HttpError(400, 'The body must have "task" and optionally "until", as strings.');
     case 'resume':
       if (typeof task === 'string') return { action, task };
-      throw new RefusedRequest(400, 'The body must have "task" as a string.');
+      throw new HttpError(400, 'The body must have "task" as a string.');
     default:
-      throw new RefusedRequest(400, 'The body must have "action": "release", "run", "pause" or "resume".');
+      throw new HttpError(400, 'The body must have "action": "release", "run", "pause" or "resume".');
   }
 }
 
@@ -71,12 +71,12 @@ async function readJson(request: IncomingMessage): Promise<unknown> {
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > LONGEST) throw new RefusedRequest(413, 'The body is too large.');
+    if (length > MAX_BODY_BYTES) throw new HttpError(413, 'The body is too large.');
     chunks.push(chunk);
   }
   try {
     return JSON.parse(Buffer.concat(chunks).toString()) as unknown;
   } catch {
-    throw new RefusedRequest(400, 'The body is not valid JSON.');
+    throw new HttpError(400, 'The body is not valid JSON.');
   }
 }

@@ -1,10 +1,10 @@
 import type { Feature } from '../feature.js';
-import { listing, takingAway } from './admin.js';
+import { listing, forcedRelease } from './admin.js';
 import { cluster } from './cluster.js';
 import { locks } from './locks.js';
 import { listenerCount, messages } from './messages.js';
 import { queue } from './queue.js';
-import { redlockMessages, redlockNode } from './redlock.js';
+import { redlockMessages, redlockServer } from './redlock.js';
 import { replicas } from './replicas.js';
 import { fencedWrites, results } from './results.js';
 import { sharedHolds } from './shared-holds.js';
@@ -22,9 +22,9 @@ export const FEATURES: readonly Feature[] = [
   results,
   sharedHolds,
   listing,
-  takingAway,
+  forcedRelease,
   replicas,
-  redlockNode,
+  redlockServer,
   redlockMessages,
   cluster,
 ];

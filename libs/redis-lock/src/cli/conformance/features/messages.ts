@@ -1,42 +1,42 @@
 import assert from 'node:assert/strict';
-import { LEASE, SEEN, UNSEEN } from '../bench.js';
+import { LEASE, COUNTED, UNCOUNTED } from '../bench.js';
 import type { Feature } from '../feature.js';
 
-const SILENCE = 'no message arrives';
-const WRONG = 'the message is about something else';
+const NO_MESSAGE = 'no message arrives';
+const WRONG_MESSAGE = 'the message is about something else';
 
 export const messages: Feature = {
   name: 'messages',
   without: 'Waiters are not notified, so they poll with backoff',
   rules: {
-    'a grant is announced in the inbox of its client': async (bench) => {
-      const heard = await bench.listen('b');
-      const [holder, waiting] = [bench.member(), bench.member('b')];
-      const token = await bench.take(holder);
-      await bench.queue(waiting, UNSEEN);
-      await bench.release(holder, token);
-      await bench.until(() => heard.length > 0, SILENCE);
-      const [, granted] = await bench.holder();
-      assert.deepEqual(heard, [`${granted} ${waiting} ${bench.key('lock')}`], WRONG);
+    'a grant is announced in the inbox of its client': async (lock) => {
+      const received = await lock.subscribeToInbox('b');
+      const [holder, waiting] = [lock.member(), lock.member('b')];
+      const token = await lock.acquireFree(holder);
+      await lock.queue(waiting, UNCOUNTED);
+      await lock.release(holder, token);
+      await lock.waitUntil(() => received.length > 0, NO_MESSAGE);
+      const [, granted] = await lock.holder();
+      assert.deepEqual(received, [`${granted} ${waiting} ${lock.key('lock')}`], WRONG_MESSAGE);
     },
 
-    'permits are announced in the same way': async (bench) => {
-      const heard = await bench.listen('b');
-      const waiting = bench.member('b');
-      await bench.run('share-acquire', bench.member(), LEASE, Number.MAX_SAFE_INTEGER, 2, 2);
-      await bench.run('share-acquire', waiting, LEASE, Number.MAX_SAFE_INTEGER, 2, 2, ...UNSEEN);
-      await bench.run('share-force', '', 'conformance');
-      await bench.until(() => heard.length > 0, SILENCE);
-      const [member, token] = await bench.holder();
-      assert.deepEqual([member, heard], [waiting, [`${token}*2 ${waiting} ${bench.key('lock')}`]], WRONG);
+    'permits are announced in the same way': async (lock) => {
+      const received = await lock.subscribeToInbox('b');
+      const waiting = lock.member('b');
+      await lock.run('share-acquire', lock.member(), LEASE, Number.MAX_SAFE_INTEGER, 2, 2);
+      await lock.run('share-acquire', waiting, LEASE, Number.MAX_SAFE_INTEGER, 2, 2, ...UNCOUNTED);
+      await lock.run('share-force', '', 'conformance');
+      await lock.waitUntil(() => received.length > 0, NO_MESSAGE);
+      const [member, token] = await lock.holder();
+      assert.deepEqual([member, received], [waiting, [`${token}*2 ${waiting} ${lock.key('lock')}`]], WRONG_MESSAGE);
     },
 
-    'the holder of a force-released lock is notified': async (bench) => {
-      const [heard, holder] = [await bench.listen('a'), bench.member()];
-      await bench.take(holder);
-      await bench.run('force', '', 'conformance');
-      await bench.until(() => heard.length > 0, SILENCE);
-      assert.deepEqual(heard, [`forced ${holder} conformance ${bench.key('lock')}`], WRONG);
+    'the holder of a force-released lock is notified': async (lock) => {
+      const [received, holder] = [await lock.subscribeToInbox('a'), lock.member()];
+      await lock.acquireFree(holder);
+      await lock.run('force', '', 'conformance');
+      await lock.waitUntil(() => received.length > 0, NO_MESSAGE);
+      assert.deepEqual(received, [`forced ${holder} conformance ${lock.key('lock')}`], WRONG_MESSAGE);
     },
   },
 };
@@ -47,20 +47,20 @@ export const listenerCount: Feature = {
   // A node of a Cluster knows only its own subscribers, so nobody is counted there.
   only: 'alone',
   rules: {
-    'a member is told whether its inbox is open': async (bench) => {
-      await bench.listen('b');
-      await bench.take(bench.member());
-      assert.equal((await bench.queue(bench.member('b'), SEEN))[6], 1, "an open inbox isn't seen");
-      assert.equal((await bench.queue(bench.member('deaf'), SEEN))[6], 0, 'a closed inbox is reported as open');
+    'a member is told whether its inbox is open': async (lock) => {
+      await lock.subscribeToInbox('b');
+      await lock.acquireFree(lock.member());
+      assert.equal((await lock.queue(lock.member('b'), COUNTED))[6], 1, "an open inbox isn't seen");
+      assert.equal((await lock.queue(lock.member('deaf'), COUNTED))[6], 0, 'a closed inbox is reported as open');
     },
 
-    'an unsubscribed client is skipped': async (bench) => {
-      await bench.listen('b');
-      const [holder, deaf, waiting] = [bench.member(), bench.member('deaf'), bench.member('b')];
-      const token = await bench.take(holder);
-      for (const member of [deaf, waiting]) await bench.queue(member, SEEN);
-      await bench.release(holder, token);
-      assert.notEqual((await bench.holder())[0], deaf, 'the lock goes to a client that is gone');
+    'an unsubscribed client is skipped': async (lock) => {
+      await lock.subscribeToInbox('b');
+      const [holder, unsubscribed, waiting] = [lock.member(), lock.member('deaf'), lock.member('b')];
+      const token = await lock.acquireFree(holder);
+      for (const member of [unsubscribed, waiting]) await lock.queue(member, COUNTED);
+      await lock.release(holder, token);
+      assert.notEqual((await lock.holder())[0], unsubscribed, 'the lock goes to a client that is gone');
     },
   },
 };

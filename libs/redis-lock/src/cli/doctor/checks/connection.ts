@@ -5,7 +5,7 @@ import { DEFAULTS } from '../../../client/options/option-table.js';
 import { fail, pass, skip, warn, type Check } from '../check.js';
 
 /** A difference between two clocks that shows in logs and in the ticks of cron jobs, in ms. */
-const CLOCKS_DIFFER_MS = 1_000;
+const MAX_CLOCK_SKEW_MS = 1_000;
 
 /** A time limit should allow for answers that take so many times as long as the slowest of 100. */
 const COMMAND_MARGIN = 10;
@@ -13,7 +13,7 @@ const NODE_MARGIN = 2;
 
 const version: Check = {
   name: 'version',
-  each: async (server, { prefix }) => {
+  perServer: async (server, { prefix }) => {
     const redis = await server.info('server', 'redis_version');
     if (redis === undefined) return skip('INFO does not report a version');
     const call = server.call.bind(server);
@@ -29,7 +29,7 @@ const version: Check = {
 
 const role: Check = {
   name: 'role',
-  each: async (server, { topology }) => {
+  perServer: async (server, { topology }) => {
     const mode = (await server.info('server', 'redis_mode')) ?? (await server.info('server', 'server_mode'));
     if (mode === 'sentinel') {
       return fail('This is a Sentinel, which holds no locks', 'Pass it with --sentinel and --master-name.');
@@ -42,8 +42,8 @@ const role: Check = {
     if (mode !== 'cluster' && topology === 'cluster' && !perSlot) {
       return fail('This Redis is not a Cluster', 'Use --url here, and a URL instead of { cluster: … } in your app.');
     }
-    const is = await server.told('replication', 'role');
-    return is === 'slave'
+    const serverRole = await server.requiredInfo('replication', 'role');
+    return serverRole === 'slave'
       ? fail('This is a replica, which cannot grant locks', 'Connect to its master, or through the Sentinels.')
       : pass(perSlot && topology !== 'cluster' ? 'A master, sharded behind one endpoint' : 'A master');
   },
@@ -51,7 +51,7 @@ const role: Check = {
 
 const eviction: Check = {
   name: 'eviction',
-  each: async (server) => {
+  perServer: async (server) => {
     const limit = await server.info('memory', 'maxmemory');
     const policy = await server.info('memory', 'maxmemory_policy');
     if (policy === undefined) {
@@ -71,10 +71,10 @@ const eviction: Check = {
 
 const clock: Check = {
   name: 'clock',
-  each: async (server) => {
-    const { aheadMs } = await server.times();
+  perServer: async (server) => {
+    const { aheadMs } = await server.getTiming();
     const off = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} the local clock`;
-    return Math.abs(aheadMs) < CLOCKS_DIFFER_MS
+    return Math.abs(aheadMs) < MAX_CLOCK_SKEW_MS
       ? pass('Within a second of the local clock')
       : warn(`The server clock is ${off}`, 'Sync both with NTP: a large clock correction can expire leases early.');
   },
@@ -82,15 +82,15 @@ const clock: Check = {
 
 const roundTrip: Check = {
   name: 'round trip',
-  each: async (server, { topology }) => {
-    const { p50Ms, p99Ms } = await server.times();
+  perServer: async (server, { topology }) => {
+    const { p50Ms, p99Ms } = await server.getTiming();
     const measured = `p50 ${p50Ms.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`;
     const needed = { commandTimeout: COMMAND_MARGIN * p99Ms, nodeTimeout: NODE_MARGIN * p99Ms };
     const names = topology === 'redlock' ? (['commandTimeout', 'nodeTimeout'] as const) : (['commandTimeout'] as const);
-    const short = names.filter((name) => needed[name] > DEFAULTS[name]);
-    const fits = names.map((name) => `${name} ${DEFAULTS[name]} ms`).join(' and ');
-    if (short.length === 0) return pass(`${measured}: ${fits} (the default) is enough`);
-    const remedy = short.map((name) => `${name}: '${Math.ceil(needed[name] / 10) * 10}ms'`).join(', ');
+    const tooShort = names.filter((name) => needed[name] > DEFAULTS[name]);
+    const defaults = names.map((name) => `${name} ${DEFAULTS[name]} ms`).join(' and ');
+    if (tooShort.length === 0) return pass(`${measured}: ${defaults} (the default) is enough`);
+    const remedy = tooShort.map((name) => `${name}: '${Math.ceil(needed[name] / 10) * 10}ms'`).join(', ');
     return warn(
       `${measured}: slower than the defaults allow for`,
       `Set ${remedy}, or move Redis closer to the application.`,
@@ -99,4 +99,4 @@ const roundTrip: Check = {
 };
 
 /** What is true of each server by itself. */
-export const CONNECTION_CHECKS: readonly Check[] = [version, role, eviction, clock, roundTrip];
+export const SERVER_CHECKS: readonly Check[] = [version, role, eviction, clock, roundTrip];

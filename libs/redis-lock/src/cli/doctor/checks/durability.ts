@@ -3,10 +3,10 @@ import { count, fail, pass, warn, type Check } from '../check.js';
 import type { Server } from '../server.js';
 
 /** How far a replica may be behind, in seconds. Redis' own default for `min-replicas-max-lag`. */
-const LAG_S = 10;
+const MAX_LAG_S = 10;
 
 /** How to change settings for good: CONFIG SET alone is forgotten when the server restarts. */
-function setting(...settings: readonly string[]): string {
+function configRemedy(...settings: readonly string[]): string {
   const commands = settings.map((each) => `redis-cli config set ${each}`).join(' and ');
   return `Run ${commands}, then redis-cli config rewrite (or edit redis.conf) so that the change survives a restart.`;
 }
@@ -17,8 +17,8 @@ interface Replica {
   readonly lagS: number;
 }
 
-async function replicasOf(server: Server): Promise<readonly Replica[]> {
-  const connected = Number(await server.told('replication', 'connected_slaves'));
+async function readReplicas(server: Server): Promise<readonly Replica[]> {
+  const connected = Number(await server.requiredInfo('replication', 'connected_slaves'));
   const found: Replica[] = [];
   for (let index = 0; index < connected; index++) {
     const [, ip, port, state, lag] =
@@ -31,18 +31,18 @@ async function replicasOf(server: Server): Promise<readonly Replica[]> {
 
 const persistence: Check = {
   name: 'persistence',
-  each: async (server, { topology }) => {
-    const isLogged = (await server.config('appendonly')) === 'yes';
+  perServer: async (server, { topology }) => {
+    const isAppendOnly = (await server.config('appendonly')) === 'yes';
     const sync = await server.config('appendfsync');
     if (topology === 'redlock') {
-      if (isLogged && sync === 'always') return pass('appendfsync always: a restart keeps every lock');
+      if (isAppendOnly && sync === 'always') return pass('appendfsync always: a restart keeps every lock');
       return warn(
-        `${isLogged ? `appendfsync ${sync}` : 'appendonly no'}: a node that restarts without its locks breaks ` +
+        `${isAppendOnly ? `appendfsync ${sync}` : 'appendonly no'}: a node that restarts without its locks breaks ` +
           'mutual exclusion',
-        `${setting('appendonly yes', 'appendfsync always')} Or restart a crashed node only after the longest ttl.`,
+        `${configRemedy('appendonly yes', 'appendfsync always')} Or restart a crashed node only after the longest ttl.`,
       );
     }
-    if (isLogged) {
+    if (isAppendOnly) {
       return pass(
         sync === 'always' ? 'A restart keeps every lock' : `appendfsync ${sync}: a crash may lose the last second`,
       );
@@ -52,36 +52,36 @@ const persistence: Check = {
         ? 'Persistence is off: a restart loses all locks while their holders are still running'
         : 'Snapshots only: a restart loses the locks acquired since the last one';
     const more = topology === 'redis' ? '' : ', and its replicas lose them too';
-    return warn(found + more, `${setting('appendonly yes')} Or keep a crashed server down for the longest ttl.`);
+    return warn(found + more, `${configRemedy('appendonly yes')} Or keep a crashed server down for the longest ttl.`);
   },
 };
 
 const replicas: Check = {
   name: 'replicas',
-  each: async (server, { topology }) => {
-    const all = await replicasOf(server);
-    const behind = all.filter(({ isOnline, lagS }) => !isOnline || lagS > LAG_S);
+  perServer: async (server, { topology }) => {
+    const all = await readReplicas(server);
+    const behind = all.filter(({ isOnline, lagS }) => !isOnline || lagS > MAX_LAG_S);
     if (behind.length > 0) {
       const names = behind.map(
         ({ name, isOnline, lagS }) => `${name} (${isOnline ? `${lagS} s behind` : 'not in sync'})`,
       );
       return warn(`A failover to ${names.join(' or ')} would lose locks`, 'Check its log, its load and the network.');
     }
-    const needsOne = topology === 'sentinel' || topology === 'cluster';
-    if (all.length === 0 && needsOne) {
+    const needsReplica = topology === 'sentinel' || topology === 'cluster';
+    if (all.length === 0 && needsReplica) {
       return warn('None: this master cannot fail over', 'Start a replica of it on another machine.');
     }
     return pass(all.length === 0 ? 'None' : `${count(all.length, 'replica')}, in sync`);
   },
 };
 
-const writes: Check = {
+const minReplicas: Check = {
   name: 'min-replicas',
   needsMaster: true,
-  each: async (server) => {
+  perServer: async (server) => {
     const needed = Number(await server.config('min-replicas-to-write'));
     const maxLag = Number(await server.config('min-replicas-max-lag'));
-    const all = await replicasOf(server);
+    const all = await readReplicas(server);
     const good = all.filter(({ isOnline, lagS }) => isOnline && (maxLag === 0 || lagS <= maxLag)).length;
     if (ignoresMinReplicas(String(await server.call('INFO')))) {
       return warn('This version ignores min-replicas-to-write for locks', 'Upgrade to Redis 6.2.7 or later.');
@@ -103,4 +103,4 @@ const writes: Check = {
 };
 
 /** What is left of a lock after a restart or a failover. */
-export const DURABILITY_CHECKS: readonly Check[] = [persistence, replicas, writes];
+export const DURABILITY_CHECKS: readonly Check[] = [persistence, replicas, minReplicas];

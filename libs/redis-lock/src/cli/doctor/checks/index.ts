@@ -1,6 +1,6 @@
 import type { Check } from '../check.js';
 import { CLUSTER_CHECKS } from './cluster.js';
-import { CONNECTION_CHECKS } from './connection.js';
+import { SERVER_CHECKS } from './connection.js';
 import { DURABILITY_CHECKS } from './durability.js';
 import { KEY_CHECKS } from './keys.js';
 import { PERMISSION_CHECKS } from './permissions.js';
@@ -9,7 +9,7 @@ import { SENTINEL_CHECKS } from './sentinels.js';
 
 /** Everything that the doctor checks once it is connected, in the order of its report. */
 export const CHECKS: readonly Check[] = [
-  ...CONNECTION_CHECKS,
+  ...SERVER_CHECKS,
   ...PERMISSION_CHECKS,
   ...DURABILITY_CHECKS,
   ...SENTINEL_CHECKS,

@@ -1,29 +1,29 @@
 import { fail, pass, type Check, type Setup } from '../check.js';
 
-const LEAST = 3;
+const MIN_SERVERS = 3;
 
-const nodeCount: Check = {
+const serverCount: Check = {
   name: 'node count',
   only: ['redlock'],
   once: async ({ servers }) => {
     const { length } = servers;
-    if (length >= LEAST && length % 2 === 1) return pass(`${length} nodes, so ${(length - 1) / 2} may fail`);
+    if (length >= MIN_SERVERS && length % 2 === 1) return pass(`${length} nodes, so ${(length - 1) / 2} may fail`);
     return fail(
       `${length} nodes`,
-      `Redlock needs an odd number of nodes, at least ${LEAST}. List them all with --node.`,
+      `Redlock needs an odd number of nodes, at least ${MIN_SERVERS}. List them all with --node.`,
     );
   },
 };
 
 /** Pairs of nodes that fail together, or that show one lock as two. */
-async function dependencies({ servers }: Setup): Promise<readonly string[]> {
-  const seen = new Map<string, string>();
+async function findDependentServers({ servers }: Setup): Promise<readonly string[]> {
+  const nameByRunId = new Map<string, string>();
   const found: string[] = [];
   for (const server of servers.filter(({ failure }) => !failure)) {
     const id = (await server.info('server', 'run_id')) ?? server.name;
-    const twin = seen.get(id);
+    const twin = nameByRunId.get(id);
     if (twin !== undefined) found.push(`${twin} and ${server.name} are the same server`);
-    seen.set(id, server.name);
+    nameByRunId.set(id, server.name);
     if ((await server.info('replication', 'role')) !== 'slave') continue;
     const [host, port] = [
       await server.info('replication', 'master_host'),
@@ -38,17 +38,17 @@ const independence: Check = {
   name: 'independence',
   only: ['redlock'],
   once: async (setup) => {
-    const found = await dependencies(setup);
+    const found = await findDependentServers(setup);
     if (found.length > 0) {
       return fail(found.join('; '), 'Run each node on a separate machine, without replication.');
     }
     // Finding nothing proves nothing if a node doesn't say who it is.
     for (const server of setup.servers.filter(({ failure }) => !failure)) {
-      await Promise.all([server.told('server', 'run_id'), server.told('replication', 'role')]);
+      await Promise.all([server.requiredInfo('server', 'run_id'), server.requiredInfo('replication', 'role')]);
     }
     return pass('Each node is a separate server');
   },
 };
 
 /** Whether a majority of the nodes says anything. */
-export const REDLOCK_CHECKS: readonly Check[] = [nodeCount, independence];
+export const REDLOCK_CHECKS: readonly Check[] = [serverCount, independence];

@@ -10,7 +10,7 @@ const LASTS_MS = 10_000;
 const PARTS = ['queue', 'members', 'highest', 'answer', 'trace'] as const;
 
 /** The keys of a lock that exists for a check only: under the prefix of the locks, so the same permissions apply. */
-export class Scratch {
+export class ScratchKeys {
   /** The name of the lock in Redis. */
   readonly lock: string;
   readonly fence: string;

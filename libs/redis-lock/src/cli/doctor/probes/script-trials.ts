@@ -28,7 +28,7 @@ import { tokenScript } from '../../../store/redlock/scripts/token.js';
 import { undoScript } from '../../../store/redlock/scripts/undo.js';
 
 /** Runs a script on the keys of one scratch lock. Returns undefined if it fails, which is noted under its name. */
-export type Try = <Args extends readonly unknown[], Reply>(
+export type TryScript = <Args extends readonly unknown[], Reply>(
   name: string,
   script: Script<Args, Reply>,
   ...args: Args
@@ -40,7 +40,7 @@ const AT_ANY_TIME = Number.MAX_SAFE_INTEGER;
 const TOKEN = 1_000_000_000_000_000;
 
 /** Tries every script of one Redis, a master with Sentinels, or a Cluster: two members and all that they can do. */
-export async function tryScripts(attempt: Try, member: string): Promise<void> {
+export async function tryScripts(attempt: TryScript, member: string): Promise<void> {
   const [first, second, third] = [`${member}1`, `${member}2`, `${member}3`];
   const tokenOf = (reply: { readonly status: string } | undefined): string =>
     String(reply && 'token' in reply ? reply.token : TOKEN);
@@ -72,7 +72,7 @@ export async function tryScripts(attempt: Try, member: string): Promise<void> {
 }
 
 /** The same for semaphores and read/write locks. */
-export async function tryShareScripts(attempt: Try, member: string): Promise<void> {
+export async function tryShareScripts(attempt: TryScript, member: string): Promise<void> {
   const owner = `${member}4`;
   const reply = await attempt('shares/acquire', shareAcquireScript, owner, LEASE_MS, AT_ANY_TIME, 2, 2);
   const token = reply && 'token' in reply ? reply.token : TOKEN;
@@ -85,7 +85,7 @@ export async function tryShareScripts(attempt: Try, member: string): Promise<voi
 }
 
 /** Tries every script of a Redlock node. */
-export async function tryNodeScripts(attempt: Try, member: string): Promise<void> {
+export async function tryRedlockScripts(attempt: TryScript, member: string): Promise<void> {
   const [first, second] = [`${member}1`, `${member}2`];
   const owner = `${first}/${TOKEN}`;
   await attempt('acquire', nodeAcquireScript, first, String(TOKEN), String(LEASE_MS), AT_ANY_TIME);

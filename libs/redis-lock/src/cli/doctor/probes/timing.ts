@@ -10,28 +10,28 @@ export interface Timing {
 const ROUNDS = 3;
 
 /** A round has so many questions, but fewer if the server is far away. */
-const ASKED = 100;
-const ASKED_AT_LEAST = 10;
+const MAX_SAMPLES = 100;
+const MIN_SAMPLES = 10;
 const ROUND_MS = 1_000;
 
 /** If the slowest answer took this long, it may have been this machine: another round tells. */
 const QUIET_MS = 5;
 
 /** Measures a server by TIME. The quietest of a few rounds counts: a busy moment on this machine is no slow network. */
-export async function measure(time: () => Promise<unknown>): Promise<Timing> {
-  let best = await round(time);
+export async function measureTiming(time: () => Promise<unknown>): Promise<Timing> {
+  let best = await measureRound(time);
   for (let rounds = 1; rounds < ROUNDS && best.p99Ms > QUIET_MS; rounds++) {
-    const next = await round(time);
+    const next = await measureRound(time);
     if (next.p99Ms < best.p99Ms) best = next;
   }
   return best;
 }
 
-async function round(time: () => Promise<unknown>): Promise<Timing> {
+async function measureRound(time: () => Promise<unknown>): Promise<Timing> {
   const samples: { readonly ms: number; readonly aheadMs: number }[] = [];
   const until = performance.now() + ROUND_MS;
-  const goesOn = (): boolean => samples.length < ASKED_AT_LEAST || performance.now() < until;
-  while (samples.length < ASKED && goesOn()) {
+  const shouldContinue = (): boolean => samples.length < MIN_SAMPLES || performance.now() < until;
+  while (samples.length < MAX_SAMPLES && shouldContinue()) {
     const before = performance.now();
     const [seconds, micros] = (await time()) as [string, string];
     const ms = performance.now() - before;
