@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { ServerConnection } from '../../libs/redis-lock/src/cli/conformance/bench.js';
+import type { ServerConnection } from '../../libs/redis-lock/src/cli/conformance/test-lock.js';
 import { checkFeature, type Masters } from '../../libs/redis-lock/src/cli/conformance/examine.js';
 import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
 import { readProtocol } from '../../libs/redis-lock/src/cli/conformance/published-scripts.js';

@@ -5,7 +5,7 @@ import { describe, expect, test } from '@jest/globals';
 import { PageStream } from '../dashboard/support/page-stream.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { cli } from './support/cli.js';
-import { RunningProgram } from './support/running.js';
+import { RunningProgram } from './support/running-program.js';
 
 const NOWHERE = 'redis://127.0.0.1:1';
 

@@ -7,7 +7,7 @@ import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { cli, cliJson } from './support/cli.js';
-import { RunningProgram } from './support/running.js';
+import { RunningProgram } from './support/running-program.js';
 import { describeWithTerminal, Terminal } from './support/terminal.js';
 
 const HERE = `${hostname()}:${process.pid}`;

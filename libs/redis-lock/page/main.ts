@@ -1,6 +1,6 @@
 import { render } from 'lit-html';
 import { Connection } from './data/connection.js';
-import { PageState } from './data/known.js';
+import { PageState } from './data/page-state.js';
 import { hrefOfFilter, readRoute } from './data/route.js';
 import { initLanguage } from './texts/index.js';
 import { app, title } from './views/app.js';

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import type { Finding } from '../../../libs/redis-lock/src/cli/doctor/examine.js';
+import type { Finding } from '../../../libs/redis-lock/src/cli/doctor/run-checks.js';
 
 /** The program, as it is built. */
 export const PROGRAM = fileURLToPath(new URL('../../../dist/esm/cli/index.js', import.meta.url));

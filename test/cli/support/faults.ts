@@ -1,4 +1,4 @@
-import type { ServerConnection } from '../../../libs/redis-lock/src/cli/conformance/bench.js';
+import type { ServerConnection } from '../../../libs/redis-lock/src/cli/conformance/test-lock.js';
 
 /** Something that a server does wrong, and what the rule says about it. */
 export interface Fault {

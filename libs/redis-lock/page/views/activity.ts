@@ -4,7 +4,7 @@ import { keyed } from 'lit-html/directives/keyed.js';
 import type { Activity, Figures, HotKeyRow, Percentiles, TemplateRow } from '../../src/dashboard/frames.js';
 import { count, span } from '../texts/format.js';
 import { language, text } from '../texts/index.js';
-import { untrusted, keyLink, placeholder } from './parts.js';
+import { untrusted, keyLink, placeholder } from './labels-and-links.js';
 import type { Chart, Line } from './plot.js';
 import { theme } from './theme.js';
 import type { Ui } from './ui.js';

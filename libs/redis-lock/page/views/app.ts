@@ -1,9 +1,9 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Connection } from '../data/connection.js';
-import type { PageState } from '../data/known.js';
+import type { PageState } from '../data/page-state.js';
 import { hrefOf, type View } from '../data/route.js';
 import { isFailing } from '../data/tasks.js';
-import { findLongWaits } from '../data/trouble.js';
+import { findLongWaits } from '../data/long-waits.js';
 import { time } from '../texts/format.js';
 import { chooseLanguage, language, LANGUAGES, text } from '../texts/index.js';
 import { activityView } from './activity.js';

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { keyed } from 'lit-html/directives/keyed.js';
 import { text } from '../texts/index.js';
-import { untrusted } from './parts.js';
+import { untrusted } from './labels-and-links.js';
 
 /** What an action is done to. */
 type Kind = 'lock' | 'task';

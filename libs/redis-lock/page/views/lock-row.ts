@@ -1,10 +1,10 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { LockRow } from '../../src/dashboard/frames.js';
-import { heldFor, hasLongWaits, waitedFor } from '../data/trouble.js';
+import { heldFor, hasLongWaits, waitedFor } from '../data/long-waits.js';
 import { age, count } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { leaseOf } from './lease.js';
-import { untrusted, keyLink, processName } from './parts.js';
+import { untrusted, keyLink, processName } from './labels-and-links.js';
 
 /** A lock among the others. Each cell has two lines, so that no row changes its height. */
 export function lockRow(row: LockRow, now: number): TemplateResult {

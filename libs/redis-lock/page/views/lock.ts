@@ -1,11 +1,11 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Holder, LockRow, OpenLock, Waiter } from '../../src/dashboard/frames.js';
-import { heldFor, hasLongWaits } from '../data/trouble.js';
+import { heldFor, hasLongWaits } from '../data/long-waits.js';
 import { age, count, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { leaseLeft } from './lease.js';
 import { share } from './lock-row.js';
-import { untrusted, placeholder, processName } from './parts.js';
+import { untrusted, placeholder, processName } from './labels-and-links.js';
 import { outcomeFor } from './dialog.js';
 import { confirmRelease } from './release-dialog.js';
 import { timeline } from './timeline.js';

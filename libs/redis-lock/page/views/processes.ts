@@ -3,7 +3,7 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { ProcessRow } from '../../src/dashboard/frames.js';
 import { age, count, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { keyLinks, placeholder, processName } from './parts.js';
+import { keyLinks, placeholder, processName } from './labels-and-links.js';
 import type { Ui } from './ui.js';
 
 /** The processes with a lock client, and what each has to do with which lock. */

@@ -4,7 +4,7 @@ import { release } from '../data/actions.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog } from './dialog.js';
-import { processName } from './parts.js';
+import { processName } from './labels-and-links.js';
 
 /** Whom a user wants to take a lock, or a place in the queue, from. */
 interface Target {

@@ -1,9 +1,9 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { LockRow } from '../../src/dashboard/frames.js';
-import type { PageState } from '../data/known.js';
-import { findLongWaits, heldFor, waitedFor } from '../data/trouble.js';
+import type { PageState } from '../data/page-state.js';
+import { findLongWaits, heldFor, waitedFor } from '../data/long-waits.js';
 import { text } from '../texts/index.js';
-import { keyLink, processName } from './parts.js';
+import { keyLink, processName } from './labels-and-links.js';
 
 /** What somebody has to know who has only ten seconds. */
 export function summary({ setup, locks, more }: PageState, now: number): TemplateResult {

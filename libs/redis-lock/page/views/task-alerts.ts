@@ -1,12 +1,12 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { TaskRow } from '../../src/dashboard/frames.js';
 import { currentFailure, isBehind } from '../../src/dashboard/task-state.js';
-import type { PageState } from '../data/known.js';
+import type { PageState } from '../data/page-state.js';
 import { hrefOf, hrefOfFilter } from '../data/route.js';
 import { byUrgency, isFailing, nameOf } from '../data/tasks.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { untrusted } from './parts.js';
+import { untrusted } from './labels-and-links.js';
 import { errorOf, missedText, pausedBy, pausedText, resultText } from './task-row.js';
 
 /** How many tasks the front page names. */

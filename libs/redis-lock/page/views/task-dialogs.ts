@@ -6,7 +6,7 @@ import { nameOf } from '../data/tasks.js';
 import { roughly, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import type { Confirmation } from './dialog.js';
-import { processName } from './parts.js';
+import { processName } from './labels-and-links.js';
 
 const PAUSE_HOURS = [1, 4, 8, 12, 24, 72, 168];
 

@@ -8,7 +8,7 @@ import { isFailing, nameOf } from '../data/tasks.js';
 import { age, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog, outcomeFor } from './dialog.js';
-import { untrusted, processName } from './parts.js';
+import { untrusted, processName } from './labels-and-links.js';
 import { pauseConfirmation, resumeConfirmation, runConfirmation } from './task-dialogs.js';
 import type { Ui } from './ui.js';
 

@@ -3,7 +3,7 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import { byUrgency, nameOf } from '../data/tasks.js';
 import { text } from '../texts/index.js';
 import { filterBox } from './filter-box.js';
-import { placeholder } from './parts.js';
+import { placeholder } from './labels-and-links.js';
 import { taskRow } from './task-row.js';
 import type { Ui } from './ui.js';
 

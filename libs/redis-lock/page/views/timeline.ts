@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import type { LockEvent } from '../../src/dashboard/frames.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
-import { untrusted, placeholder, processName } from './parts.js';
+import { untrusted, placeholder, processName } from './labels-and-links.js';
 
 const BAD: ReadonlySet<LockEvent['what']> = new Set(['renewalFailed', 'unknown', 'lost', 'forced', 'timedOut', 'busy']);
 

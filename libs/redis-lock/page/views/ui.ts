@@ -1,5 +1,5 @@
 import type { Connection } from '../data/connection.js';
-import type { PageState } from '../data/known.js';
+import type { PageState } from '../data/page-state.js';
 import type { Route } from '../data/route.js';
 
 /** All that the views draw from. */

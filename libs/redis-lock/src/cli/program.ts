@@ -10,7 +10,7 @@ import { addRelease } from './commands/release.js';
 import { addStats } from './commands/stats.js';
 import { addTasks } from './commands/tasks.js';
 import { addWatch } from './commands/watch.js';
-import { describeFailure, EXIT, UsageError } from './failures.js';
+import { describeFailure, EXIT, UsageError } from './errors.js';
 import { printable } from './output/printable.js';
 import { withoutPasswords } from './output/without-passwords.js';
 

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { CONNECTION_FLAGS, OUTPUT_FLAGS, type ConnectionFlags, type Flag } from '../connection/flags.js';
 import { readTarget, type Target } from '../connection/target.js';
-import { UsageError, type ExitCode } from '../failures.js';
+import { UsageError, type ExitCode } from '../errors.js';
 import { Output, type OutputFlags } from '../output/output.js';
 
 const URL_FLAGS: readonly string[] = ['url', 'node', 'cluster', 'sentinel'] satisfies (keyof ConnectionFlags)[];

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { UsageError } from '../failures.js';
+import { UsageError } from '../errors.js';
 import { SHELLS, type Shell } from '../completion/shells.js';
 
 /** `completion` writes a script that completes commands and flags in a shell. */

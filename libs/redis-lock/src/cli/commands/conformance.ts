@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Support } from '../conformance/examine.js';
-import { EXIT } from '../failures.js';
+import { EXIT } from '../errors.js';
 import { findingText } from '../output/finding-text.js';
 import { addCommand } from './command.js';
 

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import type { LockClient } from '../../client/lock-client.js';
 import { isPermanent } from '../../store/redis/errors/redis-errors.js';
-import { withClient } from '../connection/session.js';
-import { LocalServer } from '../dashboard/local-page.js';
-import { waitForExitSignal } from '../ending.js';
-import { EXIT, UsageError } from '../failures.js';
+import { withClient } from '../connection/client.js';
+import { LocalServer } from '../dashboard/local-server.js';
+import { waitForExitSignal } from '../exit-signal.js';
+import { EXIT, UsageError } from '../errors.js';
 import { printable } from '../output/printable.js';
 import { withoutPasswords } from '../output/without-passwords.js';
 import { addCommand } from './command.js';

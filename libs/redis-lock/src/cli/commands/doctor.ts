@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import type { Finding } from '../doctor/examine.js';
+import type { Finding } from '../doctor/run-checks.js';
 import type { Status } from '../doctor/check.js';
-import { EXIT } from '../failures.js';
+import { EXIT } from '../errors.js';
 import { findingText } from '../output/finding-text.js';
 import { addCommand } from './command.js';
 
@@ -26,7 +26,7 @@ export function addDoctor(program: Command): void {
     },
     async ({ target, output }) => {
       const { closeSetup, openSetup } = await import('../doctor/setup.js');
-      const { runChecks } = await import('../doctor/examine.js');
+      const { runChecks } = await import('../doctor/run-checks.js');
       const findings: Finding[] = [];
       const setup = await openSetup(target);
       try {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { withClient } from '../connection/session.js';
-import { EXIT } from '../failures.js';
+import { withClient } from '../connection/client.js';
+import { EXIT } from '../errors.js';
 import { detailsText, isLocked } from '../locks/details-text.js';
 import { addCommand } from './command.js';
 

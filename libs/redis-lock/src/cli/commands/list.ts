@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { findLocks, withClient } from '../connection/session.js';
-import { EXIT } from '../failures.js';
+import { findLocks, withClient } from '../connection/client.js';
+import { EXIT } from '../errors.js';
 import { LOCK_COLUMNS } from '../locks/lock-columns.js';
 import { noLocksText } from '../locks/prefix-text.js';
 import { tableText } from '../output/table.js';
 import { addCommand } from './command.js';
-import { parsePositiveInteger } from './number-of.js';
+import { parsePositiveInteger } from './parse-positive-integer.js';
 
 /** `list` shows what is locked. */
 export function addList(program: Command): void {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { eachLock, withClient } from '../connection/session.js';
-import { EXIT } from '../failures.js';
+import { eachLock, withClient } from '../connection/client.js';
+import { EXIT } from '../errors.js';
 import { noLocksText } from '../locks/prefix-text.js';
 import { Tally, type Longest, type Statistics, type Sum } from '../locks/statistics.js';
 import { durationText } from '../output/duration-text.js';
@@ -8,7 +8,7 @@ import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
 import { tableText, type Column } from '../output/table.js';
 import { addCommand } from './command.js';
-import { parsePositiveInteger } from './number-of.js';
+import { parsePositiveInteger } from './parse-positive-integer.js';
 
 /** `stats` adds up what is locked. */
 export function addStats(program: Command): void {

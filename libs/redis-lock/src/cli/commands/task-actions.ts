@@ -4,8 +4,8 @@ import { resolveBy, resolvePauseOptions, resolveRunOptions } from '../../client/
 import type { TaskStatus } from '../../client/tasks/task-status.js';
 import { isLockError } from '../../shared/lock.errors.js';
 import type { Flag } from '../connection/flags.js';
-import { withClient } from '../connection/session.js';
-import { describeFailure, EXIT, UsageError, type ExitCode } from '../failures.js';
+import { withClient } from '../connection/client.js';
+import { describeFailure, EXIT, UsageError, type ExitCode } from '../errors.js';
 import { underPrefix } from '../locks/prefix-text.js';
 import { clockText } from '../output/clock-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';

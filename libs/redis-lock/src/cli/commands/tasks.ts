@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { withClient } from '../connection/session.js';
-import { EXIT } from '../failures.js';
+import { withClient } from '../connection/client.js';
+import { EXIT } from '../errors.js';
 import { underPrefix } from '../locks/prefix-text.js';
 import { printable } from '../output/printable.js';
 import { tasksText, taskText } from '../tasks/task-text.js';

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import { parseDuration } from '../../shared/duration.js';
-import { findLocks, withClient, type FoundLocks } from '../connection/session.js';
-import { waitForExitSignal } from '../ending.js';
-import { describeFailure, EXIT, UsageError } from '../failures.js';
+import { findLocks, withClient, type FoundLocks } from '../connection/client.js';
+import { waitForExitSignal } from '../exit-signal.js';
+import { describeFailure, EXIT, UsageError } from '../errors.js';
 import { ageOf, LOCK_COLUMNS } from '../locks/lock-columns.js';
 import { noLocksText } from '../locks/prefix-text.js';
 import type { Output } from '../output/output.js';

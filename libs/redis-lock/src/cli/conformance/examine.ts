@@ -1,8 +1,8 @@
 import { AssertionError } from 'node:assert/strict';
 import { explainRedisError } from '../../store/redis/errors/redis-errors.js';
 import { count, fail, pass, skip, type Outcome } from '../doctor/check.js';
-import type { Finding } from '../doctor/examine.js';
-import { TestLock, type ServerConnection } from './bench.js';
+import type { Finding } from '../doctor/run-checks.js';
+import { TestLock, type ServerConnection } from './test-lock.js';
 import type { Feature } from './feature.js';
 import type { Protocol } from './published-scripts.js';
 

@@ -1,4 +1,4 @@
-import type { TestLock, ServerConnection } from './bench.js';
+import type { TestLock, ServerConnection } from './test-lock.js';
 
 /** A part of the library that a server can support or not. */
 export interface Feature {

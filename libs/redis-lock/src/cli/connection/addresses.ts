@@ -1,4 +1,4 @@
-import { UsageError } from '../failures.js';
+import { UsageError } from '../errors.js';
 
 /** `host:port`, `host`, or an IPv6 address in brackets. */
 const ADDRESS = /^(?:\[([\da-f:.]+)\]|([^\s:@/[\]]+))(?::(\d{1,5}))?$/i;

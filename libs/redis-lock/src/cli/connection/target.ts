@@ -4,7 +4,7 @@ import { prefix as parsePrefix } from '../../client/options/parsers.js';
 import { DEFAULTS } from '../../client/options/option-table.js';
 import { parseDuration } from '../../shared/duration.js';
 import { isRedisUrl, parseRedisUrl } from '../../store/redis/ioredis/redis-url.js';
-import { UsageError } from '../failures.js';
+import { UsageError } from '../errors.js';
 import { parseAddresses, splitUrls } from './addresses.js';
 import type { ConnectionFlags } from './flags.js';
 

@@ -1,5 +1,5 @@
 import { createInterface } from 'node:readline/promises';
-import { UsageError } from '../failures.js';
+import { UsageError } from '../errors.js';
 
 /** @throws UsageError if nobody can be asked. */
 export function requireTerminal(): void {

@@ -1,4 +1,4 @@
-import type { Finding } from '../doctor/examine.js';
+import type { Finding } from '../doctor/run-checks.js';
 import type { Status } from '../doctor/check.js';
 import type { Colors, Output } from './output.js';
 import { printable } from './printable.js';

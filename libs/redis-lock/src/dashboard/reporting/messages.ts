@@ -1,5 +1,5 @@
 import type { HotKeyRow, LockEvent, TaskRow } from '../frames.js';
-import type { Histogram } from './distribution.js';
+import type { Histogram } from './histogram.js';
 
 /**
  * The channel on which pages ask all processes for their reports. The answers come back on one of the page's own. The

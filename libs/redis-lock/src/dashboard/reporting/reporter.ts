@@ -14,9 +14,9 @@ import type {
 import type { PeerSubscription } from '../../store/lock-store.js';
 import type { LockEvent } from '../frames.js';
 import { ActivityLog } from './activity-log.js';
-import { record } from './distribution.js';
+import { record } from './histogram.js';
 import { EventLog } from './event-log.js';
-import { LegacyTaskHistory } from './history-copy.js';
+import { LegacyTaskHistory } from './legacy-task-history.js';
 import { HotKeyLog } from './hot-key-log.js';
 import { BROADCAST_CHANNEL, MAX_KEYS, parseMessage, type ReportRequest, type Report, type Waits } from './messages.js';
 import { TaskReports } from './task-reports.js';

@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
 import { processName } from '../../shared/process-name.js';
 import { isLockError } from '../../shared/lock.errors.js';
-import { LiveFeed } from '../board/board.js';
+import { LiveFeed } from '../feed/live-feed.js';
 import type { ErrorResponse, ReleaseResponse, ReleaseRequest, TaskRequest, TaskResponse } from '../actions.js';
 import type { Frame, Setup } from '../frames.js';
 import type { Reporter } from '../reporting/reporter.js';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ANY_TIME, LEASE, UNCOUNTED } from '../bench.js';
+import { ANY_TIME, LEASE, UNCOUNTED } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
 export const listing: Feature = {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { UNCOUNTED } from '../bench.js';
+import { UNCOUNTED } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
 /** What the names of a lock's keys end with. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ANY_TIME, LEASE, SHORT_LEASE, type Reply } from '../bench.js';
+import { ANY_TIME, LEASE, SHORT_LEASE, type Reply } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
 /** How much two clocks may differ over a short lease, in ms. */

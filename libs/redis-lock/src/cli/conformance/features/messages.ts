@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { LEASE, COUNTED, UNCOUNTED } from '../bench.js';
+import { LEASE, COUNTED, UNCOUNTED } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
 const NO_MESSAGE = 'no message arrives';

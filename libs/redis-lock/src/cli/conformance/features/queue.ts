@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { LEASE, SHORT_LEASE, UNCOUNTED, type Reply } from '../bench.js';
+import { LEASE, SHORT_LEASE, UNCOUNTED, type Reply } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
 const WRONG_HOLDER = 'somebody else got the released lock, or nobody: can a script run PUBLISH?';

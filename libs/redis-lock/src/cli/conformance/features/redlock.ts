@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { ANY_TIME, LEASE, SHORT_LEASE, type Reply, type TestLock } from '../bench.js';
+import { ANY_TIME, LEASE, SHORT_LEASE, type Reply, type TestLock } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
 /** How many numbers after a token are reserved for hand-overs. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { LEASE } from '../bench.js';
+import { LEASE } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
 export const replicas: Feature = {

@@ -1,6 +1,6 @@
 import type { Check } from '../check.js';
 import { CLUSTER_CHECKS } from './cluster.js';
-import { SERVER_CHECKS } from './connection.js';
+import { SERVER_CHECKS } from './server.js';
 import { DURABILITY_CHECKS } from './durability.js';
 import { KEY_CHECKS } from './keys.js';
 import { PERMISSION_CHECKS } from './permissions.js';

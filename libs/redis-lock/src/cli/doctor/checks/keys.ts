@@ -2,7 +2,7 @@ import { UNSEEN, clientOf } from '../../../store/layout.js';
 import { inboxPrefix } from '../../../store/redis/physical-key.js';
 import { printable } from '../../output/printable.js';
 import { count, fail, pass, warn, type Check } from '../check.js';
-import { getKeyScan, type KeyScan } from '../probes/survey.js';
+import { getKeyScan, type KeyScan } from '../probes/key-scan.js';
 import type { Server } from '../server.js';
 
 /** How many keys a line names. */

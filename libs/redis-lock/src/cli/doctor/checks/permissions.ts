@@ -1,8 +1,8 @@
 import { isRefusal, toUnavailable } from '../../../store/redis/errors/redis-errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { failWithExplanation, fail, pass, warn, type Check, type Outcome } from '../check.js';
-import { REQUIRED_COMMANDS, type RequiredCommand } from '../probes/commands.js';
-import { ScratchKeys } from '../probes/scratch.js';
+import { REQUIRED_COMMANDS, type RequiredCommand } from '../probes/required-commands.js';
+import { ScratchKeys } from '../probes/scratch-keys.js';
 import { tryRedlockScripts, tryScripts, tryShareScripts, type TryScript } from '../probes/script-trials.js';
 import type { Server } from '../server.js';
 

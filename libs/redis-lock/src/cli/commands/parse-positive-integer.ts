@@ -1,4 +1,4 @@
-import { UsageError } from '../failures.js';
+import { UsageError } from '../errors.js';
 
 /**
  * Reads a flag that takes a number from 1.

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { PageServer } from '../../dashboard/server/page-server.js';
-import { UsageError } from '../failures.js';
+import { UsageError } from '../errors.js';
 
 /** Nobody outside this machine reaches it. */
 const ADDRESS = '127.0.0.1';

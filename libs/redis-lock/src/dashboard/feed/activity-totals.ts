@@ -1,5 +1,5 @@
 import type { Activity, ActivityPoint, Figures, TemplateRow } from '../frames.js';
-import { addTo, toPercentiles } from '../reporting/distribution.js';
+import { addTo, toPercentiles } from '../reporting/histogram.js';
 import { newTally, POINT_MS, POINTS, type Point, type Tally } from '../reporting/messages.js';
 
 export const TIMING: Pick<Activity, 'every' | 'keep'> = { every: POINT_MS, keep: POINTS };

@@ -1,4 +1,4 @@
-import type { ScratchKeys } from './scratch.js';
+import type { ScratchKeys } from './scratch-keys.js';
 
 /** A command that the library sends, or that its scripts call. */
 export interface RequiredCommand {

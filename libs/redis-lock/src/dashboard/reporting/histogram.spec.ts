@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { addTo, record, toPercentiles, type Histogram } from './distribution.js';
+import { addTo, record, toPercentiles, type Histogram } from './histogram.js';
 
 describe('A distribution of durations', () => {
   const of = (...all: number[]): Histogram => {

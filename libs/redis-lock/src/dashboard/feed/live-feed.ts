@@ -8,15 +8,15 @@ import { clientOf } from '../../store/layout.js';
 import type { Frame, LockRow } from '../frames.js';
 import { mergeHotKeys } from '../reporting/hot-key-log.js';
 import type { Reporter } from '../reporting/reporter.js';
-import { ActivityTotals } from './activity-view.js';
-import { ReportCollector } from './gathering.js';
+import { ActivityTotals } from './activity-totals.js';
+import { ReportCollector } from './report-collector.js';
 import { toLockRow } from './lock-rows.js';
-import { LockPoller } from './lock-watch.js';
+import { LockPoller } from './lock-poller.js';
 import { OpenLocks } from './open-locks.js';
 import { toProcessRows } from './process-rows.js';
-import { FrameBuilder, type DashboardState } from './shown.js';
+import { FrameBuilder, type DashboardState } from './frame-builder.js';
 import { mergeTaskRows } from './task-rows.js';
-import { TaskPoller } from './task-watch.js';
+import { TaskPoller } from './task-poller.js';
 
 /** The time between two frames, in ms. */
 const FRAME_MS = 500;

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { REQUIRED_COMMANDS } from '../../libs/redis-lock/src/cli/doctor/probes/commands.js';
+import { REQUIRED_COMMANDS } from '../../libs/redis-lock/src/cli/doctor/probes/required-commands.js';
 import {
   tryRedlockScripts,
   tryScripts,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Activity, ActivityPoint, Frame, LockRow, ProcessRow, TaskRow } from '../frames.js';
-import { TIMING } from './activity-view.js';
+import { TIMING } from './activity-totals.js';
 
 /** What the pages are to show now. */
 export interface DashboardState {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Holder, LockRow } from '../../src/dashboard/frames.js';
-import { findLongWaits, hasLongWaits } from './trouble.js';
+import { findLongWaits, hasLongWaits } from './long-waits.js';
 
 const NOW = 1_000_000;
 

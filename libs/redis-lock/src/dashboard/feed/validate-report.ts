@@ -1,7 +1,7 @@
 import { TASK_PREFIX } from '../../client/tasks/task-keys.js';
 import type { Report } from '../reporting/messages.js';
 import { mergeHotKeys as addedUpKeys } from '../reporting/hot-key-log.js';
-import { sumByTemplate } from './activity-view.js';
+import { sumByTemplate } from './activity-totals.js';
 import { toProcessRows } from './process-rows.js';
 import { mergeTaskRows } from './task-rows.js';
 

@@ -11,7 +11,7 @@ import {
   type Report,
   type Waits,
 } from '../reporting/messages.js';
-import { isValidReport } from './sound-report.js';
+import { isValidReport } from './validate-report.js';
 
 /** The shortest time between two questions, in ms. */
 const MIN_POLL_MS = 1_000;

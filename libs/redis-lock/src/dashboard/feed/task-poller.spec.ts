@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import type { TaskStatus } from '../../client/tasks/task-status.js';
-import { TaskPoller } from './task-watch.js';
+import { TaskPoller } from './task-poller.js';
 
 /** A store with so many idle tasks, and a watch of it. */
 function setUp(count: number, servers = 1) {

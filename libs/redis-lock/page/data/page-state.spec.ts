@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Activity, ActivityPoint, LockRow, TaskRow } from '../../src/dashboard/frames.js';
-import { PageState } from './known.js';
+import { PageState } from './page-state.js';
 
 const lock = (key: string, waiting = 0): LockRow => ({
   key,

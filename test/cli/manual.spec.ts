@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { Argument } from 'commander';
 import { CONNECTION_FLAGS, OUTPUT_FLAGS } from '../../libs/redis-lock/src/cli/connection/flags.js';
 import { CHECKS } from '../../libs/redis-lock/src/cli/doctor/checks/index.js';
-import { CONNECTION } from '../../libs/redis-lock/src/cli/doctor/examine.js';
+import { CONNECTION } from '../../libs/redis-lock/src/cli/doctor/run-checks.js';
 import { createProgram } from '../../libs/redis-lock/src/cli/program.js';
 import { sections, tableRows } from '../docs/markdown.js';
 import { readPage } from '../docs/pages.js';
