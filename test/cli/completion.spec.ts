@@ -16,18 +16,18 @@ describeIf(has('bash'), 'bash')('The completion of bash', () => {
     return stdout.trim().split('\n');
   }
 
-  test('knows every command', async () => {
+  test('completes every command', async () => {
     const names = createProgram().commands.map((command) => command.name());
     expect(await complete('')).toEqual([...names, 'help']);
     expect(await complete('ins')).toEqual(['inspect']);
   });
 
-  test('knows the flags of a command', async () => {
+  test('completes the flags of a command', async () => {
     expect(await complete('release', '--y')).toEqual(['--yes']);
     expect(await complete('list', '--tls-c')).toEqual(['--tls-ca', '--tls-cert']);
   });
 
-  test('knows the subcommands of tasks, and their flags', async () => {
+  test('completes the subcommands of tasks, and their flags', async () => {
     expect(await complete('tasks', 'r')).toEqual(['run', 'resume']);
     expect(await complete('tasks', 'run', 'report', '--ti')).toEqual(['--tick', '--timeout']);
     expect(await complete('tasks', 'pause', 'report', '--un')).toEqual(['--until']);

@@ -23,19 +23,19 @@ describeWithRedis('Each rule of the protocol', () => {
 
   afterAll(async () => server.close());
 
-  test('has a server that breaks it', () => {
+  test('has a fault that breaks it', () => {
     expect(Object.keys(FAULTS)).toEqual(rules.map(({ rule }) => rule));
   });
 
-  test.each(rules)('sees a server that breaks it: $rule', async ({ feature, rule, run }) => {
+  test.each(rules)('detects a server that breaks it: $rule', async ({ feature, rule, run }) => {
     const fault = FAULTS[rule] ?? { expectedMessage: 'There is no fault' };
-    const { wire = {}, others } = fault;
+    const { commands = {}, others } = fault;
     const script = scripts[fault.script ?? ''];
     const broken = script && { [fault.script ?? '']: { ...script, lua: onBrokenServer(script.lua, fault) } };
     const master: ServerConnection = {
       slot: feature.only === 'cluster' ? slotOf('1') : undefined,
       capabilities: { ...server.capabilities, perSlot: feature.only === 'cluster' },
-      call: async (command, ...args) => (wire[command] ? wire[command]() : server.call(command, ...args)),
+      call: async (command, ...args) => (commands[command] ? commands[command]() : server.call(command, ...args)),
       connectAgain: async () => server.connectAgain(),
       timeoutMs: server.timeoutMs,
       subscribe: async (channel, onMessage) => server.subscribe(channel, onMessage),

@@ -19,10 +19,10 @@ interface Report {
 const STANDALONE = FEATURES.filter(({ only }) => only !== 'cluster').map(({ name }) => name);
 const IN_A_CLUSTER = FEATURES.filter(({ only }) => only !== 'alone').map(({ name }) => name);
 
-/** On a busy machine, any answer may be late. Who waits for a message that never comes waits as long. */
+/** On a busy machine any reply may be late. A rule that waits for a missing message also waits this long. */
 const LONG_TIMEOUT = ['--timeout', '15s'];
 
-/** What a server supports, and what it lacks with the first reason. */
+/** Runs the command. Returns the supported features, and the first reason for each unsupported one. */
 async function reportOf(args: readonly string[], env?: NodeJS.ProcessEnv) {
   const { code, json } = await cliJson<Report>(['conformance', ...args, ...LONG_TIMEOUT], env);
   const supported = json.features.filter((each) => each.supported).map(({ feature }) => feature);
@@ -45,7 +45,7 @@ async function keysOf({ url }: RedisServer): Promise<readonly string[]> {
   return keys;
 }
 
-describeWithRedisServer('The conformance of a Redis', () => {
+describeWithRedisServer('The conformance command on Redis', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   const without = async (...rights: readonly string[]) => asUser('~lock:*', '&lock:*', '+@all', ...rights);
@@ -59,7 +59,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
     return report;
   }
 
-  test('has every feature of a server by itself, uses every script, and leaves nothing', async () => {
+  test('passes every feature of a standalone server, uses every script, and leaves no keys', async () => {
     const server = await fixture.ownRedis();
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
@@ -75,7 +75,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
     expect(digests.flatMap(([name], index) => (known[index] === 1 ? [] : [name]))).toEqual([]);
   });
 
-  test('says which features go without PUBLISH', async () => {
+  test('names the features that fail without PUBLISH', async () => {
     const { code, lacks } = await without('-publish');
     expect(code).toBe(1);
     expect(lacks).toEqual({
@@ -85,13 +85,13 @@ describeWithRedisServer('The conformance of a Redis', () => {
     });
   });
 
-  test('says which features go without SUBSCRIBE', async () => {
+  test('names the features that fail without SUBSCRIBE', async () => {
     const { lacks } = await without('-subscribe');
     expect(Object.keys(lacks)).toEqual(['messages', 'listener count', 'Redlock hints']);
     expect(lacks['messages']).toMatch(/lacks a permission.*NOPERM .*subscribe/);
   });
 
-  test('needs no more than the documented user may do, but for lists and replicas', async () => {
+  test('needs only the permissions of the documented user, except for listing and replicas', async () => {
     const { lacks } = await asUser(...documentedRights('lock'));
     expect(lacks).toEqual({ listing: expect.stringMatching(/'scan'/), replicas: expect.stringMatching(/'wait'/) });
   });
@@ -101,7 +101,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
     expect(Object.keys(lacks)).toEqual(STANDALONE);
   });
 
-  test('says that a replica takes no locks, and nothing beside that', async () => {
+  test('says that a replica grants no locks, and prints no other error', async () => {
     const master = await fixture.ownRedis();
     const replica = await fixture.ownRedis('--replicaof', '127.0.0.1', String(master.port));
     const { stdout, stderr } = await cli(['conformance', '--url', replica.url, ...LONG_TIMEOUT]);
@@ -109,7 +109,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
     expect(stderr).toBe('');
   });
 
-  test('knows renamed commands from forbidden ones', async () => {
+  test('reports renamed commands as unknown, not as forbidden', async () => {
     const server = await fixture.ownRedis('--rename-command', 'WAIT', '', '--rename-command', 'SCAN', '');
     const { code, lacks } = await reportOf(['--url', server.url]);
     expect(lacks).toEqual({
@@ -119,7 +119,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
     expect(code).toBe(1);
   });
 
-  test('is read by people, too', async () => {
+  test('prints a readable report without --json', async () => {
     const server = await fixture.ownRedis('--rename-command', 'WAIT', '');
     const { code, stdout } = await cli(['conformance', '--url', server.url, ...LONG_TIMEOUT]);
     expect(stdout).toMatch(/^Protocol 1 on redis \d+\.\d+\.\d+ at 127\.0\.0\.1:\d+\nPASS locks {13}\d+ rules\n/);
@@ -130,7 +130,7 @@ describeWithRedisServer('The conformance of a Redis', () => {
     expect(code).toBe(1);
   });
 
-  test('of a node of a Cluster is that of the Cluster', async () => {
+  test('checks the whole Cluster when given one of its nodes', async () => {
     const cluster = await startCluster();
     fixture.closeLater(async () => cluster.stop());
     const [node] = cluster.nodes;
@@ -138,15 +138,15 @@ describeWithRedisServer('The conformance of a Redis', () => {
     expect((await Promise.all(cluster.nodes.map(keysOf))).flat()).toEqual([]);
   });
 
-  test('cannot be found out if the server is away', async () => {
+  test('exits with 2 if the server is unreachable', async () => {
     const { code, stdout, stderr } = await cli(['conformance', '--url', 'redis://127.0.0.1:1']);
     expect(stderr).toMatch(/^error: Redis is unreachable \(connect ECONNREFUSED 127\.0\.0\.1:1\)/);
     expect([code, stdout]).toEqual([2, '']);
   });
 });
 
-describeWithValkey('The conformance of a Valkey', () => {
-  test('has the same features', async () => {
+describeWithValkey('The conformance command on Valkey', () => {
+  test('passes the same features as on Redis', async () => {
     await using server = await startRedis({ program: findValkeyServer() });
     const { about, ...report } = await reportOf(['--url', server.url]);
     expect(report).toEqual({ code: 0, ok: true, supported: STANDALONE, lacks: {} });

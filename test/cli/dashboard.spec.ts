@@ -9,7 +9,7 @@ import { RunningProgram } from './support/running-program.js';
 
 const NOWHERE = 'redis://127.0.0.1:1';
 
-describe('The page of the command line', () => {
+describe('The dashboard command', () => {
   const fixture = LockFixture.use();
 
   async function serve(
@@ -28,7 +28,7 @@ describe('The page of the command line', () => {
     return stream;
   }
 
-  /** Asks as a browser does that knows the page under some name. */
+  /** Sends a request like a browser that has opened the page under this host name. */
   async function send(url: string, host: string, method = 'GET'): Promise<{ status: number; body: string }> {
     const headers = { host, 'content-type': 'application/json', 'sec-fetch-site': 'same-origin' };
     const outgoing = request(url, { method, headers });
@@ -37,26 +37,26 @@ describe('The page of the command line', () => {
     return { status: response.statusCode ?? 0, body: await text(response) };
   }
 
-  test('shows who holds what, and takes nothing away', async () => {
+  test('shows the holders, and is read-only by default', async () => {
     await fixture.client().acquire('order:7');
     const { url } = await serve();
     const { host } = new URL(url);
     expect((await send(url, host)).body).toMatch(/^<!doctype html>/);
     const page = await watch(url);
-    const lock = await page.until('a lock is there', ({ locks }) => locks?.changed[0]);
+    const lock = await page.until('a lock appears', ({ locks }) => locks?.changed[0]);
     expect(lock).toMatchObject({ key: 'order:7', holders: [{ pid: process.pid }] });
     expect(await send(url, host, 'POST')).toEqual({ status: 403, body: expect.stringContaining('read-only') });
     expect(await fixture.isFree('order:7')).toBe(false);
   });
 
-  test('takes locks away with --actions', async () => {
+  test('force-releases locks with --actions', async () => {
     await fixture.client().acquire('order:7');
     const { url } = await serve(['--actions']);
     expect(await send(url, new URL(url).host, 'POST')).toMatchObject({ status: 200 });
     expect(await fixture.isFree('order:7')).toBe(true);
   });
 
-  test('answers only under the names of this machine', async () => {
+  test('responds only to the host names of this machine', async () => {
     await fixture.client().acquire('order:7');
     const { url } = await serve(['--actions']);
     const { port } = new URL(url);
@@ -71,16 +71,16 @@ describe('The page of the command line', () => {
     expect(await fixture.isFree('order:7')).toBe(false);
   });
 
-  test.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('ends with %s, whoever looks', async (signal) => {
+  test.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('exits on %s while pages are open', async (signal) => {
     const program = await serve();
     const streams = [await watch(program.url), await watch(program.url)];
-    await Promise.all(streams.map(async (each) => each.until('it has begun', ({ setup }) => setup)));
+    await Promise.all(streams.map(async (each) => each.until('the stream has started', ({ setup }) => setup)));
     expect(await program.end(signal)).toBe(0);
     await Promise.all(streams.map(async (each) => each.ended));
     expect(program.stderr).toBe('');
   });
 
-  test('is there while Redis is away, and says so', async () => {
+  test('serves the page while Redis is unreachable, and reports the outage', async () => {
     const program = await serve([], NOWHERE);
     const page = await watch(program.url);
     expect(await page.until('it has a problem', ({ problems }) => problems?.[0])).toContain('Redis is unreachable');

@@ -23,7 +23,7 @@ test('The doctor tries every script of the library', async () => {
 
 test('The doctor tries every command of the documented user', () => {
   const documented = documentedRights('lock').flatMap((right) => (right.startsWith('+') ? [right.slice(1)] : []));
-  // These need a connection of their own: see the check of messages.
+  // These need a separate connection; see the "messages" check.
   const own = ['subscribe', 'publish'];
   expect([...REQUIRED_COMMANDS.map(({ name }) => name), ...own].sort()).toEqual(documented.sort());
 });

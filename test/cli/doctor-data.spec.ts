@@ -6,7 +6,7 @@ import { examine, withoutLatencyWarnings } from './support/cli.js';
 
 const PERSISTENT = ['--appendonly', 'yes'];
 
-describeWithRedisServer('Among the data, the doctor finds', () => {
+describeWithRedisServer('In the stored data, the doctor reports', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function withData(fill: (redis: ReturnType<typeof newRedis>) => Promise<unknown>): Promise<readonly string[]> {
@@ -17,7 +17,7 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
     return withoutLatencyWarnings((await examine(['--url', server.url])).findings);
   }
 
-  test("data that isn't ours", async () => {
+  test('keys that the library has not written', async () => {
     const findings = await withData(async (redis) => {
       await redis.mset('lock:cache', 'x', 'lock:{page}', 'x');
       await redis.mset('lock:fence', '1797534070370000', 'lock:orders:fence', '1797534070370000');
@@ -32,7 +32,7 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
     ['lock:{order:7}:queue', async (redis, name) => redis.lpush(name, 'x')],
     ['lock:{order:7}:members', async (redis, name) => redis.set(name, 'x')],
     ['lock:fence', async (redis, name) => redis.hset(name, 'a', 'b')],
-  ])('what somebody else has stored as %s', async (name, fill) => {
+  ])('unrelated data stored as %s', async (name, fill) => {
     expect(await withData(async (redis) => fill(redis, name))).toEqual([
       `WARN other data: Not written by this library: ${name}`,
     ]);
@@ -54,7 +54,7 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
       second.semaphore('pool', { permits: 2 }).acquire({ wait: '1m' }),
       second.readWrite('catalogue').write.acquire({ wait: '1m' }),
     ];
-    // They still wait when the test is over.
+    // These callers are still waiting when the test ends.
     for (const each of waiting) each.catch(() => undefined);
     await waitFor(async () => (await redis.keys('*:queue')).length === waiting.length);
     const parts = (await redis.keys('*')).map((name) => name.replace(/^lock:(\{.*\}:?)?/, ''));
@@ -62,7 +62,7 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
     expect(withoutLatencyWarnings((await examine(['--url', server.url])).findings)).toEqual([]);
   });
 
-  test('a lock that never ends because of minHold', async () => {
+  test('a lock in its cooldown that has no expiry', async () => {
     const server = await fixture.ownRedis(...PERSISTENT);
     const held = await fixture.client({ connection: server.url, prefix: 'lock' }).acquire('order:7', { minHold: '1m' });
     await held.release();
@@ -74,14 +74,14 @@ describeWithRedisServer('Among the data, the doctor finds', () => {
     ]);
   });
 
-  test('a lock that never ends', async () => {
+  test('a held lock that has no expiry', async () => {
     const findings = await withData(async (redis) =>
       redis.hset('lock:{order:7}', 'app-1-ab#1/1797534070370000', '1797534100370'),
     );
     expect(findings).toEqual(['FAIL endless locks: No expiry, so they can never be acquired: lock:{order:7}']);
   });
 
-  test("somebody who waits and doesn't listen", async () => {
+  test('a waiter that is not subscribed', async () => {
     const findings = await withData(async (redis) => redis.zadd('lock:{order:7}:queue', 1, 'app-1-ab#1'));
     expect(findings).toEqual(['WARN queues: Waiting but not subscribed, so they are skipped: app-1-ab']);
   });

@@ -9,8 +9,8 @@ import { cli, examine, withoutLatencyWarnings } from './support/cli.js';
 
 const PERSISTENT = ['--appendonly', 'yes'];
 
-/** A server that passes every check, but for these arguments. */
-describeWithRedisServer('The doctor finds', () => {
+/** Each server would pass every check without the arguments that its test adds. */
+describeWithRedisServer('The doctor reports', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function findingsOf(args: readonly string[], flags: readonly string[] = []): Promise<readonly string[]> {
@@ -42,13 +42,13 @@ describeWithRedisServer('The doctor finds', () => {
     expect(findings).toEqual([expect.stringMatching(/^FAIL scripts: \d+ of \d+ fail, .*: Redis is out of memory/)]);
   });
 
-  test('a restart that forgets all locks', async () => {
+  test('that a restart loses all locks', async () => {
     expect(await findingsOf(['--appendonly', 'no'])).toEqual([
       'WARN persistence: Persistence is off: a restart loses all locks while their holders are still running',
     ]);
   });
 
-  test('how to keep locks, also after the next restart', async () => {
+  test('how to turn on persistence permanently', async () => {
     const server = await fixture.ownRedis('--appendonly', 'no');
     const { stdout } = await cli(['doctor', '--url', server.url]);
     expect(stdout).toMatch(
@@ -56,13 +56,13 @@ describeWithRedisServer('The doctor finds', () => {
     );
   });
 
-  test('a restart that forgets the latest locks', async () => {
+  test('that a restart loses the latest locks', async () => {
     expect(await findingsOf(['--appendonly', 'no', '--save', '60 1'])).toEqual([
       'WARN persistence: Snapshots only: a restart loses the locks acquired since the last one',
     ]);
   });
 
-  test('replicas that are asked for, but not there', async () => {
+  test('required replicas that are not connected', async () => {
     expect(await findingsOf(['--min-replicas-to-write', '2'])).toEqual([
       expect.stringMatching(/^FAIL scripts: .*too few replicas are connected/),
       'FAIL min-replicas: min-replicas-to-write 2, but 0 connected: every lock is refused',
@@ -93,20 +93,20 @@ describeWithRedisServer('The doctor finds', () => {
     expect(code).toBe(1);
   });
 
-  test('a user of another prefix', async () => {
+  test('a user whose permissions are for another prefix', async () => {
     const { findings } = await asUser([...documentedRights('lock'), '+config|get'], ['--prefix', 'orders']);
     expect(findings).toContainEqual('FAIL permissions: User locks may not use the keys orders:*');
     expect(findings).toContainEqual(expect.stringMatching(/^WARN messages: Waiters cannot be notified/));
   });
 
-  test('no fault with the user that the documentation makes, and skips what that one may not ask', async () => {
+  test('no fault with the documented user, and skips the checks that this user may not run', async () => {
     const { code, findings } = await asUser(documentedRights('lock'));
     expect(findings.filter((line) => !line.startsWith('SKIP'))).toEqual([]);
     expect(findings).toContainEqual(expect.stringMatching(/^SKIP persistence: Not reported by Redis: NOPERM/));
     expect(code).toBe(0);
   });
 
-  test('a wrong password, and keeps it to itself', async () => {
+  test('a wrong password without printing it', async () => {
     const server = await fixture.ownRedis('--requirepass', 'right');
     const { code, all } = await examine(['--url', `redis://:hunter2@127.0.0.1:${server.port}`]);
     expect(all).toEqual([expect.stringMatching(/^FAIL connection: Redis rejected the password/)]);
@@ -140,7 +140,7 @@ describeWithRedisServer('The doctor finds', () => {
     expect(code).toBe(1);
   });
 
-  test('a network that is slower than the default time limits', async () => {
+  test('a network that is too slow for the default timeouts', async () => {
     const proxy = await proxied();
     proxy.delay('answers', () => 150);
     const { findings } = await examine(['--url', proxy.url]);
@@ -156,7 +156,7 @@ describeWithRedisServer('The doctor finds', () => {
     expect(findings).toContain('FAIL version: Redis 6.0.16 is too old: 6.2 or later is needed');
   });
 
-  test('nothing that it has left behind', async () => {
+  test('its findings without leaving keys behind', async () => {
     const server = await fixture.ownRedis(...PERSISTENT);
     await examine(['--url', server.url]);
     const redis = newRedis(server.url);
@@ -165,7 +165,7 @@ describeWithRedisServer('The doctor finds', () => {
   });
 });
 
-describeWithFaketime('The doctor finds', () => {
+describeWithFaketime('The doctor reports', () => {
   test('a clock that is wrong', async () => {
     expect(findFaketime()).toBeDefined();
     await using server = await startRedis({ args: PERSISTENT, clockOffset: '-90s' });

@@ -12,18 +12,18 @@ const REPLICATED = [...PERSISTENT, '--min-replicas-to-write', '1', '--min-replic
 
 const HEALTHY = { code: 0, ok: true, findings: [] };
 
-describeWithRedisServer('A Redis that is set up as the documentation says passes every check', () => {
+describeWithRedisServer('A setup that follows the documentation', () => {
   let stop: (() => Promise<unknown>) | undefined;
 
   afterEach(async () => stop?.());
 
-  test('one server', async () => {
+  test('passes every check as a single server', async () => {
     const [server] = await startNodes(1, { args: PERSISTENT });
     stop = async () => server?.stop();
     expect(await examine(['--url', server?.url ?? ''])).toMatchObject({ ...HEALTHY, checks: 16 });
   });
 
-  test('a master with replicas and Sentinels', async () => {
+  test('passes every check as a master with replicas and Sentinels', async () => {
     const group = await startSentinelGroup({ args: REPLICATED });
     stop = group.stop;
     expect(
@@ -31,13 +31,13 @@ describeWithRedisServer('A Redis that is set up as the documentation says passes
     ).toMatchObject({ ...HEALTHY, checks: 18 });
   });
 
-  test('a Cluster', async () => {
+  test('passes every check as a Cluster', async () => {
     const cluster = await startCluster({ args: REPLICATED });
     stop = async () => cluster.stop();
     expect(await examine(['--cluster', addresses(cluster.nodes)])).toMatchObject({ ...HEALTHY, checks: 18 });
   });
 
-  test('three nodes of Redlock', async () => {
+  test('passes every check as three Redlock servers', async () => {
     const nodes = await startNodes(3, { args: ['--appendonly', 'yes', '--appendfsync', 'always'] });
     stop = async () => Promise.all(nodes.map(async (node) => node.stop()));
     expect(await examine(nodes.flatMap(({ url }) => ['--node', url]))).toMatchObject({ ...HEALTHY, checks: 18 });

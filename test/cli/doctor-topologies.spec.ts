@@ -8,26 +8,26 @@ import { examine, withoutLatencyWarnings } from './support/cli.js';
 
 const ALWAYS = ['--appendonly', 'yes', '--appendfsync', 'always'];
 
-describeWithRedisServer('The doctor finds', () => {
+describeWithRedisServer('The doctor reports', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function redlock(...urls: readonly string[]): Promise<readonly string[]> {
     return withoutLatencyWarnings((await examine(['--node', urls.join(',')])).findings);
   }
 
-  test('an even number of nodes', async () => {
+  test('an even number of Redlock servers', async () => {
     const [one, two] = [await fixture.ownRedis(...ALWAYS), await fixture.ownRedis(...ALWAYS)];
     expect(await redlock(one.url, two.url)).toEqual(['FAIL node count: 2 nodes']);
   });
 
-  test('two nodes that are one server', async () => {
+  test('a Redlock server that is listed twice', async () => {
     const [one, two] = [await fixture.ownRedis(...ALWAYS), await fixture.ownRedis(...ALWAYS)];
     expect(await redlock(one.url, two.url, `redis://localhost:${one.port}`)).toEqual([
       `FAIL independence: 127.0.0.1:${one.port} and localhost:${one.port} are the same server`,
     ]);
   });
 
-  test('a node that is a replica of another', async () => {
+  test('a Redlock server that is a replica of another', async () => {
     const [one, two] = [await fixture.ownRedis(...ALWAYS), await fixture.ownRedis(...ALWAYS)];
     const replica = await fixture.ownRedis(...ALWAYS, '--replicaof', `127.0.0.1 ${one.port}`);
     expect(await redlock(one.url, two.url, replica.url)).toContainEqual(
@@ -35,7 +35,7 @@ describeWithRedisServer('The doctor finds', () => {
     );
   });
 
-  test('a node that forgets its locks, and another that is away', async () => {
+  test('a Redlock server that can lose its locks, and another that is unreachable', async () => {
     const [one, two] = [await fixture.ownRedis(...ALWAYS), await fixture.ownRedis('--appendonly', 'yes')];
     const away = await fixture.ownRedis();
     await away.stop();
@@ -45,7 +45,7 @@ describeWithRedisServer('The doctor finds', () => {
     ]);
   });
 
-  test('too few Sentinels, and a master that works when it is cut off', async () => {
+  test('too few Sentinels, and a master that grants locks when it is cut off', async () => {
     const group = await startSentinelGroup({ replicas: 1, sentinels: 1, args: ['--appendonly', 'yes'] });
     fixture.closeLater(group.stop);
     const { findings } = await examine([
@@ -60,7 +60,7 @@ describeWithRedisServer('The doctor finds', () => {
     ]);
   });
 
-  test('slots of a Cluster that nobody serves, and a node that has failed', async () => {
+  test('unserved slots of a Cluster, and a node that has failed', async () => {
     const cluster = await startCluster({ replicasPerMaster: 0, args: ['--appendonly', 'yes'] });
     fixture.closeLater(async () => cluster.stop());
     const [first, second, third] = cluster.nodes;

@@ -16,7 +16,7 @@ describeWithRedisServer('On the command line', () => {
   /** One caller holds the key, and others wait for it in Redis. */
   async function contended(key: string, waiting: number) {
     const held = await fixture.client().acquire(key);
-    // The others are still waiting when the test is over.
+    // The others are still waiting when the test ends.
     const waiters = Array.from({ length: waiting }, async () =>
       fixture
         .client()
@@ -59,7 +59,7 @@ describeWithRedisServer('On the command line', () => {
     },
   );
 
-  test('has no colours without a terminal, in a CI neither', async () => {
+  test('no command prints colours without a terminal, even in CI', async () => {
     await fixture.client().acquire('order:7');
     for (const command of [['list'], ['inspect', 'order:7'], ['stats'], ['doctor']]) {
       const { stdout } = await cli([...command, ...flags()], { CI: 'true' });
@@ -68,7 +68,7 @@ describeWithRedisServer('On the command line', () => {
     }
   });
 
-  test('inspect shows the holder and everybody who waits', async () => {
+  test('inspect shows the holder and all waiters', async () => {
     const { held } = await contended('order:7', 2);
     const { code, stdout } = await cli(['inspect', 'order:7', ...flags()]);
     expect(stdout).toMatch(/^order:7 is held \(lock\)$/m);
@@ -79,10 +79,10 @@ describeWithRedisServer('On the command line', () => {
     expect(code).toBe(0);
   });
 
-  test('release takes a lock away, tells its holder who did it, and lets the next one in', async () => {
+  test('release force-releases a lock, tells its holder who did it, and grants it to the next waiter', async () => {
     const { held, waiters } = await contended('order:7', 1);
     const lost = new Promise((resolve) => held.signal.addEventListener('abort', () => resolve(held.signal.reason)));
-    // A holder listens once it has had the lock for a second.
+    // A holder subscribes once it has held the lock for a second.
     const inbox = `${fixture.prefix}:inbox:${(await fixture.holds('order:7'))[0]?.split('#')[0]}`;
     await waitFor(async () => Number((await fixture.redis.pubsub('NUMSUB', inbox))[1]) === 1);
     const args = ['release', 'order:7', '--yes', '--by', 'ops: incident 12', ...flags()];
@@ -108,7 +108,7 @@ describeWithRedisServer('On the command line', () => {
     expect(await fixture.isFree('order:7')).toBe(false);
   });
 
-  test('release refuses without a terminal, unless it is told not to ask', async () => {
+  test('release fails without a terminal unless --yes is passed', async () => {
     await fixture.client().acquire('order:7');
     const { code, stderr } = await cli(['release', 'order:7', ...flags()]);
     expect(stderr).toBe('error: Cannot ask for confirmation without a terminal\nPass --yes.\n');
@@ -131,7 +131,7 @@ describeWithRedisServer('On the command line', () => {
     });
   });
 
-  test('watch writes a line per look until nobody reads on', async () => {
+  test('watch prints a line per refresh until the pipe is closed', async () => {
     await fixture.client().acquire('order:7');
     const { code, stdout, stderr } = await cliToHead(['watch', '--json', '--interval', '100ms', ...flags()], 2);
     const lines = stdout.trim().split('\n');
@@ -143,7 +143,7 @@ describeWithRedisServer('On the command line', () => {
     expect(code).toBe(0);
   });
 
-  test('keys cannot make the terminal obey', async () => {
+  test('list escapes control characters in keys', async () => {
     const key = 'a\x1b[31m\x9bc\nb\u202e';
     await fixture.client().acquire(key);
     const { stdout } = await cli(['list', ...flags()]);

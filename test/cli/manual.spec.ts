@@ -23,17 +23,17 @@ function cells(title: string, columns: number): string[] {
 
 const usageOf = (argument: Argument): string => (argument.required ? `<${argument.name()}>` : `[${argument.name()}]`);
 
-describe('The page on the command line', () => {
-  test('has every command', () => {
+describe("The manual's page on the command line", () => {
+  test('lists every command', () => {
     const usages = commands.map(({ name, command }) => [name, ...command.registeredArguments.map(usageOf)].join(' '));
     expect(cells('The command line', 1)).toEqual([...usages, 'help [command]']);
   });
 
-  test('has every check of the doctor, in order', () => {
+  test('lists every check of the doctor, in order', () => {
     expect(cells('Checks', 1)).toEqual([CONNECTION, ...CHECKS.map(({ name }) => name)]);
   });
 
-  test('has every flag', () => {
+  test('lists every flag', () => {
     const common = [...CONNECTION_FLAGS, ...OUTPUT_FLAGS].map(([flags]) => flags);
     const own = commands.flatMap(({ name, command }) =>
       command.options

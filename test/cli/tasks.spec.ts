@@ -99,7 +99,7 @@ describe('The tasks command', () => {
     expect((await status())?.runs[0]).toMatchObject({ by: 'ann', failed: false });
   });
 
-  test('run exits with 1 and has the error if the run fails', async () => {
+  test('run exits with 1 and prints the error if the run fails', async () => {
     const { task } = await node();
     task.work = () => Promise.reject(new RangeError('too many rows'));
     const { code, json } = await cliJson(['tasks', ...redis(), 'run', 'report', '-y', '--tick', String(task.lastTick)]);
@@ -107,14 +107,14 @@ describe('The tasks command', () => {
     expect([code, task.ticks]).toEqual([1, [task.lastTick]]);
   });
 
-  test('run says so if no node is up', async () => {
+  test('run exits with 2 if no node is up', async () => {
     await (await node()).locks.close();
     const { code, stdout, stderr } = await tasks('run', 'report', '--yes');
     expect(stderr).toMatch(/^error: no node that has the task "report" is up/);
     expect([code, stdout]).toEqual([2, '']);
   });
 
-  test('pause and resume say who did it, and that earlier releases go on', async () => {
+  test('pause and resume record who did it, and pause warns that earlier releases ignore it', async () => {
     const { status } = await node();
     const paused = await tasks('pause', 'report', '--until', '8h', '--yes', '--by', 'ann');
     expect(paused).toEqual({
@@ -154,14 +154,14 @@ describe('The tasks command', () => {
     expect([code, stdout.match(/Exit codes:/g)]).toEqual([0, ['Exit codes:']]);
   });
 
-  test('the standalone dashboard shows tasks, and has a node run one with --task-actions', async () => {
+  test('shows tasks in the standalone dashboard, which can run one with --task-actions', async () => {
     const { task } = await node();
     const program = RunningProgram.start(['dashboard', '--port', '0', '--json', '--task-actions', ...redis()]);
     fixture.closeLater(() => program.kill());
     const { url } = JSON.parse(await program.line()) as { url: string };
     const page = await PageStream.open(`${url}/?stream`);
     fixture.closeLater(() => page.close());
-    expect(await page.until('it is there', (frame) => frame.tasks?.[0])).toMatchObject({ nextTick: task.nextTick });
+    expect(await page.until('it appears', (frame) => frame.tasks?.[0])).toMatchObject({ nextTick: task.nextTick });
     const headers = { 'content-type': 'application/json', 'sec-fetch-site': 'same-origin' };
     const body = JSON.stringify({ action: 'run', task: 'report' });
     const response = await fetch(url, { method: 'POST', headers, body });

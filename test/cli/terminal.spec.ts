@@ -26,7 +26,7 @@ describeWithTerminal('In a terminal', () => {
     expect(terminal.shown).toContain(SHOW_CURSOR);
   });
 
-  test('watch goes on while Redis is away', async () => {
+  test('watch keeps running while Redis is unreachable', async () => {
     await fixture.client().acquire('order:7');
     const terminal = run(['watch', '--interval', '100ms', '--timeout', '300ms']);
     await terminal.shows(/order:7/);
@@ -40,7 +40,7 @@ describeWithTerminal('In a terminal', () => {
     expect(terminal.shown).toContain(SHOW_CURSOR);
   });
 
-  test('release names the holder and what follows, and takes no for an answer', async () => {
+  test('release shows the holder and the consequences, and changes nothing after a no', async () => {
     await fixture.client().acquire('order:7');
     const terminal = run(['release', 'order:7']);
     await terminal.shows(new RegExp(`:${process.pid} [^]*two callers run at the same time[^]*Take order:7 away\\? `));
@@ -49,7 +49,7 @@ describeWithTerminal('In a terminal', () => {
     expect(await fixture.isFree('order:7')).toBe(false);
   });
 
-  test('release takes the lock away after a yes', async () => {
+  test('release force-releases the lock after a yes', async () => {
     await fixture.client().acquire('order:7');
     const terminal = run(['release', 'order:7']);
     await terminal.shows(/Take order:7 away\? /);
@@ -58,7 +58,7 @@ describeWithTerminal('In a terminal', () => {
     expect(await fixture.isFree('order:7')).toBe(true);
   });
 
-  test('release leaves the lock to somebody who got it while you were asked', async () => {
+  test('release leaves the lock to a caller that acquired it during the prompt', async () => {
     const first = await fixture.client().acquire('order:7');
     const terminal = run(['release', 'order:7']);
     await terminal.shows(/Take order:7 away\? /);
@@ -78,7 +78,7 @@ describeWithTerminal('In a terminal', () => {
     expect(terminal.shown).toContain(`\n  ${holder.split('/')[0]}\r\n`);
   });
 
-  test('a list fits, and has colours unless you refuse them', async () => {
+  test('list fits the width, and has colours unless they are turned off', async () => {
     await fixture.client().acquire(`order:${'7'.repeat(100)}`);
     const narrow = run(['list'], { columns: 50 });
     expect(await narrow.exit()).toBe(0);

@@ -14,7 +14,7 @@ const addresses = (servers: readonly { port: number }[]): string =>
 
 const TAKEN = { found: ['order:7'], codes: [0, 0, 1], errors: '', outcome: 'lost' };
 
-describeWithRedisServer('A lock is found and taken away', () => {
+describeWithRedisServer('The command line finds and force-releases a lock', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function findAndRelease(
@@ -33,7 +33,7 @@ describeWithRedisServer('A lock is found and taken away', () => {
     return { found: json.locks.map(({ key }) => key), codes, errors: release.stderr, outcome };
   }
 
-  test('from a user with a password in the environment, in another database', async () => {
+  test('as a user whose password is in the environment, in another database', async () => {
     const server = await fixture.ownRedis();
     await makeUser([server], 'ops', ['~*', '&*', '+@all']);
     const connection = { port: server.port, db: 3, username: 'ops', password: 'secret' };
@@ -59,7 +59,7 @@ describeWithRedisServer('A lock is found and taken away', () => {
     ).toEqual(TAKEN);
   });
 
-  test('on the nodes of Redlock', async () => {
+  test('on Redlock servers', async () => {
     const nodes = await startNodes(3);
     fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
     const urls = nodes.map(({ url }) => url);
@@ -67,7 +67,7 @@ describeWithRedisServer('A lock is found and taken away', () => {
   });
 });
 
-describeWithTls('A lock is found', () => {
+describeWithTls('The command line finds a lock', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   test('over TLS, with a certificate authority of your own', async () => {

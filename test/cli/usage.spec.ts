@@ -4,7 +4,7 @@ import { cli } from './support/cli.js';
 
 const REDIS = ['--url', 'redis://127.0.0.1:1'];
 
-describe('A command line that is wrong exits with 2, and says what to write', () => {
+describe('An invalid command line', () => {
   test.each<[args: string[], says: RegExp]>([
     [[], /^Usage: nestjs-redis-lock/],
     [['lsit', ...REDIS], /unknown command 'lsit'\n\(Did you mean list\?\)/],
@@ -27,7 +27,7 @@ describe('A command line that is wrong exits with 2, and says what to write', ()
     [['list', '--tls-ca', '/nowhere.pem', ...REDIS], /--tls-ca can't be read/],
     [['watch', ...REDIS], /A live table needs a terminal\nPass --json, or use list/],
     [['completion', 'tcsh'], /Unsupported shell\nUse bash, zsh, fish/],
-  ])('%j', async (args, says) => {
+  ])('exits with 2 and says what to write: %j', async (args, says) => {
     const { code, stdout, stderr } = await cli(args);
     expect(stderr).toMatch(says);
     expect(stderr).not.toContain('hunter2');
@@ -48,7 +48,7 @@ describe('A command line that is wrong exits with 2, and says what to write', ()
     [['list', '--prefix', 'redis://:hunter2@redis.internal', ...REDIS]],
     [['inspect', 'redis://:hunter2@redis.internal', ...REDIS]],
     [['doctor', '--user', 'redis://:hunter2@redis.internal', ...REDIS]],
-  ])('%j, without the password', async (args) => {
+  ])('exits with 2 and does not print the password: %j', async (args) => {
     const { code, stdout, stderr } = await cli(args);
     expect(stderr).toMatch(/^error: ./);
     expect(stdout + stderr).not.toContain('hunter2');
@@ -56,7 +56,7 @@ describe('A command line that is wrong exits with 2, and says what to write', ()
   });
 });
 
-test('no connection exits with 2', async () => {
+test('The command line exits with 2 if Redis is unreachable', async () => {
   const { code, stderr } = await cli(['list', ...REDIS]);
   expect(stderr).toMatch(/^error: Redis is unreachable \(connect ECONNREFUSED 127\.0\.0\.1:1\)/);
   expect(code).toBe(2);

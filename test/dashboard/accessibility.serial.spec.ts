@@ -14,7 +14,7 @@ import { lockOnHost, openLocks, textOf } from './support/locks-page.js';
 
 const PHONE = { width: 360, height: 740 };
 const LONG = 'aLongNameWithoutAnySpace'.repeat(6);
-/** The views, and what comes last in each. */
+/** Each view, with a selector for the element that appears last. */
 const VIEWS = {
   '#/': '.alerts ~ .locks tr.trouble',
   '#/activity': 'canvas',
@@ -23,11 +23,11 @@ const VIEWS = {
   [`#/lock/${LONG}`]: '.members tbody tr',
   '#/lock/order%3A7': '.queue tbody tr',
 };
-/** What is looked for in which colours: names are the same in both. */
+/** The axe rules for each colour scheme. Only the contrast differs in the dark one. */
 const RULES = { light: {}, dark: { runOnly: 'color-contrast' } };
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-describeWithRedis('The page for locks is for everybody', () => {
+describeWithRedis('The accessibility of the dashboard', () => {
   const fixture = NestFixture.use();
 
   describeWithBrowser('in a browser', (browser) => {
@@ -55,7 +55,7 @@ describeWithRedis('The page for locks is for everybody', () => {
     const background = async (page: Page): Promise<string> =>
       page.evaluate('getComputedStyle(document.body).backgroundColor');
 
-    test('has names, and contrast in light and dark colours', async () => {
+    test('has accessible names, and enough contrast in light and dark colours', async () => {
       const page = await openLocks(browser, await start());
       await page.evaluate(AXE);
       const found: string[] = [];
@@ -90,7 +90,7 @@ describeWithRedis('The page for locks is for everybody', () => {
       expect(await background(page)).toBe(light);
     });
 
-    test('speaks Chinese to whoever does, and to whoever chooses it', async () => {
+    test('is in Chinese if the browser prefers it or the user selects it', async () => {
       const url = await start();
       const chinese = await openLocks(browser, url, { locale: 'zh-CN' });
       await chinese.getByRole('heading', { name: '2 把锁被持有 · 1 个调用者在等待' }).waitFor();
@@ -150,7 +150,7 @@ describeWithRedis('The page for locks is for everybody', () => {
       await waitFor(async () => !(await fixture.isLocked('order:7')));
     });
 
-    test('tells a screen reader what is where', async () => {
+    test('exposes its structure to a screen reader', async () => {
       const page = await openLocks(browser, await start());
       await page.locator('.verdict.trouble').waitFor();
       expect(await page.locator('header').ariaSnapshot()).toMatchInlineSnapshot(`

@@ -7,15 +7,15 @@ import { waitFor } from '../support/wait-for.js';
 import { dashboard } from './support/dashboard-app.js';
 import { PageStream } from './support/page-stream.js';
 
-describeWithRedis('The page for locks survives', () => {
+describeWithRedis('The dashboard survives', () => {
   const fixture = NestFixture.use();
   const channel = (): string => `${fixture.prefix}:inbox:@everybody/1`;
 
-  test('reports that make no sense', async () => {
+  test('malformed reports', async () => {
     const server = await fixture.server({ imports: [dashboard()] });
     const page = await PageStream.open(`${server.url}/locks?stream`);
     fixture.closeLater(() => page.close());
-    await page.until('it has begun', ({ processes }) => processes?.length === 1);
+    await page.until('the stream has started', ({ processes }) => processes?.length === 1);
     const empty = { id: 'x', events: {}, waits: [], hotKeys: [], points: [], tasks: [] };
     const at = Math.floor(Date.now() / 3_000) * 3_000;
     const reports = [
@@ -30,11 +30,11 @@ describeWithRedis('The page for locks survives', () => {
     for (const report of reports) await fixture.redis.publish(channel(), JSON.stringify(report));
     for (const text of ['', 'null', '5', '{', '{"ask":1}']) await fixture.redis.publish(channel(), text);
     await fixture.lockElsewhere('order:7');
-    await page.until('it goes on', ({ locks }) => locks?.changed.some(({ key }) => key === 'order:7'));
+    await page.until('the stream continues', ({ locks }) => locks?.changed.some(({ key }) => key === 'order:7'));
     expect(fixture.logs.of('warn').filter((line) => line.includes('failed to refresh'))).toEqual([]);
   });
 
-  test.each(PLATFORMS)('somebody who leaves while a guard takes its time, on %s', async (platform) => {
+  test.each(PLATFORMS)('a page that disconnects while a guard is running, on %s', async (platform) => {
     const guardCalls = new EventTarget();
     let letIn = (): void => undefined;
     const guard: CanActivate = {
@@ -55,10 +55,10 @@ describeWithRedis('The page for locks survives', () => {
     letIn();
     const stream = await page;
     const listeners = async (): Promise<number> => Number((await fixture.redis.pubsub('NUMSUB', channel()))[1]);
-    await waitFor(async () => (await listeners()) === 2, { what: 'the page hears what processes report' });
+    await waitFor(async () => (await listeners()) === 2, { what: 'the dashboard subscribes to reports' });
     stream.close();
-    // What is left is the process itself, which answers whoever asks.
-    await waitFor(async () => (await listeners()) === 1, { what: 'nobody looks any more' });
+    // The remaining subscriber is the process's own reporter.
+    await waitFor(async () => (await listeners()) === 1, { what: 'the dashboard has unsubscribed' });
     expect(await listeners()).toBe(1);
   });
 

@@ -17,7 +17,7 @@ import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilLive } from './support/locks-page.js';
 
-/** Asks for a name and a password, as browsers know it. */
+/** Requires HTTP basic authentication. */
 @Injectable()
 class PasswordGuard implements CanActivate {
   canActivate(context: ExecutionContext): boolean {
@@ -29,7 +29,7 @@ class PasswordGuard implements CanActivate {
   }
 }
 
-/** Collects what the page says whenever it says that something is wrong, however shortly. */
+/** Records the page's text whenever it shows a problem, however briefly. */
 const WATCH_FOR_ALARMS = `(() => {
   const seen = [];
   const look = () => document.querySelector('.banner, .stale') && seen.push(document.body.innerText);
@@ -39,7 +39,7 @@ const WATCH_FOR_ALARMS = `(() => {
 
 const lossOn = (page: Page): Locator => page.getByRole('alert').filter({ hasText: 'Connection lost since' });
 
-describeWithRedis('The connection of the page for locks', () => {
+describeWithRedis('The connection of the dashboard page', () => {
   const fixture = NestFixture.use();
 
   describeWithBrowser('in a browser', (browser) => {
@@ -57,7 +57,7 @@ describeWithRedis('The connection of the page for locks', () => {
       expect((await server.get('/locks?stream')).status).toBe(401);
     });
 
-    test('does not keep the application from closing, and comes back when there is another', async () => {
+    test('does not keep the application from closing, and reconnects to the next one', async () => {
       const first = await fixture.server({ imports: [dashboard()] });
       const pages = await Promise.all(Array.from({ length: 5 }, async () => openLocks(browser, `${first.url}/locks`)));
       const { ms } = await timed(async () => first.app.close());
@@ -77,7 +77,7 @@ describeWithRedis('The connection of the page for locks', () => {
       expect(problems.filter((problem) => !problem.includes('ERR_CONNECTION_REFUSED'))).toEqual([]);
     });
 
-    test('begins anew without a word when the server ends a stream to ask its guards again', async () => {
+    test('reconnects silently when the server ends a stream to run its guards again', async () => {
       const streams: ServerResponse[] = [];
       const configure = (app: INestApplication): void =>
         void app.use(({ url }: Request, response: Response, next: () => void) => {
@@ -94,7 +94,7 @@ describeWithRedis('The connection of the page for locks', () => {
       expect(await alarms.jsonValue()).toEqual([]);
     });
 
-    test('does not make the page grow, however much it hears', async () => {
+    test('does not leak DOM nodes, however many frames arrive', async () => {
       const { url } = await fixture.server({ imports: [dashboard()] });
       const page = await openLocks(browser, `${url}/locks`);
       const devtools = await page.context().newCDPSession(page);
@@ -108,7 +108,7 @@ describeWithRedis('The connection of the page for locks', () => {
         await devtools.send('HeapProfiler.collectGarbage');
         sizes.push((await devtools.send('Memory.getDOMCounters')).nodes);
       }
-      // The first round makes what stays. lit-html 3.3.1 to 3.3.3 leave a node behind for each row (lit/lit#5298).
+      // The first round creates the permanent nodes. lit-html 3.3.1 to 3.3.3 leak a node for each row (lit/lit#5298).
       expect(sizes[2]).toBeLessThan((sizes[1] ?? 0) + 50);
     });
   });

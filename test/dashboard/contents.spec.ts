@@ -11,7 +11,7 @@ import { PageStream } from './support/page-stream.js';
 
 const HERE = { host: hostname(), pid: process.pid };
 
-describeWithRedis('What the page for locks shows', () => {
+describeWithRedis('The dashboard stream', () => {
   const fixture = NestFixture.use();
 
   async function node(): Promise<TestServer> {
@@ -25,12 +25,12 @@ describeWithRedis('What the page for locks shows', () => {
     return stream;
   }
 
-  /** Callers that wait until the test is over. */
+  /** Starts callers that wait until the test ends. */
   function queueUp(locks: LockClient, key: string, count: number): void {
     for (let n = 0; n < count; n++) locks.run(key, () => undefined, { wait: '1m' }).catch(() => undefined);
   }
 
-  test('everybody who waits, also behind a holder of their own process', async () => {
+  test('counts all waiting callers, including those behind a holder in their own process', async () => {
     const [one, other] = [await node(), await node()];
     await one.locks.acquire('order:7', { reentrant: false });
     queueUp(one.locks, 'order:7', 20);
@@ -44,29 +44,29 @@ describeWithRedis('What the page for locks shows', () => {
     expect(row.holders).toEqual([expect.objectContaining({ ...HERE, mode: 'lock', confirmed: true })]);
     expect(Date.now() - (row.waitingSince ?? 0)).toBeLessThan(60_000);
     const processes = await page.until(
-      'all processes are there',
+      'all processes appear',
       ({ processes: rows }) => rows?.length === 2 && rows.every(({ waits }) => waits === 1) && rows,
     );
     expect(processes.map(({ holding }) => holding).flat()).toEqual(['order:7']);
   });
 
-  test('a lock once, until something happens to it', async () => {
+  test('sends a lock only once until it changes', async () => {
     const server = await node();
-    // It isn't renewed before the test is over.
+    // The lease is so long that it isn't renewed during the test.
     await server.locks.acquire('order:7', { ttl: '10m' });
     const page = await openStream(server);
     const framesWith = (key: string): number =>
       page.frames.filter(({ locks }) => locks?.changed.some((row) => row.key === key)).length;
-    await waitFor(() => framesWith('order:7') > 0, { what: 'the lock is there' });
+    await waitFor(() => framesWith('order:7') > 0, { what: 'the lock appears' });
     const before = framesWith('order:7');
     for (const key of ['order:8', 'order:9']) {
       await server.locks.acquire(key);
-      await waitFor(() => framesWith(key) > 0, { what: `${key} is there, after another look` });
+      await waitFor(() => framesWith(key) > 0, { what: `${key} appears in a later scan` });
     }
     expect(framesWith('order:7')).toBe(before);
   });
 
-  test('nobody who waits to be elected, because that is no trouble', async () => {
+  test('does not count the candidates of an election as waiting callers', async () => {
     const [one, other] = [await node(), await node()];
     const elected = new Promise<void>((resolve) => {
       for (const { locks } of [one, other]) locks.elect('leader', { onElected: () => resolve() });
@@ -74,11 +74,11 @@ describeWithRedis('What the page for locks shows', () => {
     await elected;
     await waitFor(async () => (await one.locks.inspect('leader')).waiting === 1, { what: 'the other one waits' });
     const page = await openStream(one, 'leader');
-    const open = await page.until('the queue is there', ({ open: lock }) => lock?.waiters.length === 1 && lock);
+    const open = await page.until('the queue appears', ({ open: lock }) => lock?.waiters.length === 1 && lock);
     expect(open).toMatchObject({ held: 1, waiting: 0 });
   });
 
-  test('nobody who has died in the queue', async () => {
+  test('does not count a waiter that has died in the queue', async () => {
     const server = await node();
     await server.locks.acquire('order:7');
     const queue = `${fixture.redisKey('order:7')}:queue`;
@@ -88,16 +88,18 @@ describeWithRedis('What the page for locks shows', () => {
       .pexpire(queue, 600_000)
       .exec();
     const page = await openStream(server, 'order:7');
-    const open = await page.until('the queue is there', ({ open: lock }) => lock?.waiters.length === 1 && lock);
+    const open = await page.until('the queue appears', ({ open: lock }) => lock?.waiters.length === 1 && lock);
     expect(open).toMatchObject({ held: 1, waiting: 0, waiters: [{ host: 'web-2', listening: false }] });
   });
 
-  test('what happened to a lock, in every process', async () => {
+  test('has the events of a lock from every process', async () => {
     const [one, other] = [await node(), await node()];
     const first = await one.locks.acquire('order:7');
-    // Whoever has waited for a lock listens, so it's told when the lock is taken away.
+    // A client that has waited for a lock is subscribed, so it's notified of the forced release.
     const next = other.locks.acquire('order:7', { wait: '1m' });
-    await waitFor(async () => (await one.locks.inspect('order:7')).waiters[0]?.listening, { what: 'it listens' });
+    await waitFor(async () => (await one.locks.inspect('order:7')).waiters[0]?.listening, {
+      what: 'the waiter is subscribed',
+    });
     await first.release();
     const held = await next;
     expect(await rejection(one.locks.run('order:7', () => undefined, { wait: 0 }))).toMatchObject({
@@ -108,11 +110,11 @@ describeWithRedis('What the page for locks shows', () => {
     });
     const page = await openStream(one, 'order:7');
     const opened = await page.until(
-      'the events are there',
+      'the events appear',
       ({ open }) => open?.events.some(({ what }) => what === 'timedOut') && open,
     );
     expect(opened.holders).toEqual([expect.objectContaining({ ...HERE, token: held.fencingToken })]);
-    // The next one may have the lock before the first hears that it's released, and on a busy machine it has been renewed by then.
+    // The next caller may acquire the lock before the first gets its release reply, and on a busy machine may renew it.
     const events = opened.events.filter(({ what }) => what !== 'renewed');
     const [ofNext, ofFirst] = [true, false].map((isNext) =>
       events.filter(({ token }) => (token === held.fencingToken) === isNext).map(({ what }) => what),
@@ -128,7 +130,7 @@ describeWithRedis('What the page for locks shows', () => {
     expect(free).toMatchObject({ holders: [], waiting: 0, handedOff: false });
   });
 
-  test('what the locks of all processes have done, soon after it happened', async () => {
+  test('has the recent activity of all processes', async () => {
     const [one, other] = [await node(), await node()];
     for (const { locks } of [one, other]) await locks.run('order:7', () => undefined);
     const page = await openStream(one);
@@ -140,14 +142,14 @@ describeWithRedis('What the page for locks shows', () => {
     expect(activity?.points).toHaveLength(activity?.keep ?? 0);
   });
 
-  test('semaphores, and locks that readers share', async () => {
+  test('has semaphores and read/write locks', async () => {
     const server = await node();
     const partner = server.locks.semaphore('partner', { permits: 5 });
     for (let n = 0; n < 3; n++) await partner.acquire();
     await server.locks.readWrite('catalogue').read.acquire();
     const page = await openStream(server);
     const rowOf = async (key: string): Promise<unknown> =>
-      page.until(`${key} is there`, ({ locks }) => locks?.changed.find((each) => each.key === key));
+      page.until(`${key} appears`, ({ locks }) => locks?.changed.find((each) => each.key === key));
     expect(await rowOf('partner')).toMatchObject({ kind: 'semaphore', permits: { taken: 3, all: 5 }, held: 3 });
     expect(await rowOf('catalogue')).toMatchObject({
       kind: 'readWrite',
@@ -155,10 +157,10 @@ describeWithRedis('What the page for locks shows', () => {
     });
   });
 
-  test('that Redis is away', async () => {
+  test('reports that Redis is unreachable', async () => {
     const server = await fixture.server({ lock: { connection: 'redis://127.0.0.1:1' }, imports: [dashboard()] });
     const page = await openStream(server);
-    const problems = await page.until('it says so', (frame) => frame.problems?.length && frame.problems);
+    const problems = await page.until('the problem is reported', (frame) => frame.problems?.length && frame.problems);
     expect(problems).toEqual([expect.stringMatching(/Redis|store/)]);
     expect(server.app.get(LockService)).toBe(server.locks);
   });

@@ -10,7 +10,7 @@ describe('LockDashboardModule', () => {
     ['without guards', { path: 'locks' }],
     ['with no guard in the list', { path: 'locks', guards: [] }],
     ['with "insecure: false"', { path: 'locks', insecure: false }],
-  ])('refuses to show the locks to everybody %s', (_, options) => {
+  ])('refuses to start %s', (_, options) => {
     expect(thrownBy(() => LockDashboardModule.forRoot(options))).toMatchObject({
       code: 'LOCK_ARGUMENT',
       message: expect.stringMatching(/set "guards".*set "insecure" to true/),
@@ -23,24 +23,24 @@ describeWithRedis('LockDashboardModule in an application', () => {
 
   const warnings = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('LockDashboardModule'));
 
-  test('says at each start that everybody may see the locks', async () => {
+  test('warns at each start that anyone can see the locks', async () => {
     await fixture.server({ imports: [LockDashboardModule.forRoot({ path: 'locks', insecure: true })] });
     expect(warnings()).toEqual([expect.stringContaining('anyone who can reach "/locks" can see all locks. Set')]);
   });
 
-  test('says so too if everybody may run and pause tasks', async () => {
+  test('also warns if anyone can run and pause tasks', async () => {
     await fixture.server({
       imports: [LockDashboardModule.forRoot({ path: 'locks', insecure: true, taskActions: true })],
     });
     expect(warnings()).toEqual([expect.stringContaining('can see all locks, and run and pause all tasks. Set')]);
   });
 
-  test('says nothing if guards decide', async () => {
+  test('does not warn if it has guards', async () => {
     await fixture.server({ imports: [LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard] })] });
     expect(warnings()).toEqual([]);
   });
 
-  test('only shows locks unless it is told that it may take them away', async () => {
+  test('is read-only unless "actions" is set', async () => {
     const server = await fixture.server({
       imports: [LockDashboardModule.forRoot({ path: 'locks', insecure: true })],
     });

@@ -4,9 +4,9 @@ import { Test } from '@nestjs/testing';
 import { RedisLockModule } from 'nestjs-redis-lock';
 import { dashboard } from './support/dashboard-app.js';
 
-describe('The page for locks on Fastify', () => {
+describe('The dashboard on Fastify', () => {
   test.each([{}, { ignoreTrailingSlash: true }, { ignoreDuplicateSlashes: true }])(
-    'is there with and without a slash, and not below it, with %j',
+    'is served with and without a trailing slash, but not below its path, with %j',
     async (routerOptions) => {
       const imports = [RedisLockModule.forRoot({ store: 'memory' }), dashboard()];
       const module = await Test.createTestingModule({ imports }).compile();

@@ -13,7 +13,7 @@ import { PageStream } from './support/page-stream.js';
 const SAME_ORIGIN = { 'sec-fetch-site': 'same-origin' };
 const release = (key: string): object => ({ action: 'release', key });
 
-describeWithRedis('The page for locks, over HTTP', () => {
+describeWithRedis('The dashboard over HTTP', () => {
   const fixture = NestFixture.use();
 
   async function stream(server: TestServer, path: string, headers: Record<string, string> = {}): Promise<PageStream> {
@@ -46,7 +46,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
       }
       await fixture.lockElsewhere('order:7');
       const live = await stream(server, `${path}?stream`);
-      const found = await live.until('the lock is there', ({ locks }) =>
+      const found = await live.until('the lock appears', ({ locks }) =>
         locks?.changed.find(({ key }) => key === 'order:7'),
       );
       expect(found).toMatchObject({ template: 'order:<>', kind: 'lock', held: 1, waiting: 0, handedOff: false });
@@ -59,7 +59,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
       expect(await fixture.isLocked('order:7')).toBe(false);
     });
 
-    test('lets nobody in whom its guards refuse', async () => {
+    test('rejects every request that its guards refuse', async () => {
       const server = await fixture.server({ platform, imports: [dashboard({ guards: [AdminGuard], actions: true })] });
       await fixture.lockElsewhere('order:7');
       const refused: TestResponse[] = [
@@ -74,7 +74,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
       expect((await server.post('/locks', release('order:7'), { ...ADMIN, ...SAME_ORIGIN })).status).toBe(200);
     });
 
-    test('acts only for its own page, and only if it may', async () => {
+    test('accepts actions only from its own page, and only if they are enabled', async () => {
       const server = await fixture.server({
         platform,
         imports: [dashboard({ actions: true }), dashboard({ path: 'read-only' })],
@@ -102,13 +102,13 @@ describeWithRedis('The page for locks, over HTTP', () => {
       expect(await fixture.isLocked('order:7')).toBe(false);
     });
 
-    test('closes with the application, however many look', async () => {
+    test('closes with the application while pages are open', async () => {
       const server = await fixture.server({ platform, imports: [dashboard()] });
       const streams = await Promise.all(Array.from({ length: 5 }, async () => stream(server, '/locks?stream')));
-      await Promise.all(streams.map(async (each) => each.until('it has begun', ({ setup }) => setup)));
+      await Promise.all(streams.map(async (each) => each.until('the stream has started', ({ setup }) => setup)));
       await server.app.close();
       await Promise.all(streams.map(async (each) => each.ended));
-      expect(streams.map(({ hasEnded: isOver }) => isOver)).toEqual(streams.map(() => true));
+      expect(streams.map(({ hasEnded }) => hasEnded)).toEqual(streams.map(() => true));
     });
 
     test('is not changed by interceptors of the application', async () => {
@@ -122,7 +122,7 @@ describeWithRedis('The page for locks, over HTTP', () => {
     });
   });
 
-  test('writes nothing to a page that is slow to hear the end of its stream', async () => {
+  test('writes nothing to an ended stream that a slow page has not read yet', async () => {
     const responses: ServerResponse[] = [];
     const errors: unknown[] = [];
     const configure: ServerSetup['configure'] = (app) =>
@@ -134,16 +134,16 @@ describeWithRedis('The page for locks, over HTTP', () => {
     await stream(server, '/locks?stream');
     const other = await stream(server, '/locks?stream');
     const [slow] = responses;
-    // The network takes its time.
+    // Simulates a network that accepts no more data.
     const take = (): void => {};
     Object.assign(slow?.socket ?? {}, { _write: take, _writev: take });
     slow?.end();
     await fixture.lockElsewhere('order:7');
-    await other.until('the lock is there', ({ locks }) => locks?.changed.some(({ key }) => key === 'order:7'));
+    await other.until('the lock appears', ({ locks }) => locks?.changed.some(({ key }) => key === 'order:7'));
     expect([slow?.closed, errors]).toEqual([false, []]);
   });
 
-  test('says who took a lock away', async () => {
+  test('records who force-released a lock', async () => {
     const by = ({ headers }: { headers: Record<string, string> }): string => headers['x-user'] ?? 'nobody';
     const server = await fixture.server({ imports: [dashboard({ actions: true, by })] });
     await fixture.lockElsewhere('order:7');

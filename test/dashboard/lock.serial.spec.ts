@@ -18,7 +18,7 @@ describeWithRedis('The page of one lock', () => {
 
     const table = (page: Page, name: string): Locator => page.getByRole('table', { name }).locator('tbody tr');
 
-    test('has its holder, its queue and what happened', async () => {
+    test('shows its holder, its queue and its events', async () => {
       const { url, locks } = await start();
       await locks.run('order:7', () => undefined);
       await lockOnHost(fixture, 'order:7', { heldMs: 240_000 });
@@ -36,12 +36,12 @@ describeWithRedis('The page of one lock', () => {
       expect(await textOf(events.first())).toMatch(/ Released after \d+ms .* fencing token \d+$/);
       await locks.forceRelease('order:7');
       expect(await waiting).toBe('done');
-      // It stays when the lock is free, since that's what somebody may be waiting for.
+      // The view stays when the lock is free, since the user may be waiting for that.
       await page.locator('.verdict', { hasText: 'Nobody holds this lock.' }).waitFor();
       await untilCount(events, 4);
     });
 
-    test('does not show what it was like when the user was there before', async () => {
+    test('does not show stale details when the user returns to it', async () => {
       const { url } = await start();
       await lockOnHost(fixture, 'order:7');
       const page = await openLocks(browser, url + ORDER);
@@ -49,14 +49,14 @@ describeWithRedis('The page of one lock', () => {
       await fixture.redis.del(fixture.redisKey('order:7'));
       await page.getByRole('link', { name: 'Locks' }).click();
       await page.getByText('Nobody holds a lock right now.').waitFor();
-      // The server doesn't answer yet.
+      // The server doesn't respond yet.
       await page.route(/&lock=/, () => {});
       await page.goBack();
       await page.getByRole('heading', { name: 'order:7' }).waitFor();
       expect(await textOf(page.locator('.verdict'))).toBe('Connecting…');
     });
 
-    test('takes the lock away if the user is sure, and the next caller gets it', async () => {
+    test('force-releases the lock after confirmation, and the next caller gets it', async () => {
       const { url, locks } = await start();
       await lockOnHost(fixture, 'order:7');
       let end = (): void => {};

@@ -5,7 +5,7 @@ import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
 
-/** Names that would change the page if it took them for markup, and the text around them if it didn't escape them. */
+/** Names that would alter the page if it treated them as markup, and the text around them if it didn't escape them. */
 const EVIL = {
   key: `<img src=x onerror=alert(1)>"'\`&amp;<script>alert(2)</script>\u001b[31m\n\u202Egnp.exe`,
   host: '<b>web\u202E',
@@ -19,7 +19,7 @@ describeWithRedis('The list of locks', () => {
   const fixture = NestFixture.use();
 
   describeWithBrowser('in a browser', (browser) => {
-    test('says first which lock is in trouble, and follows what happens', async () => {
+    test('names the lock with long waits at the top, and updates live', async () => {
       const { url, locks } = await fixture.server({ imports: [dashboard()] });
       await lockOnHost(fixture, 'order:7', { heldMs: 240_000 });
       const calm = await fixture.lockElsewhere('report');
@@ -76,7 +76,7 @@ describeWithRedis('The list of locks', () => {
       await untilCount(keys, 3);
     });
 
-    test('has a hundred rows, and more if somebody wants them', async () => {
+    test('shows a hundred rows, and more on request', async () => {
       const { url } = await fixture.server({ imports: [dashboard()] });
       await Promise.all(Array.from({ length: 230 }, async (_, n) => lockOnHost(fixture, `order:${n}`)));
       const page = await openLocks(browser, `${url}/locks`);
@@ -91,7 +91,7 @@ describeWithRedis('The list of locks', () => {
       expect(await more.count()).toBe(0);
     });
 
-    // The browser also reports what the policy of the page forbids, and the test fails.
+    // The browser also reports violations of the content security policy, which fail the test.
     test('shows names as text, whatever is in them', async () => {
       const { url, locks } = await fixture.server({ imports: [dashboard({ actions: true })] });
       await lockOnHost(fixture, EVIL.key, { host: EVIL.host, heldMs: 120_000 });

@@ -7,7 +7,7 @@ import { dashboard } from './support/dashboard-app.js';
 import { lockOnHost, openLocks, textOf } from './support/locks-page.js';
 import { RewritingProxy } from './support/rewriting-proxy.js';
 
-/** Where somebody may have the page. */
+/** A place where the page may be mounted. */
 interface Place {
   readonly what: string;
   /** Its address in the browser. */
@@ -33,7 +33,7 @@ const PLACES: readonly Place[] = [
   },
 ];
 
-describeWithRedis('The page for locks', () => {
+describeWithRedis('The dashboard', () => {
   const fixture = NestFixture.use();
 
   describeWithBrowser('in a browser', (browser) => {

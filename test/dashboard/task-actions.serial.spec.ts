@@ -9,7 +9,7 @@ import { openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
 
 const PHONE = { width: 390, height: 780 };
 
-describeWithRedis('Whoever is on call', () => {
+describeWithRedis('An operator on call', () => {
   const fixture = NestFixture.use();
 
   describeWithBrowser('in a browser', (browser) => {
@@ -51,7 +51,7 @@ describeWithRedis('Whoever is on call', () => {
       expect(await alert.count()).toBe(0);
     });
 
-    test('pauses a task for the night, is told of earlier releases, and resumes it', async () => {
+    test('pauses a task for the night, is warned about earlier releases, and resumes it', async () => {
       const { url, locks } = await start();
       const page = await openLocks(browser, `${url}#/tasks`, { viewport: PHONE });
       const dialog = page.getByRole('dialog');

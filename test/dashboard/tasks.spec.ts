@@ -28,7 +28,7 @@ describeWithRedis('Tasks in the dashboard', () => {
   }
 
   const untilTask = async (page: PageStream, fits: (row: TaskRow) => unknown): Promise<TaskRow> =>
-    page.until('the task is there', ({ tasks }) => tasks?.find(fits));
+    page.until('the task appears', ({ tasks }) => tasks?.find(fits));
 
   test('come from Redis when no process has them any more', async () => {
     const gone = fixture.client();
@@ -97,12 +97,12 @@ describeWithRedis('Tasks in the dashboard', () => {
     await client.run('scheduler:report:2026-12-25T21:00:00.000Z', () => undefined, { minHold: '1m' });
     await fixture.lockElsewhere('scheduler:report');
     const page = await openStream(server);
-    const { changed } = await page.until('locks are there', ({ locks }) => locks?.changed[0] && locks);
+    const { changed } = await page.until('locks appear', ({ locks }) => locks?.changed[0] && locks);
     expect(changed.map(({ key }) => key)).toEqual(['scheduler:report']);
   });
 
   describe.each(PLATFORMS)('on %s', (platform) => {
-    test('are run, paused and resumed in the name of whoever asks', async () => {
+    test('are run, paused and resumed in the name of the requesting user', async () => {
       const by = ({ headers }: { headers: Record<string, string> }): string => headers['x-user'] ?? 'nobody';
       const server = await fixture.server({ platform, imports: [dashboard({ taskActions: true, by })] });
       const task = dailyTask(fixture, server.locks, 'report');

@@ -9,7 +9,7 @@ import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer, PATIENT } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 
-describeWithRedisServer('The page for locks hears of locks, and of what other processes report', () => {
+describeWithRedisServer('The dashboard receives locks and the reports of other processes', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   /** A process that holds a lock for which its own callers wait, and another one that shows the page. */
@@ -43,7 +43,7 @@ describeWithRedisServer('The page for locks hears of locks, and of what other pr
     expect(await waitingAsShown({ connection: { cluster: cluster.seeds } })).toBe(3);
   });
 
-  test('on the nodes of Redlock', async () => {
+  test('on Redlock servers', async () => {
     const nodes = await startNodes(3);
     fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
     expect(await waitingAsShown({ nodes: nodes.map(({ url }) => url), nodeTimeout: '5s' })).toBe(3);

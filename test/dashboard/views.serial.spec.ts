@@ -14,7 +14,7 @@ import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/lock
 const HERE = `(pid ${process.pid})`;
 const DAY = 86_400_000;
 
-describeWithRedis('The page for locks', () => {
+describeWithRedis('The dashboard', () => {
   const fixture = NestFixture.use();
 
   describeWithBrowser('in a browser', (browser) => {
@@ -24,7 +24,7 @@ describeWithRedis('The page for locks', () => {
       await page.getByRole('navigation').locator('[aria-current=page]', { hasText: view }).waitFor();
     }
 
-    test('draws what the locks have done, of all templates and of one', async () => {
+    test('plots the activity of all templates and of one', async () => {
       const { url, locks } = await fixture.server({ imports: [dashboard()] });
       await locks.run('order:7', () => undefined);
       const held = await locks.acquire('report', { reentrant: false });
@@ -58,7 +58,7 @@ describeWithRedis('The page for locks', () => {
       expect(await textOf(chinese.locator('.banner'))).toContain('其他进程无法向本页报告');
     });
 
-    test('has the processes, with what they hold and wait for', async () => {
+    test('lists the processes, with what they hold and wait for', async () => {
       const { url, locks } = await fixture.server({ imports: [dashboard()] });
       await lockOnHost(fixture, 'order:7');
       const report = await locks.acquire('report');
@@ -75,7 +75,7 @@ describeWithRedis('The page for locks', () => {
       expect(await waiting).toBe('done');
     });
 
-    test('has the missed ticks of a task, and the run that used up its attempts when its node died', async () => {
+    test('shows the missed ticks of a task, and the run that used up its attempts when its node died', async () => {
       const { url, locks } = await fixture.server({ imports: [dashboard()] });
       const hour = new Date(Date.now() - DAY / 2);
       const latest = hour.setUTCMinutes(0, 0, 0);
@@ -91,7 +91,7 @@ describeWithRedis('The page for locks', () => {
       };
       await fixture.redis.set(`${fixture.prefix}:{scheduler:export}:answer`, JSON.stringify(record), 'PX', DAY);
       const guarded = locks.guard('export', () => undefined, { attempts: 2, job: () => job });
-      // The client holds a task only as long as somebody else does.
+      // The client references a task only weakly, so the test keeps it alive.
       fixture.closeLater(() => void guarded);
       const page = await openLocks(browser, `${url}/locks`);
       await open(page, 'Tasks');

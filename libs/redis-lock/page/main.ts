@@ -7,7 +7,7 @@ import { app, title } from './views/app.js';
 import { PlotElement } from './views/plot.js';
 import { initTheme } from './views/theme.js';
 
-/** However much happens, nobody reads faster than this. */
+/** Limits redraws, since nobody reads faster than this. */
 const REDRAW_DELAY_MS = 250;
 
 const state = new PageState();
@@ -24,7 +24,7 @@ function draw(): void {
   clearTimeout(redrawTimer);
   redrawTimer = undefined;
   const focused = document.activeElement;
-  // Time stands still for what may no longer be true.
+  // Ages stop advancing while the data may be stale.
   if (connection.isLive) now = Math.floor(state.now / 1_000) * 1_000;
   const ui = { state, connection, route, now, filterBy, redraw: draw };
   render(app(ui), document.body);
@@ -41,15 +41,15 @@ function filterBy(filter: string): void {
 }
 
 function navigate(): void {
-  // It asks about something in the view that was open.
+  // An open dialog belongs to the previous view.
   document.querySelector('dialog')?.close();
   route = readRoute(location.hash);
-  // Whoever comes back to a lock would see who held it back then.
+  // Otherwise a user who returns to a lock would see its former holder.
   if (state.open?.key !== route.key) state.open = undefined;
   connection.listen(route.key);
   draw();
   document.querySelector('main')?.focus({ preventScroll: true });
-  // A page that the user comes back to has remembered its place; see below.
+  // The history entry stores the scroll position; see the `scrollend` listener below.
   scrollTo(0, (history.state as { scroll?: number } | null)?.scroll ?? 0);
 }
 
@@ -74,7 +74,7 @@ history.scrollRestoration = 'manual';
 addEventListener('hashchange', navigate);
 addEventListener('keydown', onKeydown);
 addEventListener('scrollend', () => history.replaceState({ scroll: scrollY }, ''));
-// Ages and leases change without news. One timer does for all of them.
+// Ages and leases change without a new frame. One timer updates all of them.
 setInterval(() => {
   connection.check();
   // Nothing is drawn in a hidden tab, but its title may bring the user back.
@@ -82,5 +82,5 @@ setInterval(() => {
   else redrawTimer ??= setTimeout(() => requestAnimationFrame(draw));
 }, 1_000);
 connection.listen(route.key);
-// In a task of its own: until here, the browser has loaded what it needs to write numbers and times.
+// Drawn in a separate task, since this one has already spent time loading the number and time formats.
 setTimeout(draw);

@@ -4,10 +4,10 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import type { Finding } from '../../../libs/redis-lock/src/cli/doctor/run-checks.js';
 
-/** The program, as it is built. */
+/** The path of the built program. */
 export const PROGRAM = fileURLToPath(new URL('../../../dist/esm/cli/index.js', import.meta.url));
 
-/** The environment of the program: nothing that would say where Redis is, or how to write. */
+/** The program's environment, without the variables that configure Redis or colours. */
 export function bareEnv(extra: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   const { REDIS_URL: _, REDIS_PASSWORD: _password, NO_COLOR: _color, ...env } = process.env;
   return { ...env, NODE_OPTIONS: '', ...extra };
@@ -28,7 +28,7 @@ export async function cli(args: readonly string[], env: NodeJS.ProcessEnv = {}):
   return { code, stdout, stderr };
 }
 
-/** The same with `--json`, and what it wrote. */
+/** Runs the program with `--json`, and parses its output. */
 export async function cliJson<T>(
   args: readonly string[],
   env?: NodeJS.ProcessEnv,
@@ -38,12 +38,12 @@ export async function cliJson<T>(
   return { ...result, json: JSON.parse(result.stdout) as T };
 }
 
-/** What the doctor has found, but for how fast Redis answers: on a busy machine, no server is near. */
+/** Drops the doctor's round-trip warning, which any server can trigger on a busy machine. */
 export function withoutLatencyWarnings(findings: readonly string[]): readonly string[] {
   return findings.filter((line) => !line.startsWith('WARN round trip'));
 }
 
-/** Lets the doctor examine a setup. `findings`: `<STATUS> <check>: <found>`, of everything that didn't pass. */
+/** Runs the doctor. `findings` has a line `<STATUS> <check>: <found>` for everything that didn't pass. */
 export async function examine(args: readonly string[], env?: NodeJS.ProcessEnv) {
   const { code, json } = await cliJson<{ ok: boolean; findings: Finding[] }>(['doctor', ...args], env);
   const all = json.findings.map(({ status, check, found }) => `${status} ${check}: ${found}`);

@@ -1,16 +1,16 @@
 import type { ServerConnection } from '../../../libs/redis-lock/src/cli/conformance/test-lock.js';
 
-/** Something that a server does wrong, and what the rule says about it. */
+/** A way in which a server misbehaves, and the message with which the rule reports it. */
 export interface Fault {
   readonly expectedMessage: string;
-  /** The script in which it does so. */
+  /** The script in which the server misbehaves. */
   readonly script?: string;
-  /** What commands answer there, in Lua. `...` are their arguments, and `server` answers as it should. */
+  /** The replies of commands in that script, in Lua. `...` are their arguments, and `server` is the real server. */
   readonly replies?: Readonly<Record<string, string>>;
-  /** What a command answers outside of scripts. */
-  readonly wire?: Readonly<Record<string, () => unknown>>;
-  /** The other masters of a Cluster that isn't one. */
-  readonly others?: (wire: ServerConnection) => readonly ServerConnection[];
+  /** The replies of commands outside of scripts. */
+  readonly commands?: Readonly<Record<string, () => unknown>>;
+  /** The other masters of a fake Cluster. */
+  readonly others?: (master: ServerConnection) => readonly ServerConnection[];
 }
 
 const WITHOUT_EXPIRY = 'server.call("SET", (...), (select(2, ...)))';
@@ -21,7 +21,7 @@ function inScript(script: string, replies: Fault['replies'] & object, expectedMe
   return { script, replies, expectedMessage };
 }
 
-/** For each rule a server that breaks it. */
+/** For each rule, a fault that breaks it. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
   'a free lock goes to the member that asks, and to the same member again': inScript(
     'acquire',
@@ -75,7 +75,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   ),
   'unrelated data is left untouched': inScript('acquire', { EXISTS: '0' }, 'unrelated data is not reported'),
   'an unknown script returns NOSCRIPT': {
-    wire: { EVALSHA: () => Promise.reject(new Error('ERR there is no such script')) },
+    commands: { EVALSHA: () => Promise.reject(new Error('ERR there is no such script')) },
     expectedMessage: 'the client cannot tell that it must send the full script',
   },
   'a server that could hold locks answers the ping': inScript(
@@ -164,7 +164,10 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     'the lock is free while a member still holds it',
   ),
   'a lock that was handed off waits for whoever joins it': inScript('hand-off', { HSET: '0' }, 'somebody else gets it'),
-  'SCAN finds a lock by its prefix': { wire: { SCAN: () => ['0', []] }, expectedMessage: 'it finds something else' },
+  'SCAN finds a lock by its prefix': {
+    commands: { SCAN: () => ['0', []] },
+    expectedMessage: 'it finds something else',
+  },
   "a lock's description lists its holder and waiters": inScript(
     'describe',
     { ZCARD: '0' },
@@ -182,7 +185,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     'it still has them, or the other holder has lost its own',
   ),
   'WAIT counts the replicas that have a renewal': {
-    wire: { WAIT: () => 'OK' },
+    commands: { WAIT: () => 'OK' },
     expectedMessage: 'the reply is not a number',
   },
   'a node grants a free lock under the proposed token': inScript(
@@ -206,18 +209,18 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     { PUBLISH: IN_CAPITALS },
     'the message is about something else',
   ),
-  'all keys of a lock are in one slot': { wire: { CLUSTER: Math.random }, expectedMessage: 'they are in several' },
+  'all keys of a lock are in one slot': { commands: { CLUSTER: Math.random }, expectedMessage: 'they are in several' },
   'a node redirects to the node that owns a lock': {
-    others: (wire) => [{ ...wire }],
+    others: (master) => [{ ...master }],
     expectedMessage: "a node serves another node's slot",
   },
   'a message reaches subscribers at every node': {
-    others: (wire) => [{ ...wire, subscribe: async () => async () => undefined }],
+    others: (master) => [{ ...master, subscribe: async () => async () => undefined }],
     expectedMessage: 'a node does not forward it',
   },
 };
 
-/** A script as it runs on a server whose commands answer this. */
+/** Wraps a script so that its commands return the fault's replies. */
 export function onBrokenServer(lua: string, { replies = {} }: Fault): string {
   const wrong = Object.entries(replies).map(([name, reply]) => `if name == '${name}' then return ${reply} end `);
   const command = (way: string): string =>

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { waitFor } from '../../support/wait-for.js';
 import { bareEnv, PROGRAM } from './cli.js';
 
-/** The program while it runs, for commands that end only when somebody ends them. */
+/** The program as a background process, for commands that run until they are stopped. */
 export class RunningProgram {
   stdout = '';
   stderr = '';
@@ -26,7 +26,7 @@ export class RunningProgram {
     return waitFor(() => /^.*(?=\n)/.exec(this.stdout)?.[0], { what: 'it writes a line' });
   }
 
-  /** Ends it, and returns its exit code; null if the signal has killed it. */
+  /** Sends a signal, and returns the exit code; null if the signal killed the process. */
   async end(signal: NodeJS.Signals = 'SIGINT'): Promise<number | null> {
     this.child.kill(signal);
     return this.exit();

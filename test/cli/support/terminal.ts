@@ -11,7 +11,7 @@ export const describeWithTerminal = describeIf(hasScript, 'script of util-linux'
 
 const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
-/** The program in a terminal of its own, which `script` makes. */
+/** Runs the program in a pseudo-terminal that `script` creates. */
 export class Terminal {
   /** Everything that it has shown. */
   shown = '';
@@ -32,7 +32,7 @@ export class Terminal {
     this.child.stdin.write(text);
   }
 
-  /** Waits until it shows something, from now on or from the beginning. */
+  /** Waits until the output matches a pattern, starting at the offset `from`. */
   async shows(pattern: RegExp, from = 0): Promise<void> {
     await waitFor(() => pattern.test(this.shown.slice(from)), {
       timeoutMs: 30_000,

@@ -36,7 +36,7 @@ describeWithBrowser('A test in a browser', (browser) => {
     server.closeAllConnections();
   });
 
-  test('has pages as it wants them, which share nothing', async () => {
+  test('opens isolated pages with the given options', async () => {
     const plain = await browser.newPage();
     await plain.goto(`${url}/fine`);
     expect(await plain.textContent('body')).toBe('false,false,en-US,1280,0');
@@ -56,12 +56,12 @@ describeWithBrowser('A test in a browser', (browser) => {
     ['/violation', 'violation of style-src-attr: inline'],
     ['/other-host', 'other host: http://elsewhere.example/x'],
     ['/missing', 'status of 404'],
-  ])('fails for what goes wrong in %s', async (path, problem) => {
+  ])('fails on the problem in %s', async (path, problem) => {
     await (await browser.newPage()).goto(url + path);
     await expect(browser.endTest()).rejects.toThrow(problem);
   });
 
-  test('does not fail for problems that it takes', async () => {
+  test('does not fail on problems that it has collected with takeProblems()', async () => {
     await (await browser.newPage()).goto(`${url}/console`);
     expect(await browser.takeProblems()).toEqual([`console: bad news (${url}/console)`]);
     await expect(browser.endTest()).resolves.toBeUndefined();

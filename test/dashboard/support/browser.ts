@@ -10,7 +10,7 @@ const args = [
   '--disable-background-networking',
   '--disable-component-update',
   '--disable-sync',
-  // A request that should not be made stays on this machine, and fails in the same way everywhere.
+  // An unexpected request never leaves this machine, and fails in the same way everywhere.
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost, EXCLUDE *.localhost',
 ];
 
@@ -18,14 +18,17 @@ const REPORT_VIOLATIONS = `addEventListener('securitypolicyviolation', ({ effect
   console.error('violation of ' + effectiveDirective + ': ' + blockedURI))`;
 
 /**
- * A `describe` whose tests look at pages in Chromium. Put it inside the `describe` that has the fixture of the server:
- * then pages are closed before their server ends, and don't complain about that.
+ * A `describe` whose tests open pages in Chromium. Put it inside the `describe` with the server's fixture, so that
+ * pages close before their server does and report no connection errors.
  */
 export function describeWithBrowser(title: string, tests: (browser: TestBrowser) => void): void {
   describeIf(findChromium() !== undefined, 'chromium')(title, () => tests(TestBrowser.use()));
 }
 
-/** One Chromium for the tests of a `describe`. A test fails if its pages had problems that it hasn't taken. */
+/**
+ * One Chromium for the tests of a `describe`. A test fails on any page problem that it hasn't taken with
+ * `takeProblems`.
+ */
 export class TestBrowser {
   private browser: Browser | undefined;
   private readonly contexts: BrowserContext[] = [];
@@ -42,7 +45,7 @@ export class TestBrowser {
   }
 
   /**
-   * An empty page that shares nothing with others. The first address that it opens is at home; requests to other hosts are
+   * Opens an isolated, empty page. The first host that it requests is its home, and requests to other hosts count as
    * problems. `page.context().newPage()` opens another tab.
    *
    * @param options such as `colorScheme`, `locale`, `viewport` and `reducedMotion`
@@ -51,7 +54,7 @@ export class TestBrowser {
     if (!this.browser) throw new Error('The browser runs in tests of describeWithBrowser() only');
     const context = await this.browser.newContext(options);
     this.contexts.push(context);
-    // A test that waits in vain says for what, before its own time is over.
+    // Shorter than the test's timeout, so that a failure says what the test was waiting for.
     context.setDefaultTimeout(20_000);
     await this.watch(context);
     return context.newPage();
@@ -63,7 +66,7 @@ export class TestBrowser {
    */
   async takeProblems(): Promise<string[]> {
     const pages = this.contexts.flatMap((context) => context.pages());
-    // What a page has reported before it answers is here then. One that is closed or goes elsewhere doesn't answer.
+    // A round trip to each page flushes its pending reports. It fails on a page that is closed or navigating.
     await Promise.allSettled(pages.map(async (page) => page.evaluate(() => new Promise((done) => setTimeout(done)))));
     return this.problems.splice(0);
   }
@@ -80,7 +83,7 @@ export class TestBrowser {
     let home: string | undefined;
     context.on('console', (message) => {
       const { url } = message.location();
-      // Chromium asks for this when it likes, so that a test would fail now and then.
+      // Chromium requests the favicon at unpredictable times, which would make tests flaky.
       if (message.type() !== 'error' || url.endsWith('/favicon.ico')) return;
       this.problems.push(`console: ${message.text()} (${url})`);
     });

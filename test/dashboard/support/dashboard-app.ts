@@ -1,7 +1,7 @@
 import { Injectable, type CanActivate, type ExecutionContext, type ModuleMetadata } from '@nestjs/common';
 import { LockDashboardModule, type LockDashboardOptions } from 'nestjs-redis-lock/dashboard';
 
-/** What a request of an administrator has. */
+/** The headers of an administrator's request. */
 export const ADMIN = { 'x-admin': 'yes' };
 
 /** Lets administrators in. */
@@ -13,7 +13,7 @@ export class AdminGuard implements CanActivate {
   }
 }
 
-/** The import of a page at `/locks`, which everybody may see if the test gives no guards. */
+/** Imports a dashboard at `/locks`, which is open to anyone unless the test gives guards. */
 export function dashboard(options: Partial<LockDashboardOptions> = {}): NonNullable<ModuleMetadata['imports']>[number] {
   return LockDashboardModule.forRoot({ path: 'locks', ...(!options.guards && { insecure: true }), ...options });
 }

@@ -3,7 +3,7 @@ import type { NestFixture } from '../../nest/support/nest-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 import type { TestBrowser } from './browser.js';
 
-/** Opens the page for locks, and waits until it has heard from its server. */
+/** Opens the dashboard, and waits for its first frame. */
 export async function openLocks(browser: TestBrowser, url: string, options?: BrowserContextOptions): Promise<Page> {
   const page = await browser.newPage(options);
   await page.goto(url);
@@ -33,13 +33,13 @@ export const rowOf = (page: Page, name: string): Locator =>
 export interface Elsewhere {
   host?: string;
   pid?: number;
-  /** For how long it has had the lock. */
+  /** How long it has held the lock. */
   heldMs?: number;
-  /** Whether it has confirmed that it has it. */
+  /** Whether it has confirmed the grant. */
   confirmed?: boolean;
 }
 
-/** Writes into Redis that another machine has a lock. Nobody renews it, and nobody can be told. */
+/** Writes a hold of another machine into Redis. It's never renewed, and its holder can't be notified. */
 export async function lockOnHost(
   fixture: NestFixture,
   key: string,

@@ -6,7 +6,7 @@ export class PageStream {
   readonly frames: Frame[] = [];
   /** Whether the server has ended it. */
   hasEnded = false;
-  /** Resolves when it's over. */
+  /** Resolves when the stream has ended. */
   readonly ended: Promise<void>;
 
   private constructor(

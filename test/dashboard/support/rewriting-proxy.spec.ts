@@ -12,7 +12,7 @@ let proxy: RewritingProxy | undefined;
 let handle: (request: IncomingMessage, response: ServerResponse) => unknown;
 
 beforeEach(async () => {
-  // Says what it was asked.
+  // Echoes the request.
   handle = async (request, response) => {
     const { method, url, headers } = request;
     response
@@ -39,17 +39,17 @@ test.each([
   { from: '/tools/', to: '/api/', path: '/tools/locks?x', forwarded: '/api/locks?x' },
   { from: '/tools/', path: '/tools/locks', forwarded: '/locks' },
   { to: '/api/', path: '/locks?x=/tools/', forwarded: '/api/locks?x=/tools/' },
-])('a request for $path goes to $forwarded', async ({ path, forwarded, ...paths }) => {
+])('forwards a request for $path to $forwarded', async ({ path, forwarded, ...paths }) => {
   const response = await fetch((await start(paths)) + path, { method: 'POST', body: 'hello' });
   expect([response.status, response.headers.get('x-app')]).toEqual([201, 'yes']);
   expect(await response.json()).toMatchObject({ method: 'POST', url: forwarded, body: 'hello' });
 });
 
-test('what is outside its path is not found', async () => {
+test('responds with 404 outside its path', async () => {
   expect((await fetch(`${await start({ from: '/tools/' })}/locks`)).status).toBe(404);
 });
 
-test('the app learns where the browser has asked, and sees its own Host unless it shall see that of the browser', async () => {
+test('sets the forwarding headers, and replaces Host unless keepHost is set', async () => {
   const headersBehind = async (url: string): Promise<unknown> =>
     ((await (await fetch(url, { headers: { 'x-forwarded-for': '10.0.0.1' } })).json()) as { headers: unknown }).headers;
   const url = await start();
@@ -64,7 +64,7 @@ test('the app learns where the browser has asked, and sees its own Host unless i
   expect(await headersBehind(keeping)).toMatchObject({ host: new URL(keeping).host });
 });
 
-test('a stream passes piece by piece, and ends for the app when the browser goes', async () => {
+test('forwards a stream chunk by chunk, and closes it when the browser disconnects', async () => {
   let stream: ServerResponse | undefined;
   handle = (_, response) => {
     stream = response.writeHead(200, { 'content-type': 'text/event-stream' });
@@ -81,7 +81,7 @@ test('a stream passes piece by piece, and ends for the app when the browser goes
   expect(await waitFor(() => stream?.destroyed)).toBe(true);
 });
 
-test('an app that breaks off or is not there is a bad gateway', async () => {
+test('responds with 502 if the app drops the connection or is down', async () => {
   const url = await start();
   handle = (request) => request.destroy();
   expect((await fetch(url)).status).toBe(502);
@@ -90,7 +90,7 @@ test('an app that breaks off or is not there is a bad gateway', async () => {
   expect((await fetch(url)).status).toBe(502);
 });
 
-test('close breaks off what is under way', async () => {
+test('aborts the requests in flight when it closes', async () => {
   handle = (_, response) => response.writeHead(200).write('begun');
   const response = await fetch(await start());
   await proxy?.close();

@@ -6,15 +6,15 @@ import { pipeline } from 'node:stream';
 export interface RewritingProxyOptions {
   /** The address of the app, such as `http://127.0.0.1:3000`. */
   target: string;
-  /** How the paths begin that it passes on; it answers 404 to all others. @default '/' */
+  /** The prefix of the paths that it forwards. All others get a 404. @default '/' */
   from?: string;
   /** What the app gets in place of `from`. @default '/' */
   to?: string;
-  /** Whether the app sees the `Host` that the browser has sent. nginx sends its own, unless it's told otherwise. */
+  /** Whether the app sees the browser's `Host` header. By default nginx replaces it too. */
   keepHost?: boolean;
 }
 
-/** An HTTP proxy in front of an app, which has the app under another path. It passes everything on at once. */
+/** An HTTP proxy that serves an app under another path, without buffering. */
 export class RewritingProxy {
   private readonly server = createServer((incoming, clientResponse) => this.forward(incoming, clientResponse));
 
@@ -31,7 +31,7 @@ export class RewritingProxy {
     return `http://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
   }
 
-  /** Breaks off what is under way. */
+  /** Aborts the requests in flight. */
   async close(): Promise<void> {
     const closed = once(this.server, 'close');
     this.server.close();
@@ -51,7 +51,7 @@ export class RewritingProxy {
     const outgoing = request(new URL(target), { path, method, headers: this.headers(incoming), agent: false });
     outgoing.on('response', (response) => {
       clientResponse.writeHead(response.statusCode ?? 502, endToEnd(response.headers));
-      // A stream of events may have nothing to say for a while, and the browser waits for its headers.
+      // An event stream may be silent for a while, and the browser is waiting for its headers.
       clientResponse.flushHeaders();
       pipeline(response, clientResponse, () => {});
     });
@@ -74,7 +74,7 @@ export class RewritingProxy {
   }
 }
 
-/** The headers that aren't about one connection alone. */
+/** Drops the hop-by-hop headers. */
 function endToEnd({ connection, 'keep-alive': _, ...headers }: IncomingHttpHeaders): IncomingHttpHeaders {
   return headers;
 }

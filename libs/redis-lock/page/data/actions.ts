@@ -6,21 +6,21 @@ import type {
   TaskResponse,
 } from '../../src/dashboard/actions.js';
 
-/** Asks the server to take a lock away. Throws an error with the server's reason if it doesn't. */
+/** Requests a forced release. Throws an error with the server's reason if it fails. */
 export const release = async (request: ReleaseRequest): Promise<ReleaseResponse> => post(request);
 
-/** Asks the server to run, pause or resume a task. Throws in the same way. */
+/** Requests that a task be run, paused or resumed. Throws like {@link release}. */
 export const controlTask = async (request: TaskRequest): Promise<TaskResponse> => post(request);
 
 async function post<Result>(request: ReleaseRequest | TaskRequest): Promise<Result> {
-  // Written out, since `fetch` refuses a relative address if the page was opened with a user and a password in its own.
+  // The URL is absolute, because `fetch` rejects a relative one if the page's own URL contains credentials.
   const response = await fetch(`${location.origin}${location.pathname}?`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(request),
   });
   if (response.ok) return (await response.json()) as Result;
-  // What stands between the page and the server answers with whatever it likes.
+  // An error response may come from a proxy, and need not be JSON.
   const refusal = (await response.json().catch(() => ({}))) as Partial<ErrorResponse>;
   throw new Error(refusal.message ?? `HTTP ${response.status}`);
 }

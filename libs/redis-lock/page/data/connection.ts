@@ -1,23 +1,25 @@
 import type { Frame } from '../../src/dashboard/frames.js';
 
-/** The server sends something every 5 s, so after this long the connection is dead, even if the browser hasn't noticed. */
+/**
+ * The server sends a frame every 5 s, so after this long the connection is dead, even if the browser hasn't noticed.
+ */
 const SILENCE_TIMEOUT_MS = 15_000;
 const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 10_000;
-/** How long a page that nobody sees stays connected. */
+/** How long a hidden page stays connected. */
 const HIDDEN_TIMEOUT_MS = 60_000;
 
-/** The stream from the server. It comes back by itself whatever ends it: an error, silence, or a laptop that slept. */
+/** The event stream from the server. It reconnects after an error, a silent connection or a laptop's sleep. */
 export class Connection {
-  /** Since when there is none; undefined while there is one, or while nobody needs it. */
+  /** When the connection was lost; undefined while it's open or not needed. */
   lostSince: number | undefined;
-  /** Whether what the page shows is still true. */
+  /** Whether what the page shows is up to date. */
   isLive = true;
 
   #source: EventSource | undefined;
   #query = '?stream';
   #lastFrameAt = Date.now();
-  /** Since when there has been no sign of life, not even a new connection. */
+  /** The time of the last frame or connection attempt. */
   #quietSince = Date.now();
   #hiddenAt: number | undefined;
   #retryIn = FIRST_RETRY_MS;
@@ -28,7 +30,7 @@ export class Connection {
     window.addEventListener('online', () => this.lostSince && this.#open());
   }
 
-  /** Listens to all locks, and to everything about one of them if there is a key. */
+  /** Streams all locks, and the details of one of them if there is a key. */
   listen(key: string | undefined): void {
     const query = key === undefined ? '?stream' : `?stream&lock=${encodeURIComponent(key.toWellFormed())}`;
     if (this.#source && query === this.#query) return;
@@ -36,7 +38,7 @@ export class Connection {
     this.#open();
   }
 
-  /** Looks whether it's time to do something. One timer of the page calls this every second. */
+  /** Handles timeouts and retries. The page's timer calls this every second. */
   check(): void {
     const now = Date.now();
     if (this.#hiddenAt !== undefined && now - this.#hiddenAt > HIDDEN_TIMEOUT_MS) this.#pause();
@@ -61,7 +63,8 @@ export class Connection {
     };
     source.onerror = () => {
       if (source !== this.#source) return;
-      // The server ends every stream after some minutes, to ask again who may see it. It's a loss if no other begins.
+      // The server ends every stream after some minutes to run its guards again. That's only a loss if the next one
+      // fails.
       if (hasBegun) this.#openLater();
       else this.#onLost();
     };

@@ -28,7 +28,7 @@ const lock = (key: string, heldMs: number, waiting: number, waitedMs = 0): LockR
   handedOff: false,
 });
 
-describe('trouble', () => {
+describe('Long waits', () => {
   test.each([
     ['a long job that nobody waits for', lock('a', 600_000, 0), false],
     ['many callers behind short work', lock('a', 50, 200, 900), false],
@@ -36,11 +36,11 @@ describe('trouble', () => {
     ['one caller that has waited for minutes', lock('a', 120_000, 1, 110_000), true],
     ['a stuck holder whose callers give up after 5 s, while others come', lock('a', 240_000, 50, 4_900), true],
     ['a lock that changes hands, but not often enough', lock('a', 300, 50, 20_000), true],
-  ])('%s', (_, row, expected) => {
+  ])('are detected correctly for %s', (_, row, expected) => {
     expect(hasLongWaits(row, NOW)).toBe(expected);
   });
 
-  test('begins with the lock that takes most of the callers’ time', () => {
+  test('list first the lock that costs its callers the most time', () => {
     const rows = [lock('nightly', 600_000, 1, 300_000), lock('fine', 10, 3, 5), lock('stuck', 240_000, 50, 4_000)];
     expect(findLongWaits(rows, NOW).map(({ key }) => key)).toEqual(['stuck', 'nightly']);
   });

@@ -27,8 +27,8 @@ const activity = (points: readonly ActivityPoint[], all = false): Activity => ({
   hotKeys: [],
 });
 
-describe('what the page knows', () => {
-  test('changes lock by lock, and is forgotten when all of them come', () => {
+describe('PageState', () => {
+  test('applies changes lock by lock, and replaces all locks on a full list', () => {
     const state = new PageState();
     state.apply({ now: 1, locks: { all: true, changed: [lock('a'), lock('b')], gone: [], more: false } });
     state.apply({ now: 2, locks: { all: false, changed: [lock('b', 3), lock('c')], gone: ['a'], more: true } });
@@ -38,7 +38,7 @@ describe('what the page knows', () => {
     expect([...state.locks.keys()]).toEqual(['d']);
   });
 
-  test('changes task by task, and takes the list of an earlier release as complete', () => {
+  test('applies changes task by task, and treats the list of an earlier release as complete', () => {
     const task = (key: string): TaskRow => ({ key, runs: [], skipped: [] });
     const state = new PageState();
     state.apply({ now: 1, tasks: [task('a'), task('b')], taskList: { all: true, gone: [], isLoading: true } });
@@ -48,7 +48,7 @@ describe('what the page knows', () => {
     expect([...state.tasks.keys()]).toEqual(['d']);
   });
 
-  test('keeps as many points as the server says, each once', () => {
+  test('keeps as many points as the server says, without duplicates', () => {
     const state = new PageState();
     state.apply({ now: 1, activity: activity([point(1), point(2)], true) });
     state.apply({ now: 1, activity: activity([point(2, 9), point(3), point(4)]) });
@@ -57,7 +57,7 @@ describe('what the page knows', () => {
     expect(state.activity?.points).toEqual([point(5)]);
   });
 
-  test('stays as it was where a frame says nothing', () => {
+  test('keeps the fields that a frame omits', () => {
     const state = new PageState();
     state.apply({ now: 1, problems: ['Redis is away.'] });
     state.apply({ now: 2 });

@@ -10,11 +10,13 @@ import type {
   TaskRow,
 } from '../../src/dashboard/frames.js';
 
-/** What the page has heard from the server. Each stream begins with everything, so this never grows beyond that. */
+/**
+ * The state that the page has received from the server. Each stream starts with a full frame, which drops stale rows.
+ */
 export class PageState {
   setup: Setup | undefined;
   readonly locks = new Map<string, LockRow>();
-  /** Whether there are more locks than the server tells. */
+  /** Whether there are more locks than the server sends. */
   more = false;
   activity: Activity | undefined;
   processes: readonly ProcessRow[] = [];
@@ -23,7 +25,7 @@ export class PageState {
   areTasksLoading = true;
   open: OpenLock | undefined;
   problems: readonly string[] = [];
-  /** Whether the server hears of no other process. */
+  /** Whether Redis refuses pub/sub, so that other processes can't report. */
   deaf = false;
   /** How far the clock of the server is ahead of the browser's. */
   #ahead = 0;
@@ -63,7 +65,7 @@ export class PageState {
   #extend(activity: Activity): Activity {
     const [first] = activity.points;
     const before = activity.all ? [] : (this.activity?.points ?? []);
-    // A point that is sent again replaces what was known of that time.
+    // A point that is sent again replaces the earlier version.
     const older = first ? before.filter(({ at }) => at < first.at) : before;
     return { ...activity, points: [...older, ...activity.points].slice(-activity.keep) };
   }

@@ -14,6 +14,6 @@ export function writePreference(name: string, value: string): void {
     if (value === '') localStorage.removeItem(`nestjs-redis-lock:${name}`);
     else localStorage.setItem(`nestjs-redis-lock:${name}`, value);
   } catch {
-    // Then it holds until the page is closed.
+    // The choice then lasts only until the page is closed.
   }
 }

@@ -22,7 +22,7 @@ describe('route', () => {
     expect(readRoute(hash)).toEqual({ view: 'locks', filter: '' });
   });
 
-  test('takes a key that somebody has typed as it is', () => {
+  test('accepts a hand-typed key that is not URL-encoded', () => {
     expect(readRoute('#/lock/100%').key).toBe('100%');
   });
 });

@@ -30,7 +30,7 @@ function decode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    // Somebody has typed the address by hand.
+    // The address was typed by hand.
     return text;
   }
 }

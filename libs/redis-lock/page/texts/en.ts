@@ -21,7 +21,7 @@ export const en = {
   about: (instance: string, prefix: string, version: string) =>
     `Instance ${instance} · prefix ${prefix} · nestjs-redis-lock ${version}`,
 
-  /** A process, wherever one is named. */
+  /** The name of a process, used throughout the page. */
   process: (host: string, pid: number | undefined) => (pid === undefined ? host : `${host} (pid ${pid})`),
   andMore: (n: number) => `and ${count(n)} more`,
   forTime: (age: string) => `for ${age}`,
@@ -33,7 +33,7 @@ export const en = {
   summary: (held: number, waiting: number, more: boolean) =>
     `${more ? 'More than ' : ''}${many(held, 'lock', 'locks')} held · ${many(waiting, 'caller', 'callers')} waiting`,
   calm: 'No long waits.',
-  /** The first part of each follows the name of the lock. */
+  /** These two texts follow the name of the lock. */
   stuck: (ms: number, holder: string, waiting: number) =>
     ` has been held for ${roughly(ms)} by ${holder}, and ${many(waiting, 'caller is waiting', 'callers are waiting')} for it.`,
   crowded: (ms: number, waiting: number) =>

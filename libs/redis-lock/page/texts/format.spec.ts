@@ -23,7 +23,7 @@ describe('format', () => {
     expect(span(ms)).toBe(words);
   });
 
-  test('speaks the language of the page', () => {
+  test('uses the language of the page', () => {
     expect(roughly(61_000)).toBe('1 minute');
     setLocale('zh-Hans');
     expect(roughly(252_000)).toBe('4分钟');

@@ -9,7 +9,7 @@ const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
 let locale = 'en';
-/** Making a formatter takes far longer than using it. */
+/** Cached, because creating a formatter takes far longer than using it. */
 const formatters = new Map<string, { format(value: number): string }>();
 
 export function setLocale(language: string): void {

@@ -3,7 +3,7 @@ import { en } from './en.js';
 import { setLocale } from './format.js';
 import { zh } from './zh.js';
 
-/** What every language has to say. */
+/** The texts that every language must provide. */
 export type Texts = typeof en;
 export type Language = keyof typeof LANGUAGES;
 
@@ -15,7 +15,7 @@ export let text: Texts = en;
 
 const isLanguage = (name: string | undefined): name is Language => name !== undefined && name in LANGUAGES;
 
-/** Takes the language that the user has chosen, or else the first one that the browser asks for and the page knows. */
+/** Selects the user's saved language, or else the first of the browser's languages that the page supports. */
 export function initLanguage(): void {
   const wanted = [readPreference('language'), ...navigator.languages.map((tag) => tag.split('-')[0])];
   useLanguage(wanted.find(isLanguage) ?? 'en');

@@ -11,13 +11,13 @@ import type { Ui } from './ui.js';
 
 let template = '';
 
-/** What the locks have done in the last minutes. */
+/** The lock activity of the last minutes. */
 export function activityView({ state: { activity }, redraw }: Ui): TemplateResult {
   const heading = html`<h1>${text.views.activity}</h1>`;
   if (!activity) return html`${heading}${placeholder(text.loading)}`;
   if (isEmpty(activity)) return html`${heading}${placeholder(text.noReports)}`;
   const names = activity.templates.map((row) => row.template);
-  // A choice stays in the list while nothing happens there.
+  // The selected template stays in the list while it has no activity.
   if (template !== '' && !names.includes(template)) names.push(template);
   const choose = ({ target }: Event) => {
     template = (target as HTMLSelectElement).value;

@@ -42,7 +42,7 @@ export function app(ui: Ui): TemplateResult {
   `;
 }
 
-/** What the tab says, so that trouble shows in it too. */
+/** The tab's title, with the number of locks and tasks that need attention. */
 export function title({ state, now }: Pick<Ui, 'state' | 'now'>): string {
   const length = findLongWaits(state.locks.values(), now).length + [...state.tasks.values()].filter(isFailing).length;
   return length === 0 ? text.title : `(${length}) ${text.title}`;
@@ -72,7 +72,7 @@ function preferences(redraw: () => void): TemplateResult {
   </div>`;
 }
 
-/** The elements are always there, since a screen reader announces only what changes in them. */
+/** The containers always exist, because a screen reader announces only changes inside them. */
 function connectionBanner({ lostSince }: Connection): TemplateResult {
   return html`<div role="alert">
     ${

@@ -3,7 +3,7 @@ import { keyed } from 'lit-html/directives/keyed.js';
 import { text } from '../texts/index.js';
 import { untrusted } from './labels-and-links.js';
 
-/** What an action is done to. */
+/** The target of an action. */
 type Kind = 'lock' | 'task';
 
 /** An action that waits for the user's confirmation. */
@@ -12,12 +12,12 @@ export interface Confirmation {
   /** The key of the lock, or the name of the task. */
   readonly name: string;
   readonly title: string;
-  /** What stands above the consequences. */
+  /** Shown above the consequences. */
   readonly details?: (now: number) => TemplateResult;
   readonly consequences: readonly string[];
   /** The label of the button that confirms. */
   readonly confirm: string;
-  /** Does it, and returns what to tell the user. If it throws, the dialog stays open and shows why. */
+  /** Runs the action, and returns the message for the user. If it throws, the dialog stays open and shows the error. */
   readonly act: () => Promise<string>;
 }
 
@@ -28,7 +28,7 @@ let outcome: (Pick<Confirmation, 'kind' | 'name'> & { readonly words: string }) 
 
 const dialog = () => document.querySelector('dialog');
 
-/** Shows what would happen before anything does. */
+/** Shows the consequences of an action, and waits for confirmation. */
 export function openDialog(about: Confirmation, redraw: () => void): void {
   pending = about;
   problem = undefined;
@@ -37,14 +37,14 @@ export function openDialog(about: Confirmation, redraw: () => void): void {
   dialog()?.showModal();
 }
 
-/** What has come of the last action, if it was done to this lock or task. */
+/** The outcome of the last action, if it applied to this lock or task. */
 export function outcomeFor(kind: Kind, name: string): string | undefined {
   return outcome?.kind === kind && outcome.name === name ? outcome.words : undefined;
 }
 
-/** The dialog, which is part of every view, so that no change of the data closes it. */
+/** The dialog is part of every view, so that no change in the data closes it. */
 export function dialogView(now: number, redraw: () => void): TemplateResult {
-  // Keyed, so that a choice in one question doesn't carry over to the next.
+  // Keyed, so that a selection in one dialog doesn't carry over to the next.
   const shown = pending ? keyed(pending, content(pending, now, redraw)) : nothing;
   return html`<dialog aria-labelledby="question">${shown}</dialog>`;
 }

@@ -3,7 +3,7 @@ import { live } from 'lit-html/directives/live.js';
 import { text } from '../texts/index.js';
 import type { Ui } from './ui.js';
 
-/** The filter of a list, and how many of all rows it lets through. */
+/** A list's filter box, and how many rows match. */
 export function filterBox(ui: Ui, label: string, found: number, all: number): TemplateResult {
   return html`<div class="tools">
     <input

@@ -4,7 +4,10 @@ import { printable } from '../../src/shared/printable.js';
 import { hrefOfLock } from '../data/route.js';
 import { text } from '../texts/index.js';
 
-/** What somebody else has written. It can't turn the text around it, and shows what it would hide. */
+/**
+ * Renders untrusted text. It can't change the direction of the text around it, and its invisible characters are
+ * escaped.
+ */
 export const untrusted = (words: string): TemplateResult => html`<bdi>${printable(words)}</bdi>`;
 
 /** The name of a process, as plain text. */
@@ -24,5 +27,5 @@ export function keyLinks(keys: readonly string[], all: number): TemplateResult {
   </ul>`;
 }
 
-/** What stands where there is nothing to show. */
+/** The text that replaces an empty list or view. */
 export const placeholder = (words: string): TemplateResult => html`<p class="nothing">${words}</p>`;

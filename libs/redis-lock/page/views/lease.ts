@@ -3,7 +3,7 @@ import type { Holder, LockRow } from '../../src/dashboard/frames.js';
 import { age, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 
-/** How much of a lease is left, as a bar and in words. A lease that was just granted has yet to get its length. */
+/** The remaining lease, as a bar and as text. An unconfirmed grant doesn't have its full lease yet. */
 export function leaseLeft({ until, lease, confirmed }: Holder, now: number): TemplateResult {
   const left = confirmed ? Math.max(0, until - now) : lease;
   return html`
@@ -14,7 +14,7 @@ export function leaseLeft({ until, lease, confirmed }: Holder, now: number): Tem
   `;
 }
 
-/** The lease of a lock that ends first, or what else keeps it closed. */
+/** The lock's lease that ends first, or its cooldown or hand-off. */
 export function leaseOf({ holders, restsUntil, handedOff }: LockRow, now: number): TemplateResult | undefined {
   if (restsUntil !== undefined)
     return html`<span title=${text.cooldownLong(time(restsUntil))}>${text.cooldown(time(restsUntil))}</span>`;

@@ -6,7 +6,7 @@ import { text } from '../texts/index.js';
 import { leaseOf } from './lease.js';
 import { untrusted, keyLink, processName } from './labels-and-links.js';
 
-/** A lock among the others. Each cell has two lines, so that no row changes its height. */
+/** A row of the list of locks. Each cell has two lines, so that no row changes its height. */
 export function lockRow(row: LockRow, now: number): TemplateResult {
   const trouble = hasLongWaits(row, now);
   return html`<tr role="row" class=${trouble ? 'trouble' : ''}>
@@ -45,7 +45,7 @@ function holder(row: LockRow, now: number): TemplateResult {
   `;
 }
 
-/** How much of a lock that several can hold is taken. */
+/** Describes a lock's permits, its readers or writer, or on how many Redlock servers it's held. */
 export function share({ permits, kind, holders, held }: LockRow): string | undefined {
   const nodes = holders[0]?.nodes;
   if (permits) return text.permits(permits.taken, permits.all);

@@ -11,11 +11,11 @@ import { confirmRelease } from './release-dialog.js';
 import { timeline } from './timeline.js';
 import type { Ui } from './ui.js';
 
-/** Everything about one lock. It stays when the lock becomes free, since that's what somebody may be waiting for. */
+/** The details of one lock. The view stays when the lock becomes free, since the user may be waiting for that. */
 export function lockView(ui: Ui, key: string): TemplateResult {
   const { state, now } = ui;
   const open = state.open?.key === key ? state.open : undefined;
-  // The list knows a part of it before the server has answered.
+  // The list's row serves until the details arrive.
   const row: LockRow | undefined = open ?? state.locks.get(key);
   return html`
     <h1 class="key">${untrusted(key)}</h1>
@@ -98,7 +98,7 @@ function holders({ state, now, redraw }: Ui, row: LockRow): TemplateResult {
   `;
 }
 
-/** What somebody has of a lock that several can hold. */
+/** Describes a member's mode, its permits, or on how many Redlock servers it's the holder. */
 function shareText({ mode, permits, nodes }: Partial<Holder>, { kind }: LockRow): string {
   const parts = [
     kind === 'readWrite' && mode ? text.modes[mode] : undefined,
@@ -111,7 +111,7 @@ function shareText({ mode, permits, nodes }: Partial<Holder>, { kind }: LockRow)
 /** How many waiting members the server names. */
 const MOST_WAITERS = 100;
 
-/** For how many callers somebody waits, and for what. */
+/** Describes what a waiter wants, and how many callers it stands for. */
 function waitersOf(waiter: Waiter, open: OpenLock): string {
   const callers = waiter.callers === undefined ? undefined : text.callers(waiter.callers);
   const parts = [shareText(waiter, open), callers, waiter.member === '' ? text.local : undefined];

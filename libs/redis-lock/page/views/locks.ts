@@ -11,18 +11,18 @@ import { summary } from './summary.js';
 import { taskAlerts } from './task-alerts.js';
 import type { Ui } from './ui.js';
 
-/** A browser is quick with this many rows, however many locks there are. */
+/** Limits the rows, so that the browser stays fast however many locks there are. */
 const PAGE_SIZE = 100;
-/** So many rows more are quick to draw. The others come with the next frame, so that the page always answers. */
+/** Only this many rows are added per animation frame, so that the page stays responsive. */
 const ROWS_PER_FRAME = 25;
-/** Rows keep their places while the pointer is about to hit one. */
+/** Rows keep their order this long after the pointer moves, so that a click hits the intended row. */
 const FREEZE_ORDER_MS = 3_000;
 
 let rowLimit = PAGE_SIZE;
 let order: readonly string[] = [];
 let pointedAt = -Infinity;
 
-/** The locks, first those that most callers wait for. */
+/** The list of locks, those with the most waiting callers first. */
 export function locksView(ui: Ui): TemplateResult {
   const { state, now } = ui;
   const found = filtered([...state.locks.values()], ui.route.filter);

@@ -12,7 +12,7 @@ export interface Line {
 export interface Chart {
   readonly lines: readonly Line[];
   readonly format: (value: number) => string;
-  /** How far up the chart goes at least. */
+  /** The lowest value for the top of the y-axis. */
   readonly minTop: number;
 }
 
@@ -27,7 +27,7 @@ export interface PlotData {
 
 const HEIGHT = 170;
 
-/** Draws some figures over time. It's an element, so that the canvas lives and dies with its place in the page. */
+/** Plots figures over time. It's a custom element, so that the canvas is created and destroyed with its DOM node. */
 export class PlotElement extends HTMLElement {
   chart!: Chart;
   #data: PlotData | undefined;
@@ -77,7 +77,7 @@ export class PlotElement extends HTMLElement {
             label,
             stroke: color(`line-${index + 1}`),
             width: 1.75,
-            // Whoever can't tell the colours apart can tell the lines.
+            // Dash patterns distinguish the lines for colour-blind users.
             dash: [[], [6, 4], [2, 3]][index],
             points: { size: 4 },
             value: (_: uPlot, value: number | null) => (value === null ? '–' : format(value)),
@@ -103,12 +103,12 @@ export class PlotElement extends HTMLElement {
   }
 }
 
-/** The legend has the latest values, unless the pointer is somewhere in the past. */
+/** The legend shows the latest values, unless the pointer is over the plot. */
 function showLatest(plot: uPlot): void {
   if ((plot.cursor.left ?? -1) < 0) plot.setLegend({ idx: plot.data[0].length - 1 }, false);
 }
 
-/** A colour of the theme, in a form that a canvas understands. */
+/** Resolves a theme colour to a value that a canvas accepts. */
 function resolve(element: HTMLElement, name: string): string {
   element.style.color = `var(--${name})`;
   const { color } = getComputedStyle(element);

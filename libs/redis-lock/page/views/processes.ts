@@ -6,7 +6,7 @@ import { text } from '../texts/index.js';
 import { keyLinks, placeholder, processName } from './labels-and-links.js';
 import type { Ui } from './ui.js';
 
-/** The processes with a lock client, and what each has to do with which lock. */
+/** The processes with a lock client, and the locks that each holds or waits for. */
 export function processesView({ state, now }: Ui): TemplateResult {
   const heading = html`<h1 id="processes">${text.views.processes}</h1>`;
   if (!state.setup) return html`${heading}${placeholder(text.loading)}`;

@@ -6,14 +6,14 @@ import { text } from '../texts/index.js';
 import { openDialog } from './dialog.js';
 import { processName } from './labels-and-links.js';
 
-/** Whom a user wants to take a lock, or a place in the queue, from. */
+/** The member that is to lose its lock or its place in the queue. */
 interface Target {
   readonly key: string;
   readonly member: Member;
   readonly holds: boolean;
 }
 
-/** Shows who would lose what before anything happens. */
+/** Opens a dialog that shows who would lose what. */
 export function confirmRelease({ key, member, holds }: Target, redraw: () => void): void {
   const words = text.release;
   const name = processName(member);

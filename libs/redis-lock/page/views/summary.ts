@@ -5,7 +5,7 @@ import { findLongWaits, heldFor, waitedFor } from '../data/long-waits.js';
 import { text } from '../texts/index.js';
 import { keyLink, processName } from './labels-and-links.js';
 
-/** What somebody has to know who has only ten seconds. */
+/** The headline of the front page: the totals, and the lock with the worst waits. */
 export function summary({ setup, locks, more }: PageState, now: number): TemplateResult {
   if (!setup)
     return html`<h1>${text.loading}</h1>
@@ -30,7 +30,7 @@ function reason(row: LockRow, now: number): TemplateResult | string {
   const waited = waitedFor(row, now);
   const [holder] = row.holders;
   const held = heldFor(row, now);
-  // A lock that changes hands isn't stuck, whoever has it at the moment.
+  // A lock that changes holders isn't stuck, whoever holds it at the moment.
   const stuck = holder && row.held === 1 && held > waited / 2;
   if (!stuck) return text.crowded(waited, row.waiting);
   return text.stuck(held, processName(holder), row.waiting);

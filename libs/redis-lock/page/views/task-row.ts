@@ -17,7 +17,7 @@ type Content = TemplateResult | typeof nothing;
 
 const CONFIRMATIONS = { run: runConfirmation, pause: pauseConfirmation, resume: resumeConfirmation };
 
-/** A task among the others. */
+/** A row of the list of tasks. */
 export function taskRow(row: TaskRow, ui: Ui): TemplateResult {
   const { now } = ui;
   return html`<tr role="row" class=${isFailing(row) ? 'trouble' : row.pause ? 'paused' : ''}>
@@ -70,7 +70,7 @@ function tickOf(tick: number, isOverdue: boolean | undefined, now: number): Temp
   return html`${time(tick)}${tick > now ? note(text.inTime(age(tick - now))) : nothing}`;
 }
 
-/** While a run is going on, the failure before it is still why the task is flagged. */
+/** During a run, the previous failure is shown too, because it's still why the task is flagged. */
 function lastRun(row: TaskRow, now: number): Content {
   const [last] = row.runs;
   const failure = currentFailure(row);
@@ -79,7 +79,7 @@ function lastRun(row: TaskRow, now: number): Content {
 
 function runOf(run: TaskRun, now: number): TemplateResult {
   const { at, by, tick } = run;
-  // A run that begins with its tick needs no second time.
+  // The tick is shown only if it differs from the run's start.
   const isLate = tick !== undefined && (by !== undefined || at - tick >= 1_000);
   const facts = [
     processName(run),

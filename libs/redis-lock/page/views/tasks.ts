@@ -7,7 +7,7 @@ import { placeholder } from './labels-and-links.js';
 import { taskRow } from './task-row.js';
 import type { Ui } from './ui.js';
 
-/** A browser is quick with this many rows, however many tasks there are. */
+/** Limits the rows, so that the browser stays fast however many tasks there are. */
 const PAGE_SIZE = 100;
 
 let rowLimit = PAGE_SIZE;

@@ -1,6 +1,6 @@
 import { readPreference, writePreference } from '../data/preferences.js';
 
-/** The colours that the user has chosen: `light`, `dark`, or nothing for those of the system. */
+/** The user's theme: `light`, `dark`, or empty to follow the system. */
 export const theme = (): string => document.documentElement.dataset['theme'] ?? '';
 
 export function initTheme(): void {

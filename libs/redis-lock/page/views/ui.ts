@@ -2,14 +2,14 @@ import type { Connection } from '../data/connection.js';
 import type { PageState } from '../data/page-state.js';
 import type { Route } from '../data/route.js';
 
-/** All that the views draw from. */
+/** The state and callbacks that the views render from. */
 export interface Ui {
   readonly state: PageState;
   readonly connection: Connection;
   readonly route: Route;
-  /** The time by the clock of the server, in whole seconds, so that no row changes more often without news. */
+  /** The server's time in whole seconds, so that an unchanged row is rendered at most once a second. */
   readonly now: number;
   readonly filterBy: (filter: string) => void;
-  /** Draws again, since a user has changed something. */
+  /** Renders the page again after a user's input. */
   readonly redraw: () => void;
 }

@@ -1,19 +1,19 @@
 import { isLockError } from '../shared/lock.errors.js';
 
-/** What the program exits with. */
+/** The program's exit codes. */
 export const EXIT = {
   /** Found, done, or nothing wrong. */
   ok: 0,
-  /** Nothing is held where you asked for it, nothing was released, a run failed, or the doctor found a fault. */
+  /** The lock isn't held, nothing was released, a run failed, or the doctor found a fault. */
   finding: 1,
-  /** The command can't be understood, or Redis can't be asked. */
+  /** The usage is invalid, or the request to Redis failed. */
   failed: 2,
 } as const;
 
 /** One of the numbers in {@link EXIT}. */
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 
-/** The command can't be run as it was given. The hint says what to write instead. */
+/** The arguments or flags are invalid. The hint says what to write instead. */
 export class UsageError extends Error {
   constructor(
     message: string,

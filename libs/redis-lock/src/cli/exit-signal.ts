@@ -1,4 +1,4 @@
-/** Resolves when the user or the system ends the program. A second signal ends it at once. */
+/** Resolves on SIGINT, SIGTERM or SIGHUP. Repeating the signal ends the process at once. */
 export async function waitForExitSignal(): Promise<void> {
   await new Promise<void>((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => resolve());

@@ -16,7 +16,7 @@ import { withoutPasswords } from './output/without-passwords.js';
 
 const { version } = createRequire(import.meta.url)('nestjs-redis-lock/package.json') as { version: string };
 
-/** Makes the program with all its commands. */
+/** Creates the program with all its commands. */
 export function createProgram(): Command {
   const program = new Command('nestjs-redis-lock')
     .description('Inspects and force-releases locks in Redis, controls scheduled tasks, and checks your setup.')
@@ -48,7 +48,7 @@ export async function runProgram(args: readonly string[]): Promise<void> {
   try {
     await createProgram().parseAsync(args, { from: 'user' });
   } catch (error) {
-    // Commander has said what is wrong.
+    // Commander has already printed its error.
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.failed;
     else fail(error);
   }
@@ -60,7 +60,7 @@ function fail(error: unknown): void {
   process.exitCode = EXIT.failed;
 }
 
-/** Whoever reads the output may have seen enough, such as `head`. */
+/** Exits quietly when the reader of the output, such as `head`, closes the pipe. */
 function exitOnBrokenPipe(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
@@ -68,7 +68,7 @@ function exitOnBrokenPipe(): void {
   });
 }
 
-/** Whoever looks for the flag of redis-cli for a password learns where it goes here. */
+/** Tells a user who tries redis-cli's password flags how to pass a password here. */
 function passwordHint(text: string): string {
   return /'(?:--pass|-a)/.test(text)
     ? 'Set REDIS_PASSWORD instead: other users on this machine can see command-line flags.\n'

@@ -1,32 +1,32 @@
-/** What the page may ask its server to do, and the answers. The page imports this file too; see frames.ts. */
+/** The actions that the page can request, and their responses. The page imports this file too; see frames.ts. */
 
-/** The body of a POST: takes a lock away from whoever holds it. */
+/** The body of a POST that force-releases a lock. */
 export interface ReleaseRequest {
   readonly action: 'release';
   readonly key: string;
-  /** Only this holder, or this waiting member. Whoever has got the lock in the meantime keeps it. */
+  /** Removes only this holder or waiter. A caller that has acquired the lock in the meantime keeps it. */
   readonly member?: string;
 }
 
-/** The answer to it. */
+/** The response to a {@link ReleaseRequest}. */
 export interface ReleaseResponse {
-  /** Who has lost the lock, and whether its process could be told. */
+  /** The holders that lost the lock. `told` says whether a holder's process was notified. */
   readonly released: readonly { readonly member: string; readonly told: boolean }[];
-  /** Whose place in the queue is gone. */
+  /** The members that were removed from the queue. */
   readonly removed: readonly string[];
 }
 
-/** The body of a POST: does something to the scheduled task of this name. */
+/** The body of a POST that runs, pauses or resumes the named task. */
 export type TaskRequest =
   | { readonly action: 'run'; readonly task: string; readonly tick?: number | undefined }
   | { readonly action: 'pause'; readonly task: string; readonly until?: string | undefined }
   | { readonly action: 'resume'; readonly task: string };
 
-/** The response to it. A request to run a task is answered when the run begins. */
+/** The response to a {@link TaskRequest}. For a run, it's sent as soon as the run begins. */
 export interface TaskResponse {
   /** Where the run began; absent if the task's lock was taken, and for other actions. */
   readonly started?: { readonly host: string; readonly pid: number };
 }
 
-/** The body of an answer that isn't 200. */
+/** The body of a response other than 200. */
 export type ErrorResponse = { readonly message: string };

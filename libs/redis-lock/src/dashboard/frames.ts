@@ -1,7 +1,6 @@
 /**
- * What a server of the page and the page tell each other. The page imports this file too, so it may need nothing of
- * Node, or of the rest of the library. All times are in ms since the epoch by the clock of the server, and all durations
- * in ms.
+ * The messages that the dashboard server streams to the page. The page imports this file too, so it must not depend on
+ * Node or on the rest of the library. Times are in ms since the epoch on the server's clock, and durations in ms.
  */
 
 /** What the server sends to a page: everything in the first frame of a stream, then only what has changed. */
@@ -15,9 +14,9 @@ export interface Frame {
   /** The tasks that have changed. */
   readonly tasks?: readonly TaskRow[];
   readonly taskList?: TaskList;
-  /** The lock that the page has open; see {@link StreamQuery}. */
+  /** The lock whose details the page shows: the `lock` parameter of the stream's URL. */
   readonly open?: OpenLock;
-  /** What is wrong, in English; empty once nothing is. */
+  /** The current problems, in English; empty once they are resolved. */
   readonly problems?: readonly string[];
   /** Whether other processes can't report, because Redis refuses pub/sub. */
   readonly deaf?: boolean;
@@ -39,7 +38,7 @@ export interface Setup {
 
 /** The locks that have changed. */
 export interface LockChanges {
-  /** Whether these are all locks, so that the page forgets those that it knows. */
+  /** Whether these are all locks, so that the page drops the ones it has. */
   readonly all: boolean;
   readonly changed: readonly LockRow[];
   /** The keys that are no longer locked. */
@@ -48,15 +47,15 @@ export interface LockChanges {
   readonly more: boolean;
 }
 
-/** A lock that somebody holds, or that is closed for another reason. */
+/** A lock that is held, in its cooldown or handed off. */
 export interface LockRow {
   readonly key: string;
   /** The key without its values, such as `order:<>`. */
   readonly template: string;
   readonly kind: 'lock' | 'semaphore' | 'readWrite';
-  /** The first few of those who hold it. */
+  /** The first few holders. */
   readonly holders: readonly Holder[];
-  /** How many hold it in all. */
+  /** The total number of holders. */
   readonly held: number;
   /** How many permits are taken, and how many there are; absent unless it's a semaphore. */
   readonly permits?: { readonly taken: number; readonly all: number | undefined };
@@ -64,13 +63,13 @@ export interface LockRow {
   readonly waiting: number;
   /** Since when the first of them has waited. */
   readonly waitingSince?: number;
-  /** Until when only `minHold` keeps it closed. */
+  /** The end of the cooldown, during which only `minHold` keeps it locked. */
   readonly restsUntil?: number;
-  /** Whether the holder has left the lock to whoever joins it, and nobody has yet. */
+  /** Whether the holder has handed the lock off, and no process has joined it yet. */
   readonly handedOff: boolean;
 }
 
-/** Somebody in one process. */
+/** A holder or a waiter. */
 export interface Member {
   /** Identifies the acquisition, as in logs and errors: `<host>-<pid>-<random>#<n>`. */
   readonly member: string;
@@ -80,39 +79,39 @@ export interface Member {
   readonly mode: 'lock' | 'semaphore' | 'read' | 'write';
 }
 
-/** Somebody who holds a lock. */
+/** A member that holds a lock. */
 export interface Holder extends Member {
   /** The fencing token. */
   readonly token: number;
-  /** When the lease ends, unless somebody renews it. */
+  /** When the lease ends, unless it's renewed. */
   readonly until: number;
-  /** How long the whole lease is, as far as anybody has seen. */
+  /** The length of the lease: the longest remaining time seen so far. */
   readonly lease: number;
   readonly permits: number;
   /** False for a grant that the holder hasn't confirmed yet. */
   readonly confirmed: boolean;
-  /** With Redlock: how many servers name it. It holds the lock if they are a majority. */
+  /** With Redlock: on how many servers it's the holder. It holds the lock if they are a majority. */
   readonly nodes?: number;
 }
 
 /**
- * Somebody who waits for a lock, in the name of one or many callers of the process. Those who wait behind a caller of
- * their own process aren't in Redis, and have no `member`.
+ * A member that waits for a lock on behalf of one or more callers of its process. Callers that wait behind a holder in
+ * their own process aren't in Redis, and their `member` is empty.
  */
 export interface Waiter extends Member {
-  /** How many callers that are; absent if nobody knows. */
+  /** How many callers it stands for; absent if unknown. */
   readonly callers?: number;
   /** How many permits it wants; absent for a plain lock. */
   readonly permits?: number;
-  /** Whether its process can be told when it's its turn; absent if nobody knows. */
+  /** Whether its process is subscribed, and so can be notified of a grant; absent if unknown. */
   readonly listening?: boolean;
 }
 
 /** Everything about one lock. If it's free, it has no holders. */
 export interface OpenLock extends LockRow {
-  /** The first 100 in the queue, in order, and then those who aren't in Redis. */
+  /** The first 100 in the queue, in order, followed by the waiters that aren't in Redis. */
   readonly waiters: readonly Waiter[];
-  /** What has happened to it lately, the oldest first. */
+  /** Its recent events, the oldest first. */
   readonly events: readonly LockEvent[];
 }
 
@@ -126,11 +125,11 @@ export interface LockEvent {
     | 'renewed'
     | 'renewalFailed'
     | 'released'
-    /** Released, but `minHold` keeps it closed, or Redis didn't confirm it. */
+    /** Released, but `minHold` keeps it locked (`kept`), or Redis didn't confirm the release (`unknown`). */
     | 'kept'
     | 'unknown'
     | 'lost'
-    /** Somebody took it away. */
+    /** Force-released. */
     | 'forced'
     /** A caller didn't get it in time. */
     | 'timedOut'
@@ -138,36 +137,36 @@ export interface LockEvent {
     | 'busy';
   readonly host: string;
   readonly pid: number;
-  /** How often the same has happened in a row, such as renewals. `at` is the last time. */
+  /** How often the event has repeated in a row, as renewals do. `at` is the last occurrence. */
   readonly times: number;
   /** How long the caller had waited, or held the lock. */
   readonly ms?: number;
   readonly token?: number;
-  /** Why the lock was lost, or who took it away. */
+  /** Why the lock was lost, or who force-released it. */
   readonly detail?: string;
 }
 
-/** What the locks have done in the last minutes, in all processes that report it. */
+/** The lock activity of the last minutes, in all reporting processes. */
 export interface Activity {
   /** How long each point lasts. */
   readonly every: number;
   /** How many points the page keeps. */
   readonly keep: number;
-  /** Whether these are all points, so that the page forgets those that it has. */
+  /** Whether these are all points, so that the page drops the ones it has. */
   readonly all: boolean;
   /** The new points, the oldest first. */
   readonly points: readonly ActivityPoint[];
-  /** The sums of all points by template, those that callers have waited for most first. */
+  /** The sums of all points by template, the most contended first. */
   readonly templates: readonly TemplateRow[];
   /** The keys that callers have waited for most. */
   readonly hotKeys: readonly HotKeyRow[];
 }
 
-/** What happened in one stretch of time, which began `at` this time. */
+/** The activity in the interval that starts at `at`. */
 export interface ActivityPoint {
   readonly at: number;
   readonly total: Figures;
-  /** Those without any activity are absent. */
+  /** Templates without activity are absent. */
   readonly templates: Readonly<Record<string, Figures>>;
 }
 
@@ -178,9 +177,9 @@ export interface Figures {
   readonly timedOut: number;
   readonly busy: number;
   readonly lost: number;
-  /** How long callers waited until they had the lock or gave up; absent if nobody did. */
+  /** How long callers waited until they got the lock or gave up; absent if there were no callers. */
   readonly wait?: Percentiles;
-  /** How long the lock was held; absent if nobody released it. */
+  /** How long the lock was held; absent if no hold ended. */
   readonly hold?: Percentiles;
 }
 
@@ -202,7 +201,7 @@ export interface HotKeyRow {
 
 /** A process with a lock client. */
 export interface ProcessRow {
-  /** `<host>-<pid>-<random>`: how the names of its members begin. */
+  /** `<host>-<pid>-<random>`, the prefix of its members' names. */
   readonly id: string;
   readonly host: string | undefined;
   readonly pid: number | undefined;
@@ -218,7 +217,7 @@ export interface ProcessRow {
 
 /** What else a page needs to keep its list of tasks up to date. */
 export interface TaskList {
-  /** Whether the frame has all tasks, so that the page forgets those that it knows. */
+  /** Whether the frame has all tasks, so that the page drops the ones it has. */
   readonly all: boolean;
   /** The keys of tasks that no longer exist. */
   readonly gone: readonly string[];
@@ -247,7 +246,7 @@ export interface TaskRow {
   readonly lastFailure?: TaskRun | undefined;
   /** A tick that waits for its next attempt. */
   readonly retry?: { readonly tick: number; readonly attempt: number; readonly at: number } | undefined;
-  /** Set while the task is paused. Without `until`, that lasts until somebody resumes it. */
+  /** Set while the task is paused. Without `until`, the pause lasts until the task is resumed. */
   readonly pause?: { readonly since: number; readonly until?: number | undefined; readonly by: string } | undefined;
   /** Who last ended a pause, and when. */
   readonly resumed?: { readonly at: number; readonly by: string } | undefined;

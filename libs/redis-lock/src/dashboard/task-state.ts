@@ -1,4 +1,4 @@
-/** What a task's record means to whoever is on call. The page and the command line import this file too; see frames.ts. */
+/** Derives a task's health from its record. The page and the command line import this file too; see frames.ts. */
 
 interface Run {
   readonly at: number;
@@ -26,7 +26,7 @@ export function hasFailed({ failed, abandoned = false }: Run): boolean {
   return failed || abandoned;
 }
 
-/** The last run that has ended, if it failed. A run that is still going on hasn't made up for it yet. */
+/** The last run that has ended, if it failed. A run in progress doesn't clear the failure yet. */
 export function currentFailure<Each extends Run>({ runs }: Task<Each>): Each | undefined {
   const last = runs.find(hasEnded);
   return last && hasFailed(last) ? last : undefined;
@@ -37,7 +37,7 @@ export function isBehind({ missed, lastSuccess = 0 }: Task): boolean {
   return missed !== undefined && missed.tick > lastSuccess;
 }
 
-/** The ticks that failed or were missed, and that no known run has made up for or is running, the latest first. */
+/** The ticks that failed or were missed and have no successful or running repeat, the latest first. */
 export function ticksToRepeat({ runs, lastFailure, missed }: Task): number[] {
   const ticks = new Set([...runs.filter(hasFailed), lastFailure, missed].flatMap((each) => each?.tick ?? []));
   for (const run of runs) if (!hasFailed(run) && run.tick !== undefined) ticks.delete(run.tick);

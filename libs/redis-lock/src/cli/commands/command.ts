@@ -6,7 +6,7 @@ import { Output, type OutputFlags } from '../output/output.js';
 
 const URL_FLAGS: readonly string[] = ['url', 'node', 'cluster', 'sentinel'] satisfies (keyof ConnectionFlags)[];
 
-/** What there is to say about a command. */
+/** The texts of a command's help. */
 export interface CommandHelp {
   /** Its name and arguments, such as `inspect <key>`. */
   readonly usage: string;
@@ -19,7 +19,7 @@ export interface CommandHelp {
   readonly exits: readonly [ok: string, finding: string];
 }
 
-/** A command that was called. */
+/** The parsed arguments and flags of one command. */
 export interface Invocation<Flags> {
   readonly args: readonly string[];
   readonly flags: Flags;
@@ -28,7 +28,7 @@ export interface Invocation<Flags> {
 }
 
 /**
- * Adds a command that asks Redis. The flags of all such commands are the same, and each has its own besides.
+ * Adds a command that connects to Redis. It gets the connection and output flags in addition to its own.
  * @param parent the program, or the command that gets a subcommand.
  */
 export function addCommand<Flags = object>(
@@ -46,7 +46,7 @@ export function addCommand<Flags = object>(
     .showHelpAfterError(`See: nestjs-redis-lock ${help}`)
     .addHelpText('after', () => `\n${helpFooter(examples, exits)}`)
     .action(async () => {
-      // A parent takes the flags that it shares with its subcommand.
+      // Commander assigns a flag to the parent if a subcommand shares it.
       const values = command.optsWithGlobals<Flags & ConnectionFlags & OutputFlags>();
       const args = command.processedArgs.filter((arg): arg is string => arg !== undefined);
       rejectUrls([...args, ...nonUrlValues(values)]);
@@ -54,12 +54,12 @@ export function addCommand<Flags = object>(
     });
 }
 
-/** What the flags were given, but for those that take a URL, or explain themselves that they don't. */
+/** The values of all flags, except those that take a URL or reject one with a message of their own. */
 function nonUrlValues(values: object): readonly unknown[] {
   return Object.entries(values).flatMap(([name, value]) => (URL_FLAGS.includes(name) ? [] : [value as unknown]));
 }
 
-/** A URL in the wrong place would be shown with its password: as the name of a lock, of a user or of a master. */
+/** A misplaced URL would be printed with its password, as the name of a lock, a user or a master. */
 function rejectUrls(values: readonly unknown[]): void {
   if (values.some((value) => typeof value === 'string' && /^rediss?:\/\//i.test(value))) {
     throw new UsageError('Unexpected Redis URL in the arguments', 'Pass it with --url, or set REDIS_URL.');

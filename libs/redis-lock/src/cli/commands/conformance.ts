@@ -4,7 +4,7 @@ import { EXIT } from '../errors.js';
 import { findingText } from '../output/finding-text.js';
 import { addCommand } from './command.js';
 
-/** `conformance` checks what a server that speaks Redis' protocol can do for locks. */
+/** `conformance` checks which lock features a Redis-compatible server supports. */
 export function addConformance(program: Command): void {
   addCommand(
     program,
@@ -34,7 +34,7 @@ export function addConformance(program: Command): void {
       try {
         for (const { name, about, masters } of all) {
           print(`Protocol ${version} on ${about} at ${name}\n`);
-          // All at once, because some rules are about what happens seconds later.
+          // Features run concurrently, because some rules wait several seconds.
           const pending = FEATURES.map(async (feature) => checkFeature(feature, masters, target.prefix, scripts));
           for (const pendingResult of pending) {
             const result = await pendingResult;

@@ -11,7 +11,7 @@ import { addCommand } from './command.js';
 
 const PORT = 7420;
 
-/** `dashboard` serves the page for locks. */
+/** `dashboard` serves the lock dashboard on localhost. */
 export function addDashboard(program: Command): void {
   addCommand<{ port?: string; actions?: boolean; taskActions?: boolean }>(
     program,
@@ -55,8 +55,8 @@ function parsePort(text = String(PORT)): number {
 }
 
 /**
- * A wrong password is better said here than on a page. If Redis is away, the page is there when it's back, and says until
- * then what is wrong.
+ * Fails early on a permanent error, such as a wrong password. A temporary outage is tolerated: the page reports it
+ * until Redis is back.
  */
 async function failOnPermanentError(client: LockClient): Promise<void> {
   try {

@@ -1,7 +1,7 @@
 import { UsageError } from '../errors.js';
 
 /**
- * Reads a flag that takes a number from 1.
+ * Parses the value of a flag that takes a positive integer.
  * @throws UsageError
  */
 export function parsePositiveInteger(text: string | undefined, flag: string, fallback: number): number {

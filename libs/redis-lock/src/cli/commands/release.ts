@@ -16,7 +16,7 @@ const CONSEQUENCES =
   "The next waiter gets the lock immediately. The holder's signal aborts, but its work doesn't stop by itself. " +
   'Until it\ndoes, two callers run at the same time, unless the resource checks fencing tokens.';
 
-/** `release` takes a lock away. */
+/** `release` force-releases a lock. */
 export function addRelease(program: Command): void {
   addCommand<{ yes?: boolean; member?: string; by?: string }>(
     program,
@@ -54,10 +54,10 @@ export function addRelease(program: Command): void {
             return EXIT.finding;
           }
         }
-        // Somebody else may have got the lock while you were asked, and keeps it.
+        // Another caller may have acquired the lock during the prompt. Only the holders that the user saw lose it.
         const confirmedHolders = yes ? [] : lock.holders.map((holder) => holder.member);
         const forced = await forceRelease(client, key, member === undefined ? confirmedHolders : [member], by);
-        // The lock is taken away, even if Redis doesn't say any more who has it now.
+        // The release has succeeded, even if the next holder can't be looked up.
         const now = output.isJson ? undefined : await client.inspect(key).catch(() => undefined);
         output.write(
           forced,
@@ -70,7 +70,7 @@ export function addRelease(program: Command): void {
   );
 }
 
-/** @param members who loses the lock; if empty, whoever holds it, and whatever else keeps the key closed */
+/** @param members who loses the lock. If empty, all holders lose it, and a cooldown or hand-off ends too. */
 async function forceRelease(
   client: LockClient,
   key: string,

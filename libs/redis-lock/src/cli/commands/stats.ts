@@ -10,7 +10,7 @@ import { tableText, type Column } from '../output/table.js';
 import { addCommand } from './command.js';
 import { parsePositiveInteger } from './parse-positive-integer.js';
 
-/** `stats` adds up what is locked. */
+/** `stats` summarizes the current locks. */
 export function addStats(program: Command): void {
   addCommand<{ top?: string }>(
     program,

@@ -38,7 +38,7 @@ const EARLIER_RELEASES =
 
 const RESUME = "The task runs again from its next tick. Ticks during the pause aren't caught up.";
 
-/** `tasks run` has a live node run a task, and waits for the outcome. */
+/** `tasks run` runs a task on a live node, and waits for the outcome. */
 export function addRun(tasks: Command): void {
   addCommand<ActionFlags & { tick?: string }>(
     tasks,
@@ -80,7 +80,9 @@ export function addRun(tasks: Command): void {
   );
 }
 
-/** A run's error arrives from its node as a plain one. A lock error means that the outcome is unknown, and is rethrown. */
+/**
+ * The task's own error arrives as a plain error. A lock error means that the outcome is unknown, so the command fails.
+ */
 function describeRunError(error: unknown): string {
   if (!isLockError(error)) return String(error);
   throw new UsageError(
@@ -153,7 +155,7 @@ export function addResume(tasks: Command): void {
   );
 }
 
-/** Shows the task and what would happen to it, and acts if the user agrees or has passed `--yes`. */
+/** Shows the task and the consequences, and runs the action if the user confirms or has passed `--yes`. */
 async function confirmAndRun(
   { args: [name = ''], flags: { yes }, target, output }: Invocation<ActionFlags>,
   consequences: string,
@@ -180,7 +182,7 @@ async function confirmAndRun(
 }
 
 /**
- * Checks flags as the client checks its options, so that a mistake shows before the question.
+ * Validates flags with the client's own option parser, so that a mistake is reported before the prompt.
  * @throws UsageError that names the flag.
  */
 function validateFlags<Options>(resolve: () => Options): Options {

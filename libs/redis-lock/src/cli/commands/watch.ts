@@ -12,10 +12,10 @@ import { Screen } from '../output/screen.js';
 import { tableText } from '../output/table.js';
 import { addCommand } from './command.js';
 
-/** How many locks a frame looks at. */
+/** The most locks that one refresh loads. */
 const MAX_LOCKS = 1_000;
 
-/** The orders of the table, by the key that chooses them. */
+/** The sort orders of the table, by the key that selects them. */
 const ORDERS = {
   w: { name: 'waiting', compare: (a: LockDetails, b: LockDetails) => b.waiting - a.waiting || ageOf(b) - ageOf(a) },
   a: { name: 'age', compare: (a: LockDetails, b: LockDetails) => ageOf(b) - ageOf(a) },
@@ -42,7 +42,7 @@ export function addWatch(program: Command): void {
       }
       await withClient(target, async (client) => {
         const load = async (): Promise<FoundLocks> => findLocks(client, pattern, MAX_LOCKS);
-        // Without Redis there is nothing to watch; once there was, it may come back.
+        // If the first load fails, the command fails. Later failures are only displayed, since Redis may come back.
         const first = await load();
         return output.isJson
           ? writeLines(first, load, everyMs, output)
@@ -108,7 +108,7 @@ function frameText(
   return `${title}\n${state}\n${table}`;
 }
 
-/** Waits for the next look. Returns whether the end came first. */
+/** Waits for `end`, at most `ms`. Returns whether it resolved in that time. */
 async function waitForStop(end: Promise<void>, ms: number): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined;
   const next = new Promise<false>((resolve) => (timer = setTimeout(() => resolve(false), ms)));

@@ -5,7 +5,7 @@ export type Shell = 'bash' | 'zsh' | 'fish';
 
 const NAME = 'nestjs-redis-lock';
 
-/** Writes each shell's script from the program itself, so no command or flag is missing. */
+/** Generates each shell's script from the program's definition, so that no command or flag is missing. */
 export const SHELLS: Readonly<Record<Shell, (program: Command) => string>> = { bash, zsh, fish };
 
 interface Entry {

@@ -10,7 +10,7 @@ import type { Protocol } from './published-scripts.js';
 export interface BrokenRule {
   readonly rule: string;
   readonly why: string;
-  /** The server's answer, if it was a wrong one, and the right one. */
+  /** The actual and the expected value, if a reply was wrong. */
   readonly got?: unknown;
   readonly expected?: unknown;
 }
@@ -18,7 +18,7 @@ export interface BrokenRule {
 /** Whether a server supports a feature. */
 export interface Support {
   readonly feature: string;
-  /** Undefined if the feature makes no sense on this kind of server. */
+  /** Undefined if the feature doesn't apply to this kind of server. */
   readonly supported: boolean | undefined;
   readonly only: Feature['only'];
   readonly rules: number;
@@ -26,10 +26,10 @@ export interface Support {
   readonly without: string;
 }
 
-/** Where locks are kept: one server, or the masters of a Cluster. */
+/** The servers that store locks: a single one, or the masters of a Cluster. */
 export type Masters = readonly [ServerConnection, ...ServerConnection[]];
 
-/** Tries every rule of a feature, each with a lock of its own, at the same time. */
+/** Runs all rules of a feature concurrently, each on a lock of its own. */
 export async function checkFeature(
   { name, without, only, rules }: Feature,
   masters: Masters,
@@ -55,7 +55,7 @@ export async function checkFeature(
   return { ...result, supported: broken.length === 0, broken };
 }
 
-/** What a person reads about it. */
+/** Converts a result to a line of the printed report. */
 export function toFinding(result: Support): Finding {
   return { check: result.feature, servers: [], ...toOutcome(result) };
 }
@@ -68,14 +68,14 @@ function toOutcome({ supported, only, rules, broken, without }: Support): Outcom
   return fail(found, `${without}.`);
 }
 
-/** What Redis has answered, with what that means if it is known, or in what way its answer was wrong. */
+/** Describes a failed assertion, or an error reply from Redis with its meaning if that is known. */
 function describeError(error: unknown): Omit<BrokenRule, 'rule'> {
   const text = (error as Error).message.trim();
   if (!(error instanceof AssertionError)) {
     const meaning = explainRedisError(error);
     return { why: meaning === undefined ? text : `${meaning} (${text})` };
   }
-  // What Node adds to our own words is for programmers.
+  // Node appends a diff to the message, which only helps programmers.
   const [why = ''] = text.split('\n');
   return error.operator === '==' ? { why } : { why, got: error.actual, expected: error.expected };
 }

@@ -8,7 +8,7 @@ export interface PublishedScript {
   readonly keys: readonly string[];
 }
 
-/** The protocol that the published scripts speak, and its scripts by their names. */
+/** The protocol version, and the published scripts by name. */
 export interface Protocol {
   readonly version: number;
   readonly scripts: Readonly<Record<string, PublishedScript>>;

@@ -4,17 +4,17 @@ import type { Server } from '../doctor/server.js';
 import { closeSetup, openSetup } from '../doctor/setup.js';
 import type { Masters } from './examine.js';
 
-/** What is examined by itself: a server, or a Cluster. */
+/** A unit that is checked on its own: one server, or a whole Cluster. */
 export interface ServerGroup {
   readonly name: string;
-  /** The server and its version, as it calls itself. */
+  /** The product and version that the server reports. */
   readonly about: string;
   readonly masters: Masters;
 }
 
 /**
- * Connects to the servers of a target. A node of a Cluster leads to the others, however it was named.
- * @throws LockUnavailableError if one is out of reach.
+ * Connects to the servers of a target. A Cluster node leads to the whole Cluster, whichever flag named it.
+ * @throws LockUnavailableError if a server is unreachable.
  */
 export async function openServers(
   target: Target,
@@ -42,12 +42,12 @@ export async function openServers(
 }
 
 async function isClusterNode(server: Server): Promise<boolean> {
-  // The endpoint serves all slots itself.
+  // A sharded service behind one endpoint serves all slots itself.
   if (server.capabilities.perSlot) return false;
   return (await server.info('cluster', 'cluster_enabled').catch(() => undefined)) === '1';
 }
 
-/** Servers that speak like Redis name the version of Redis that they resemble, and their own. */
+/** A Redis-compatible server reports both its own version and the Redis version that it imitates. */
 async function readVersion(server: Server): Promise<string> {
   const info = await server.call('INFO', 'server').then(String, () => '');
   const versions = [...info.matchAll(/^(?!gcc)(\w+)_version:(\S+)/gm)].map(([, name, version]) => `${name} ${version}`);

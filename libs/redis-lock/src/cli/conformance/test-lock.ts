@@ -7,7 +7,7 @@ import { sha1 } from '../../store/redis/scripts/script.js';
 import type { Server } from '../doctor/server.js';
 import type { Protocol } from './published-scripts.js';
 
-/** What the rules need of a server: commands, messages, and one of its slots if it belongs to a Cluster. */
+/** What the rules need from a server: commands, pub/sub, and one of its slots if it belongs to a Cluster. */
 export interface ServerConnection extends Pick<Server, 'call' | 'subscribe' | 'slot' | 'capabilities' | 'timeoutMs'> {
   /** Opens one more connection to the same server. */
   connectAgain(): Promise<Pick<Server, 'call' | 'close'>>;
@@ -19,19 +19,19 @@ export type Reply = readonly (string | number)[];
 export const LEASE = 30_000;
 /** Short enough to wait for, and long enough for a few commands on a busy machine. */
 export const SHORT_LEASE = 2_000;
-/** What `notAfterUs` is if a command may run at any time. */
+/** The value of `notAfterUs` for a command without a deadline. */
 export const ANY_TIME = String(Number.MAX_SAFE_INTEGER);
-/** A member's place in the queue: a new one, for a client whose inbox can't be seen, so that it's never passed over. */
+/** Queue arguments for a new waiter whose inbox subscribers aren't counted, so that it's never skipped. */
 export const UNCOUNTED = ['0', '!'] as const;
-/** The same for a client whose inbox is counted. */
+/** Queue arguments for a new waiter that is skipped if its inbox has no subscriber. */
 export const COUNTED = ['0', ''] as const;
 
 /** How long the counter of a rule lasts if it can't be deleted, in ms. */
 const COUNTER_MS = 60_000;
 
 /**
- * One lock under a prefix of its own, and a client that has only docs/protocol.md, the published scripts and a
- * connection.
+ * The lock on which one rule runs, under a prefix of its own. It acts like a client in another language, with only
+ * docs/protocol.md, the published scripts and a connection.
  */
 export class TestLock {
   /** The prefix of this lock alone. It begins with that of the locks, so the same permissions apply. */
@@ -39,7 +39,7 @@ export class TestLock {
   private memberCount = 0;
   private readonly names = new Set<string>();
   private readonly cleanups: (() => Promise<void>)[] = [];
-  /** The connections that run scripts, in turn. */
+  /** The connections that take turns running scripts; see {@link spreadOverConnections}. */
   private readonly extraConnections: Pick<ServerConnection, 'call'>[] = [];
 
   constructor(
@@ -64,7 +64,7 @@ export class TestLock {
     return name;
   }
 
-  /** A member that nobody else is. */
+  /** Returns a new, unique member of a client. */
   member(client = 'a'): string {
     return `${client}#${++this.memberCount}`;
   }
@@ -74,11 +74,11 @@ export class TestLock {
     return this.connection.call(command, this.key(part), ...args);
   }
 
-  /** Runs a script by its digest, and sends it in full where the server doesn't know it. */
+  /** Runs a script with EVALSHA, and falls back to EVAL if the server doesn't have it. */
   async run(script: string, ...args: readonly (string | number)[]): Promise<unknown> {
     const published = this.scripts[script] ?? assert.fail(`there is no script ${script}`);
     const { keys } = published;
-    // This prefix has no earlier tokens, and Redlock runs its scripts as they are.
+    // This prefix has no earlier tokens, and Redlock runs its scripts unmodified.
     const relays = this.connection.capabilities.relays && !script.startsWith('redlock/');
     const { lua, unwrap } = adaptScript(published, { ...this.connection.capabilities, relays, tokenFloor: 0 });
     const names = (keys.length > 0 ? keys : ['lock']).map((part) => this.key(part));
@@ -88,11 +88,11 @@ export class TestLock {
       if (!error.message.startsWith('NOSCRIPT')) throw error;
       return sender.call('EVAL', lua, names.length, ...names, ...args);
     });
-    // A rule notices a message that doesn't arrive.
+    // A failed PUBLISH is ignored here, because the rule notices the missing message.
     return unwrap(reply, (channel, message) => void sender.call('PUBLISH', channel, message).catch(() => undefined));
   }
 
-  /** @param place where the member queues, such as {@link COUNTED}. If absent, it doesn't. */
+  /** @param place the queue arguments, such as {@link COUNTED}. Without them, the member doesn't queue. */
   async acquire(member: string, leaseMs = LEASE, ...place: readonly [] | readonly [string, string]): Promise<Reply> {
     const reply = (await this.run('acquire', member, leaseMs, ANY_TIME, ...place)) as Reply | string;
     return typeof reply === 'string' ? ['acquired', reply, leaseMs] : reply;
@@ -105,7 +105,7 @@ export class TestLock {
     return String(token);
   }
 
-  /** Queues a member behind the holder, and returns the answer. */
+  /** Queues a member behind the holder, and returns the reply. */
   async queue(member: string, place: typeof COUNTED | typeof UNCOUNTED): Promise<Reply> {
     const reply = await this.acquire(member, LEASE, ...place);
     assert.equal(reply[0], 'held', 'a held lock is granted again');
@@ -124,7 +124,7 @@ export class TestLock {
     return [member, token];
   }
 
-  /** Subscribes to a client's inbox. The messages appear in the list that is returned. */
+  /** Subscribes to a client's inbox. Returns a list that grows as messages arrive. */
   async subscribeToInbox(client: string, connection = this.connection): Promise<readonly string[]> {
     const messages: string[] = [];
     this.cleanups.push(
@@ -133,7 +133,7 @@ export class TestLock {
     return messages;
   }
 
-  /** Spreads what follows over so many connections: a server may run their scripts at the same time. */
+  /** Spreads the following scripts over several connections, to expose a server that runs them concurrently. */
   async spreadOverConnections(connections: number): Promise<void> {
     const opened = await Promise.all(Array.from({ length: connections }, async () => this.connection.connectAgain()));
     this.extraConnections.push(...opened);
@@ -141,18 +141,17 @@ export class TestLock {
   }
 
   /**
-   * Waits until something is so.
-   * @param failureMessage what is wrong if it never is.
-   * @param expectedMs how long it takes on a quick server. A slow one may take as long for it as for any answer.
+   * Polls until a condition holds, and fails with `failureMessage` if it never does.
+   * @param expectedMs how long that takes on a fast server. A slow server gets the command timeout on top.
    */
   async waitUntil(condition: () => boolean | Promise<boolean>, failureMessage: string, expectedMs = 0): Promise<void> {
     const end = performance.now() + expectedMs + this.connection.timeoutMs;
     for (; !(await condition()); await sleep(20)) assert.ok(performance.now() < end, failureMessage);
   }
 
-  /** Leaves nothing behind. */
+  /** Closes the extra connections and deletes the keys. */
   async close(): Promise<void> {
-    await Promise.allSettled(this.cleanups.map(async (end) => end()));
+    await Promise.allSettled(this.cleanups.map(async (cleanup) => cleanup()));
     await Promise.allSettled([...this.names].map(async (name) => this.connection.call('DEL', name)));
   }
 }

@@ -15,7 +15,7 @@ export async function withClient<T>(
   work: (client: LockClient) => Promise<T>,
   logger?: LockLogger,
 ): Promise<T> {
-  // Help and mistakes are answered without it, in half the time.
+  // Imported lazily: help and usage errors don't need it, and take half the time without it.
   const { createLockClient } = await import('../../create-lock-client.js');
   await using client = createLockClient({ ...clientOptions(target), ...(logger && { logger }) });
   return await work(client);
@@ -27,7 +27,7 @@ export interface FoundLocks {
   readonly more: boolean;
 }
 
-/** Collects the locks whose keys look like a pattern, up to a limit. */
+/** Collects the locks whose keys match a pattern, up to a limit. */
 export async function findLocks(client: LockClient, match: string | undefined, limit: number): Promise<FoundLocks> {
   const locks: LockDetails[] = [];
   let cursor: string | undefined;
@@ -39,7 +39,7 @@ export async function findLocks(client: LockClient, match: string | undefined, l
   return { locks, more: cursor !== undefined };
 }
 
-/** Visits all locks whose keys look like a pattern, and keeps none of them. */
+/** Visits all locks whose keys match a pattern, without keeping them in memory. */
 export async function eachLock(
   client: LockClient,
   match: string | undefined,

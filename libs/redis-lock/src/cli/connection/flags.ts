@@ -1,9 +1,9 @@
 import { DEFAULTS } from '../../client/options/option-table.js';
 
-/** A flag as commander reads it, with its explanation. */
+/** A flag in commander's syntax, with its help text. */
 export type Flag = readonly [flags: string, what: string];
 
-/** Where Redis is, and how to get in. Every command that asks Redis has these flags. */
+/** The address and credentials of Redis. Every command that connects has these flags. */
 export const CONNECTION_FLAGS: readonly Flag[] = [
   ['--url <url>', 'a single server: redis://…, rediss://… or a socket path (default: $REDIS_URL)'],
   ['--sentinel <host:port,…>', 'the Sentinel addresses'],
@@ -20,13 +20,13 @@ export const CONNECTION_FLAGS: readonly Flag[] = [
   ['--timeout <duration>', 'how long to wait for a reply from Redis (default: 5s)'],
 ];
 
-/** How a command writes. */
+/** The flags that control a command's output. */
 export const OUTPUT_FLAGS: readonly Flag[] = [
   ['--json', 'print JSON'],
   ['--no-color', 'disable colours, like $NO_COLOR'],
 ];
 
-/** What the flags were given, by their names in camel case. */
+/** The values of the connection flags, by their names in camel case. */
 export interface ConnectionFlags {
   readonly url?: string;
   readonly sentinel?: string;

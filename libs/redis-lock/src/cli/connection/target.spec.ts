@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { clientOptions, readTarget } from './target.js';
 
 describe('The connection flags', () => {
-  test('win over the URL, and the URL over $REDIS_URL', () => {
+  test('take precedence over the URL, which takes precedence over $REDIS_URL', () => {
     const env = { REDIS_URL: 'redis://elsewhere', REDIS_PASSWORD: 'secret' };
     const { servers } = readTarget({ url: 'redis://a:b@host:1/2', user: 'ops', db: '3' }, env);
     expect(servers).toEqual([
@@ -33,7 +33,7 @@ describe('The connection flags', () => {
     expect(target.sentinels).toMatchObject(addresses.map((address) => ({ ...address, password: 'theirs', tls: {} })));
   });
 
-  test('give a Cluster its access forevery node', () => {
+  test('apply the credentials to every node of a Cluster', () => {
     const target = readTarget({ cluster: 'a:7000,b:7001', user: 'ops' }, { REDIS_PASSWORD: 'secret' });
     expect(clientOptions(target).connection).toMatchObject({
       cluster: [{ host: 'a', port: 7000 }, { host: 'b', port: 7001 }], // prettier-ignore
@@ -41,7 +41,7 @@ describe('The connection flags', () => {
     });
   });
 
-  test('take a comma in a password for what it is', () => {
+  test('do not split a list of URLs at a comma in a password', () => {
     const { servers } = readTarget({ node: 'redis://:a,b@x,redis://y,/tmp/z.sock' }, {});
     expect(servers).toMatchObject([{ host: 'x', password: 'a,b' }, { host: 'y' }, { path: '/tmp/z.sock' }]);
   });

@@ -8,16 +8,16 @@ import { UsageError } from '../errors.js';
 import { parseAddresses, splitUrls } from './addresses.js';
 import type { ConnectionFlags } from './flags.js';
 
-/** The options of ioredis, for one server or for the master that Sentinels name. */
+/** The ioredis options for one server, or for the master behind Sentinels. */
 export type ServerOptions = ReturnType<typeof parseRedisUrl>;
 
 /** The kinds of Redis setups; see docs/deployment.md. */
 export type Topology = 'redis' | 'sentinel' | 'cluster' | 'redlock';
 
-/** The Redis that a command is about. */
+/** The Redis setup that a command connects to. */
 export interface Target {
   readonly topology: Topology;
-  /** One Redis or the master of Sentinels; some nodes of a Cluster; or all nodes of Redlock. */
+  /** A single server, the master behind Sentinels, the seed nodes of a Cluster, or all Redlock servers. */
   readonly servers: readonly ServerOptions[];
   /** The Sentinels themselves. */
   readonly sentinels: readonly ServerOptions[];
@@ -42,7 +42,7 @@ export function readTarget(flags: ConnectionFlags, env: NodeJS.ProcessEnv = proc
   };
 }
 
-/** The options of a lock client for a target. It logs nothing: what can be wrong with Redis is the doctor's topic. */
+/** The lock client's options for a target. The client logs nothing, since the doctor reports problems with Redis. */
 export function clientOptions({ topology, servers, prefix, timeoutMs }: Target): LockClientOptions {
   const common = { prefix, commandTimeout: timeoutMs, logger: { warn: () => undefined } };
   const [server = {}] = servers;
@@ -110,7 +110,7 @@ function toSentinelTopology(
 }
 
 function parseServerUrl(url: string, source: string, commonOptions: ServerOptions): ServerOptions {
-  // Not the text itself: it may contain a password.
+  // The message omits the URL, which may contain a password.
   if (!isRedisUrl(url)) {
     throw new UsageError(
       `${source} is not a valid Redis URL`,
@@ -125,7 +125,7 @@ function parseServerUrl(url: string, source: string, commonOptions: ServerOption
   };
 }
 
-/** What applies to every server, and wins over its URL. */
+/** The options that apply to every server. They override those in its URL. */
 function parseCommonOptions(flags: ConnectionFlags, env: NodeJS.ProcessEnv, connectTimeout: number): ServerOptions {
   const { user, db, tlsCa, tlsCert, tlsKey } = flags;
   const options: ServerOptions = { connectTimeout };

@@ -4,24 +4,24 @@ import type { AddressInfo } from 'node:net';
 import type { PageServer } from '../../dashboard/server/page-server.js';
 import { UsageError } from '../errors.js';
 
-/** Nobody outside this machine reaches it. */
+/** Loopback, so that other machines can't connect. */
 const ADDRESS = '127.0.0.1';
 
-/** The names of this machine in a browser, and the port. */
+/** Matches the `Host` header of a browser on this machine, and captures the port. */
 const OWN_HOST = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::(\d+))?$/i;
 
-/** How long requests may go on after the end, in ms. Browsers also keep connections open that they never use. */
+/** How long connections may stay open after closing, in ms. Browsers keep connections open that they never use. */
 const GRACE_MS = 300;
 
-/** Serves the page for locks to the browsers of this machine. */
+/** The HTTP server of the `dashboard` command, for browsers on this machine only. */
 export class LocalServer {
   private readonly server = createServer((request, response) => void this.onRequest(request, response));
 
   private constructor(private readonly pages: PageServer) {}
 
   /**
-   * @param port 0: any that is free.
-   * @throws UsageError if somebody else has the port.
+   * @param port 0 picks a free port.
+   * @throws UsageError if the port is in use.
    */
   static async open(pages: PageServer, port: number): Promise<LocalServer> {
     const local = new LocalServer(pages);
@@ -55,15 +55,15 @@ export class LocalServer {
   }
 
   private async onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // Or else a connection would outlive its last answer, and keep the server from closing.
+    // A kept-alive connection would outlive its last response, and keep the server from closing.
     response.shouldKeepAlive = false;
     if (this.hasLocalHostHeader(request)) return this.pages.handle({ request, response });
     response.writeHead(403, { 'content-type': 'text/plain' }).end(`This dashboard is only available at ${this.url}\n`);
   }
 
   /**
-   * A page of another site can let its own name lead to this machine, and would then count as ours for the browser. The
-   * browser still says which name it was.
+   * Protects against DNS rebinding: another site can point its own name at this machine, and the browser would then
+   * treat it as our origin. The `Host` header still reveals that name.
    */
   private hasLocalHostHeader({ headers }: IncomingMessage): boolean {
     const [name, port = 80] = OWN_HOST.exec(headers.host ?? '') ?? [];

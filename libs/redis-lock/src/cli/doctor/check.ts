@@ -2,7 +2,7 @@ import type { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { Topology } from '../connection/target.js';
 import type { Server } from './server.js';
 
-/** PASS: as it should be. WARN: a risk. FAIL: locks don't work, or don't exclude. SKIP: Redis doesn't tell. */
+/** PASS: all is well. WARN: a risk. FAIL: locks don't work or aren't exclusive. SKIP: it can't be checked. */
 export type Status = 'PASS' | 'WARN' | 'FAIL' | 'SKIP';
 
 /** What a check has found, and what to change. */
@@ -12,27 +12,27 @@ export interface Outcome {
   readonly remedy?: string;
 }
 
-/** Everything that is examined together. */
+/** The connected servers that the checks run against. */
 export interface Setup {
   readonly topology: Topology;
   /** The servers that hold locks, in the order in which they were given, or of their slots. */
   readonly servers: readonly Server[];
   readonly sentinels: readonly Server[];
-  /** What the Sentinels call the master. */
+  /** The master's name in the Sentinel configuration. */
   readonly masterName: string;
   readonly prefix: string;
 }
 
-/** One question to a setup. An error that it throws is an outcome too: see {@link outcomeOf}. */
+/** One check of a setup. If it throws, run-checks.ts turns the error into an outcome. */
 export interface Check {
   readonly name: string;
-  /** The topologies that the question makes sense for. @default all */
+  /** The topologies that the check applies to. @default all */
   readonly only?: readonly Topology[];
-  /** The answer of a replica would say nothing about locks: it takes no writes, and grants none. */
+  /** Skips the check on a replica, which accepts no writes and grants no locks. */
   readonly needsMaster?: true;
-  /** Asks each server that can be reached. */
+  /** Runs on each reachable server. */
   readonly perServer?: (server: Server, setup: Setup) => Promise<Outcome>;
-  /** Asks once, about all of them together. */
+  /** Runs once for the whole setup. */
   readonly once?: (setup: Setup) => Promise<Outcome>;
 }
 
@@ -53,8 +53,8 @@ export function skip(found: string): Outcome {
 }
 
 /**
- * Fails with the words that the library has for an error: `<what it means>; <remedy> (<the error>)`.
- * @param fallbackRemedy the remedy if the library has none.
+ * Builds a failure from the library's explanation of an error: `<meaning>; <remedy> (<the error>)`.
+ * @param fallbackRemedy used if the explanation has no remedy.
  */
 export function failWithExplanation(
   { what }: LockUnavailableError,

@@ -1,6 +1,6 @@
 import type { Server } from './server.js';
 
-/** Slots that follow each other, and the master that has them. */
+/** A range of slots, and the master that serves it. */
 export interface SlotRange {
   readonly first: number;
   readonly last: number;
@@ -8,7 +8,7 @@ export interface SlotRange {
   readonly port: number;
 }
 
-/** Returns which master has which slots, as one node sees it. A node that doesn't know its address has the one we used. */
+/** Returns the slot map as one node sees it. If a master announces no host, the host of that node is used. */
 export async function readSlots(node: Server): Promise<readonly SlotRange[]> {
   const reply = (await node.call('CLUSTER', 'SLOTS')) as [number, number, [string | null, number]][];
   return reply.map(([first, last, [host, port]]) => ({

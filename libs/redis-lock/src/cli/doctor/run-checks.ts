@@ -6,14 +6,14 @@ import { NotReportedError, type Server } from './server.js';
 /** A line of the report. */
 export interface Finding extends Outcome {
   readonly check: string;
-  /** The servers that it is about; empty if it's about all of them together. */
+  /** The servers that it applies to; empty if it applies to the whole setup. */
   readonly servers: readonly string[];
 }
 
 /** The name of the first line of every report: whether the servers can be reached. */
 export const CONNECTION = 'connection';
 
-/** Runs all checks that apply, one after another, so that none disturbs the measurements of another. */
+/** Runs all applicable checks one after another, so that none disturbs another's measurements. */
 export async function* runChecks(setup: Setup): AsyncGenerator<Finding> {
   const reached = setup.servers.filter(({ failure }) => !failure);
   yield* groupByOutcome(CONNECTION, setup.servers, setup.servers.map(connectionOutcome));
@@ -58,14 +58,14 @@ function connectionOutcome({ failure }: Server): Outcome {
   );
 }
 
-/** What Redis keeps to itself can't be checked. Any other error is what is wrong. */
+/** Runs a check. It's skipped if Redis withholds the information, and fails on any other error. */
 async function runSafely(run: () => Promise<Outcome | undefined>): Promise<Outcome> {
   try {
     return (await run()) ?? skip('Not checked');
   } catch (error) {
     const message = (error as Error).message.trim();
     if (isRefusal(error) || error instanceof NotReportedError) return skip(`Not reported by Redis: ${message}`);
-    // The role has failed already.
+    // The role check has already reported this.
     if (/cluster support disabled/.test(message)) return skip('This Redis is not a Cluster');
     return fail(`No valid reply from Redis: ${message}`, "Check the server's log and load.");
   }

@@ -13,19 +13,19 @@ import type { Script } from '../../store/redis/scripts/script.js';
 import type { ServerOptions } from '../connection/target.js';
 import { measureTiming, type Timing } from './probes/timing.js';
 
-/** Redis answers, but keeps to itself what was asked for. */
+/** Redis replied, but left out the requested information. */
 export class NotReportedError extends Error {}
 
-/** A server that is examined. The connection isn't repaired: if it breaks, that is what the doctor has to say. */
+/** A connection to a server under test. It never reconnects, because a broken connection is itself a finding. */
 export class Server {
   /** Why it can't be used; undefined if it can. */
   failure: Error | undefined;
-  /** What it lets scripts do; see {@link probe}. */
+  /** What the server allows scripts to do; see {@link probe}. */
   capabilities: Capabilities;
   private readonly redis: ReturnType<typeof openRedis>;
   private readonly infos = new Map<string, Promise<string>>();
   private timing: Promise<Timing> | undefined;
-  /** Knows the reason, as it does for the library's own connections. */
+  /** Diagnoses why a connection fails, as it does for the library's own connections. */
   private readonly outage = new Outage({ warnings: { warn: () => undefined }, startMessage: '', endMessage: '' });
   private readonly reachability: Reachability;
 
@@ -36,7 +36,7 @@ export class Server {
     readonly slot: number | undefined,
   ) {
     this.capabilities = assumedCapabilities(slot !== undefined);
-    // It looks three times whether there is an answer before it gives up.
+    // The connection checks three times for a reply before it gives up.
     this.redis = openRedis(options, timeoutMs / 3, false);
     this.reachability = new Reachability(this.redis, this.outage);
     this.redis.on('error', (error: Error) => {
@@ -45,7 +45,7 @@ export class Server {
     });
   }
 
-  /** Connects, and returns when the server is ready or known to be out of reach: see `failure`. */
+  /** Connects, and resolves when the server is ready or known to be unreachable; see `failure`. */
   static async connect(options: ServerOptions, timeoutMs: number, slot?: number): Promise<Server> {
     const server = new Server(options, timeoutMs, slot);
     const { redis } = server;
@@ -59,13 +59,13 @@ export class Server {
       return undefined;
     });
     if (isReady === false) await server.outage.probed;
-    // A server that refuses the password may take the connection as another user.
+    // A server that rejects the password may still accept the connection as another user.
     if (isReady === true) server.failure = server.outage.reason;
     else server.failure ??= server.reachability.reason ?? new Error('the connection was closed');
     return server;
   }
 
-  /** Its address, as it was given; for Sentinels, that of the master that they name. */
+  /** Its address as given, or with Sentinels, the address of the master that they report. */
   get name(): string {
     const { host, port, path, sentinels } = this.options;
     const { remoteAddress, remotePort } = this.redis.stream ?? {};
@@ -78,7 +78,7 @@ export class Server {
     return this.options.username ?? 'default';
   }
 
-  /** Sends a command. Rejects if Redis refuses it, or doesn't answer in time. */
+  /** Sends a command. Rejects on an error reply or a timeout. */
   async call(command: string, ...args: readonly (string | number)[]): Promise<unknown> {
     const reply = this.redis.call(command, ...args.map(String));
     const timeoutError = (): Error => new Error(`${command} timed out after ${this.timeoutMs} ms`);
@@ -87,7 +87,7 @@ export class Server {
     });
   }
 
-  /** Finds out its capabilities as the library does. If that fails, so do the checks, and they say why. */
+  /** Detects the capabilities as the library does. An error is ignored, because the checks will fail and explain it. */
   async probe(prefix: string): Promise<void> {
     const found = probeCapabilities({ prefix, slot: this.slot, call: this.call.bind(this) });
     this.capabilities = await found.catch(() => this.capabilities);
@@ -110,8 +110,8 @@ export class Server {
   }
 
   /**
-   * Returns a field of INFO that a check can't do without.
-   * @throws Untold if the service leaves it out.
+   * Returns a field of INFO that a check depends on.
+   * @throws NotReportedError if the service omits it.
    */
   async requiredInfo(section: string, field: string): Promise<string> {
     const value = await this.info(section, field);
@@ -119,14 +119,14 @@ export class Server {
     return value;
   }
 
-  /** Whether it is a replica. One that keeps this to itself is taken for a master. */
+  /** Whether it is a replica. A server that hides its role counts as a master. */
   async isReplica(): Promise<boolean> {
     return (await this.info('replication', 'role').catch(() => undefined)) === 'slave';
   }
 
   /**
    * Returns a setting.
-   * @throws Untold if the service doesn't have it.
+   * @throws NotReportedError if the service doesn't have it.
    */
   async config(name: string): Promise<string> {
     const value = parseFields(await this.call('CONFIG', 'GET', name))[name];
@@ -134,18 +134,18 @@ export class Server {
     return value;
   }
 
-  /** Measures round trips and clocks once, however many checks want to know. */
+  /** Measures round trips and the clock once, and shares the result among the checks. */
   getTiming(): Promise<Timing> {
     this.timing ??= measureTiming(async () => this.call('TIME'));
     return this.timing;
   }
 
-  /** Opens one more connection to it. */
+  /** Opens another connection to the same server. */
   async connectAgain(): Promise<Server> {
     return Server.connect(this.options, this.timeoutMs, this.slot);
   }
 
-  /** Subscribes to a channel with a connection of its own. Returns what ends that. */
+  /** Subscribes to a channel on a separate connection. Returns a function that closes it. */
   async subscribe(
     channel: string,
     onMessage: (channel: string, message: string) => void,
@@ -174,7 +174,7 @@ export class Server {
   }
 }
 
-/** Reads an answer that lists fields and values, one after another. */
+/** Parses a reply of alternating fields and values. */
 export function parseFields(reply: unknown): Readonly<Record<string, string>> {
   const flat = Array.isArray(reply) ? (reply as unknown[]) : Object.entries(reply ?? {}).flat();
   return Object.fromEntries(flat.flatMap((name, at) => (at % 2 === 0 ? [[String(name), String(flat[at + 1])]] : [])));

@@ -4,14 +4,14 @@ import type { Setup } from './check.js';
 import { readSlots } from './cluster-slots.js';
 import { Server } from './server.js';
 
-/** Connects to everything that a target consists of. Never rejects: see {@link Server.failure}. */
+/** Connects to all servers of a target. Never rejects; see {@link Server.failure}. */
 export async function openSetup(target: Target): Promise<Setup> {
   const { topology, prefix, timeoutMs } = target;
   const connect = async (all: Target['servers']): Promise<Server[]> =>
     Promise.all(all.map(async (options) => Server.connect(options, timeoutMs)));
   const [given, sentinels] = await Promise.all([connect(target.servers), connect(target.sentinels)]);
   const servers = topology === 'cluster' ? await connectToMasters(given, timeoutMs) : given;
-  // Redlock runs its scripts as they are.
+  // Redlock runs its scripts unmodified, so its servers need no probe.
   const probed = topology === 'redlock' ? [] : servers.filter(({ failure }) => !failure);
   await Promise.all(probed.map((server) => server.probe(prefix)));
   return { topology, servers, sentinels, masterName: target.servers[0]?.name ?? '', prefix };
@@ -22,7 +22,10 @@ export async function closeSetup({ servers, sentinels }: Setup): Promise<void> {
   await Promise.all([...servers, ...sentinels].map(async (server) => server.close()));
 }
 
-/** The masters that the first node knows that answers. If it knows none, the checks ask the node itself for the reason. */
+/**
+ * Connects to the masters that the first reachable seed reports. If it reports none, returns that seed, so that the
+ * checks can find the reason.
+ */
 async function connectToMasters(seeds: readonly Server[], timeoutMs: number): Promise<readonly Server[]> {
   const node = seeds.find(({ failure }) => !failure);
   if (!node) return seeds;

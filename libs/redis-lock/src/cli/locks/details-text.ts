@@ -9,7 +9,7 @@ import { underPrefix } from './prefix-text.js';
 
 const agoText = (time: number): string => durationText(Date.now() - time);
 
-/** For logs, which have the time of day. */
+/** The time of day, for comparing with logs. */
 const since = { head: 'SINCE', text: (of: { since: number }): string => clockText(of.since) } as const;
 
 /** `release --member` needs the whole text. */
@@ -56,7 +56,7 @@ function stateText({ holders: [first], restMs, handedOff, waiting }: LockDetails
   return waiting > 0 ? 'is free, and about to go to the next waiter' : `is free ${underPrefix(prefix)}`;
 }
 
-/** Whether anything keeps others out. */
+/** Whether a holder, a cooldown or a hand-off keeps other callers out. */
 export function isLocked({ holders, restMs, handedOff }: LockDetails): boolean {
   return holders.length > 0 || restMs !== undefined || handedOff;
 }

@@ -3,7 +3,7 @@ import { durationText } from '../output/duration-text.js';
 import { printable } from '../output/printable.js';
 import type { Column } from '../output/table.js';
 
-/** Where somebody runs, as `<host>:<pid>`; or its full name if it isn't one of ours. */
+/** Names a member's process as `<host>:<pid>`, or returns the whole member if it has a foreign format. */
 export function processText({
   host,
   pid,
@@ -16,12 +16,12 @@ export function processText({
   return printable(host === undefined ? member : `${host}:${pid}`);
 }
 
-/** How long a lock has been held by the one who has had it longest, in ms. */
+/** How long a lock's oldest holder has held it, in ms. */
 export function ageOf({ holders }: LockDetails): number {
   return holders.length === 0 ? 0 : Math.max(0, Date.now() - Math.min(...holders.map(({ since }) => since)));
 }
 
-/** Who keeps a key closed, in a few words. */
+/** Says in a few words who or what keeps a key locked. */
 export function holderText({ holders, restMs, handedOff }: LockDetails): string {
   const [first, ...others] = holders;
   if (first) return processText(first) + (others.length > 0 ? ` +${others.length}` : '');
@@ -31,7 +31,7 @@ export function holderText({ holders, restMs, handedOff }: LockDetails): string 
 
 const KINDS = { lock: 'lock', semaphore: 'semaphore', readWrite: 'read/write' } as const;
 
-/** What kind of lock it is, for a reader. */
+/** The display name of a lock's kind. */
 export function kindText({ kind }: LockDetails): string {
   return kind === undefined ? '' : KINDS[kind];
 }

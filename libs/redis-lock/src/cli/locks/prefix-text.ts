@@ -1,12 +1,12 @@
 /**
- * Names the prefix under which nothing was found: with a wrong one, every lock seems to be free. A prefix has no
- * characters that a terminal obeys.
+ * Names the prefix under which nothing was found: with a wrong one, every lock seems to be free. It needs no escaping,
+ * since a prefix can't contain control characters.
  */
 export function underPrefix(prefix: string): string {
   return `under the prefix "${prefix}"`;
 }
 
-/** What a list says if it's empty. */
+/** The message for an empty list. */
 export function noLocksText(prefix: string): string {
   return `Nothing is locked ${underPrefix(prefix)}.`;
 }

@@ -2,21 +2,21 @@ import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import { ageOf, processText } from './lock-columns.js';
 import { stripKeyValues } from '../../shared/key-label.js';
 
-/** The lock of a record, who set it, and for how long, in ms. */
+/** The longest hold or wait: its lock, its member and its duration in ms. */
 export interface Longest {
   readonly key: string;
   readonly member: string;
   readonly ms: number;
 }
 
-/** What the locks with one template, or the members of one process, add up to. */
+/** The totals of one template or one process. */
 export interface Sum {
   readonly name: string;
   readonly held: number;
   readonly waiting: number;
 }
 
-/** What can be seen in Redis at one moment. */
+/** A summary of the locks in Redis at one moment. */
 export interface Statistics {
   readonly locks: number;
   readonly waiting: number;
@@ -28,7 +28,7 @@ export interface Statistics {
   readonly processes: readonly Sum[];
 }
 
-/** Adds up locks one by one, so that it takes no more memory for a million of them than for a hundred. */
+/** Adds up locks one by one, so that its memory doesn't grow with their number. */
 export class Tally {
   private locks = 0;
   private waiting = 0;
@@ -38,7 +38,7 @@ export class Tally {
   private readonly templates = new Map<string, { held: number; waiting: number }>();
   private readonly processes = new Map<string, { held: number; waiting: number }>();
 
-  /** @param top how many of each kind to name */
+  /** @param top how many entries each ranking has */
   constructor(private readonly top: number) {}
 
   add(lock: LockDetails): void {

@@ -1,4 +1,4 @@
-/** Writes a time as the clocks here show it, such as `14:51:35`, with the date before it unless that is today's. */
+/** Formats a time in the local zone, such as `14:51:35`, preceded by the date unless that is today. */
 export function clockText(at: number, now = Date.now()): string {
   const [date, time] = localParts(at);
   return date === localParts(now)[0] ? time : `${date} ${time}`;

@@ -1,14 +1,14 @@
 import { createInterface } from 'node:readline/promises';
 import { UsageError } from '../errors.js';
 
-/** @throws UsageError if nobody can be asked. */
+/** @throws UsageError if stdin isn't a terminal. */
 export function requireTerminal(): void {
   if (!process.stdin.isTTY) throw new UsageError('Cannot ask for confirmation without a terminal', 'Pass --yes.');
 }
 
-/** Asks a question that takes yes or no. Anything but yes is no, also the end of the input. */
+/** Asks a yes/no question. Anything but yes counts as no, including the end of the input. */
 export async function confirm(question: string): Promise<boolean> {
-  // Not to stdout, which may go into a file.
+  // The prompt goes to stderr, because stdout may be redirected to a file.
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {
     const closed = new Promise<string>((resolve) => {

@@ -5,7 +5,7 @@ const UNITS = [
   ['s', 1_000],
 ] as const;
 
-/** Writes a duration with its two largest units, such as `2m 5s`, and one below a second in ms. */
+/** Formats a duration with its two largest units, such as `2m 5s`, or in ms if it's below a second. */
 export function durationText(ms: number): string {
   const whole = Math.max(0, Math.round(ms));
   const first = UNITS.findIndex(([, size]) => whole >= size);

@@ -14,7 +14,7 @@ const COLORS: Readonly<Record<Status, keyof Colors & ('green' | 'yellow' | 'red'
 const NAME_WIDTH = 18;
 const INDENT = 5 + NAME_WIDTH;
 
-/** The lines about one thing that was checked. @param showServers whether it must say which server it is about. */
+/** Formats one finding. @param showServers whether to name the servers that it applies to. */
 export function findingText(
   { status, check, servers, found, remedy }: Finding,
   { colors, width }: Output,

@@ -4,14 +4,14 @@ import { printableJson } from './printable.js';
 /** Colours, or functions that return their text as it is. */
 export type Colors = ReturnType<typeof pc.createColors>;
 
-/** How a command was told to write. */
+/** The values of the output flags. */
 export interface OutputFlags {
   readonly json?: boolean;
   /** False after `--no-color`. */
   readonly color?: boolean;
 }
 
-/** Writes what a command has found: for people, or as JSON. */
+/** Prints a command's result, as text or as JSON. */
 export class Output {
   readonly colors: Colors;
   readonly isJson: boolean;
@@ -22,7 +22,7 @@ export class Output {
     this.colors = pc.createColors(color && isTerminal && !process.env['NO_COLOR']);
   }
 
-  /** The number of characters in a line; undefined if this isn't a terminal, so that lines may be as long as they like. */
+  /** The terminal's width in characters; undefined without a terminal, where lines have no limit. */
   get width(): number | undefined {
     return process.stdout.isTTY ? process.stdout.columns || 80 : undefined;
   }

@@ -12,7 +12,7 @@ describe('A text for the terminal', () => {
     expect(printable(text)).toBe(shown);
   });
 
-  test('JSON reads back as it was, and has nothing that a terminal obeys', () => {
+  test('reads back unchanged as JSON, which has no control characters', () => {
     const text = 'a\x1b[2J\x9b\u202e"\\\n订';
     const json = printableJson({ text });
     expect(json).toBe('{"text":"a\\u001b[2J\\u009b\\u202e\\"\\\\\\n订"}');

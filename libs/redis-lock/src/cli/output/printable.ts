@@ -2,7 +2,7 @@ import { CONTROL_CHARACTERS } from '../../shared/printable.js';
 
 export { printable } from '../../shared/printable.js';
 
-/** Writes a value as JSON of one line that is safe for a terminal, and reads back as the same value. */
+/** Serializes a value as one line of JSON that is safe for a terminal and parses back to the same value. */
 export function printableJson(value: unknown): string {
   return JSON.stringify(value).replace(
     CONTROL_CHARACTERS,

@@ -8,14 +8,14 @@ const CLEAR_BELOW = '\x1b[J';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** The whole terminal, which shows again what it had before when this is closed, however the program ends. */
+/** A full-screen terminal view. It restores the previous contents when it's disposed or the program exits. */
 export class Screen {
   /** Resolves when the user or the system ends the program. */
   readonly closed: Promise<void>;
   private close!: () => void;
   private readonly restore = (): void => void process.stdout.write(LEAVE_FULL_SCREEN);
 
-  /** @param onKey is called with the name of each key, except for those that quit */
+  /** @param onKey receives the name of each pressed key, except for those that quit */
   constructor(private readonly onKey: (key: string) => void) {
     this.closed = new Promise((resolve) => (this.close = resolve));
     process.stdout.write(ENTER_FULL_SCREEN);
@@ -28,7 +28,7 @@ export class Screen {
     process.stdin.resume();
   }
 
-  /** Shows some lines, as many as there is room for. Nothing flickers: each line replaces the one before. */
+  /** Shows as many lines as fit. Each overwrites the previous one, which avoids flicker. */
   draw(text: string): void {
     const lines = text.split('\n').slice(0, process.stdout.rows || 24);
     process.stdout.write(TOP + lines.map((line) => line + CLEAR_LINE).join('\r\n') + CLEAR_BELOW);

@@ -6,13 +6,13 @@ export interface Column<Row> {
   readonly head: string;
   readonly text: (row: Row) => string;
   readonly align?: 'right';
-  /** The column may lose its end in a narrow terminal. */
+  /** The column may be truncated in a narrow terminal. */
   readonly shrinks?: true;
-  /** The column may go in a narrow terminal, the one with the highest number first. */
+  /** The column may be dropped in a narrow terminal. The highest number is dropped first. */
   readonly dropOrder?: number;
 }
 
-/** What separates two columns, in characters. */
+/** The space between two columns, in characters. */
 const GAP = 2;
 const MIN_WIDTH = 12;
 
@@ -23,9 +23,8 @@ const NO_LINES = Object.fromEntries(
 );
 
 /**
- * Writes a table without lines. If it's wider than the terminal, columns that may go are left out, and the others
- * shortened.
- * @param width the width of the terminal; undefined for as wide as it gets.
+ * Formats a table without borders. If it's wider than the terminal, columns are dropped or truncated as they allow.
+ * @param width the terminal's width; undefined for no limit.
  */
 export function tableText<Row>(
   rows: readonly Row[],
@@ -55,8 +54,8 @@ export function tableText<Row>(
 }
 
 /**
- * Writes a table whose last column is never shortened. If the table is wider than the terminal, this column gets lines
- * of its own.
+ * Formats a table whose last column is never truncated. If the table is wider than the terminal, that column moves to
+ * separate lines.
  */
 export function tableWithFullLastColumn<Row>(
   rows: readonly Row[],
@@ -72,7 +71,7 @@ export function tableWithFullLastColumn<Row>(
   return others.map((line, index) => `${line}\n  ${ends[index]}`).join('\n');
 }
 
-/** A line of its own at the top tells how wide a table is, whatever is written in it. */
+/** Renders with a top border and strips it again: its length is the table's width, whatever the cells contain. */
 function draw<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],

@@ -12,17 +12,17 @@ test.each([
   [125_400, '2m 5s'],
   [3_600_000, '1h'],
   [90_061_000, '1d 1h'],
-])('%d ms are written as %s', (ms, text) => {
+])('formats %d ms as %s', (ms, text) => {
   expect(durationText(ms)).toBe(text);
 });
 
-test('a time has its date unless that is today', () => {
+test('includes the date in a time unless it is today', () => {
   const noon = new Date(2026, 6, 9, 12, 4, 5).getTime();
   expect(clockText(noon, new Date(2026, 6, 9, 23, 59, 59).getTime())).toBe('12:04:05');
   expect(clockText(noon, new Date(2026, 6, 10).getTime())).toBe('2026-07-09 12:04:05');
 });
 
-test('a long text breaks between words, and a long word anywhere', () => {
+test('wraps a long text between words, and a long word anywhere', () => {
   expect(wrap('the quick brown fox jumps over the dog', 20)).toEqual(['the quick brown fox', 'jumps over the dog']);
   expect(wrap('x'.repeat(25), 20)).toEqual(['x'.repeat(20), 'x'.repeat(5)]);
 });
@@ -45,15 +45,15 @@ describe('A table', () => {
     expect(at()).toEqual(['KEY                       KIND  WAITING', 'scheduler:nightly-report  lock       12']);
   });
 
-  test('shortens what may lose its end', () => {
+  test('truncates a column that may shrink', () => {
     expect(at(32)).toEqual(['KEY                KIND  WAITING', 'scheduler:nightl…  lock       12']);
   });
 
-  test('leaves columns out before nothing can be read any more', () => {
+  test('drops columns before the truncated one becomes unreadable', () => {
     expect(at(24)).toEqual(['KEY              WAITING', 'scheduler:nigh…       12']);
   });
 
-  test('gives a last column that must be whole lines of its own', () => {
+  test('moves a last column that must stay whole to separate lines', () => {
     const all = [{ head: 'KIND', text: ({ kind }: Row) => kind }, { head: 'KEY', text: ({ key }: Row) => key }] as const; // prettier-ignore
     const lines = (width: number): string => tableWithFullLastColumn(rows, all, pc.createColors(false), width);
     expect(lines(30)).toBe('KIND  KEY\nlock  scheduler:nightly-report');

@@ -1,4 +1,4 @@
-/** From `://` to the last `@`: a password may have any character, also those that a URL would escape. */
+/** From `://` to the last `@`, because a password may contain any character, even one that a URL would escape. */
 const IN_URL = /:\/\/[^]*@/g;
 
 /** The same without a scheme, such as `ops:secret@host`. */
@@ -8,8 +8,8 @@ const IN_ADDRESS = /:[^\s/][^\s]*@/g;
 const IN_FLAG = /'(--[^'=\s]+(?==)|-[a-z])[^\n]*'/gi;
 
 /**
- * Takes out of an error what may be a password that was typed in the wrong place. Every error of the program goes
- * through here, so it rather hides too much.
+ * Masks anything in an error message that may be a misplaced password. Every error of the program passes through here,
+ * so it errs on the side of hiding too much.
  */
 export function withoutPasswords(text: string): string {
   return text.replace(IN_URL, '://***@').replace(IN_ADDRESS, ':***@').replace(IN_FLAG, "'$1'");

@@ -1,6 +1,6 @@
 const MIN_WIDTH = 20;
 
-/** Breaks a text into lines of a width, between two words where that is possible. */
+/** Wraps a text at a width, between words where possible. */
 export function wrap(text: string, width: number): string[] {
   const limit = Math.max(MIN_WIDTH, width);
   if (text.length <= limit) return [text];

@@ -35,7 +35,7 @@ export function tasksText(tasks: readonly TaskStatus[], { colors, width }: Outpu
   return [tableText(tasks, TASKS, colors, width), ...(notes.length > 0 ? [notes.join('\n')] : [])].join('\n\n');
 }
 
-/** Describes a task with its runs. An error has a line of its own, so that no terminal is too narrow for it. */
+/** Describes a task and its runs. Each error gets a separate line, so that it's never truncated. */
 export function taskText(task: TaskStatus, output: Output): string {
   const summary = summaryText(task, output);
   if (task.runs.length === 0) return summary;
@@ -117,7 +117,7 @@ function missedText({ tick, count }: NonNullable<TaskStatus['missed']>): string 
   return count === 1 ? `the tick ${tickText(tick)}` : `${count}${count < 100 ? '' : '+'} ticks up to ${tickText(tick)}`;
 }
 
-/** As `--tick` takes it. */
+/** Formats a tick the way `--tick` accepts it. */
 export function tickText(tick: number): string {
   return new Date(tick).toISOString().replace('.000Z', 'Z');
 }

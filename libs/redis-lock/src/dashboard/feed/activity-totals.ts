@@ -4,24 +4,24 @@ import { newTally, POINT_MS, POINTS, type Point, type Tally } from '../reporting
 
 export const TIMING: Pick<Activity, 'every' | 'keep'> = { every: POINT_MS, keep: POINTS };
 
-/** How long to wait for the reports about a stretch of time after its end, in ms. */
+/** How long after the end of a point its reports may take to arrive, in ms. */
 const REPORT_DELAY_MS = POINT_MS + 500;
 
 type ByTemplate = ReadonlyMap<string, Tally>;
 
-/** Where the reports are. */
+/** The part of the report collector that the totals need. */
 interface PointSource {
-  /** Grows when a process is heard for the first time, with all that it remembers. */
+  /** Grows when a process reports for the first time, which adds its earlier points. */
   readonly processesSeen: number;
   pointsAt(at: number): readonly Point[];
 }
 
-/** What all processes together have done in the last minutes. */
+/** Adds up the recent activity of all processes. */
 export class ActivityTotals {
   points: readonly ActivityPoint[] = [];
-  /** The sums of all points, those with the most trouble first. */
+  /** The sums of all points by template, the most contended first. */
   templates: readonly TemplateRow[] = [];
-  /** Changes if earlier points have changed, because another process has told what it remembers. */
+  /** Changes when earlier points have changed, because a new process has reported its history. */
   revision = 0;
   private talliesByTime: ReadonlyMap<number, ByTemplate> = new Map();
 

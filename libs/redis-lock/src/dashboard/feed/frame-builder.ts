@@ -2,14 +2,14 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Activity, ActivityPoint, Frame, LockRow, ProcessRow, TaskRow } from '../frames.js';
 import { TIMING } from './activity-totals.js';
 
-/** What the pages are to show now. */
+/** What the pages should show now. */
 export interface DashboardState {
-  /** Undefined until the first look. A lock that hasn't changed has the same row as before. */
+  /** Undefined until the first scan. An unchanged lock has the same row object as before. */
   readonly rows: ReadonlyMap<string, LockRow> | undefined;
   readonly more: boolean;
-  /** The whole memory, the oldest first. */
+  /** All retained points, the oldest first. */
   readonly points: readonly ActivityPoint[];
-  /** Changes if points have changed that pages already have. */
+  /** Changes when points that were already sent have changed. */
   readonly revision: number;
   readonly summary: Pick<Activity, 'templates' | 'hotKeys'>;
   readonly processes: readonly ProcessRow[];
@@ -20,14 +20,14 @@ export interface DashboardState {
   readonly deaf: boolean;
 }
 
-/** What all pages have been told so far, and so what a new one has to be told, and what is news. */
+/** Remembers the state that the pages have received, and builds full frames for new pages and diffs for the others. */
 export class FrameBuilder {
   private state: DashboardState | undefined;
   private rows: ReadonlyMap<string, LockRow> = new Map();
   private lastJson: Partial<Record<keyof DashboardState, string>> = {};
   private latestPointAt = 0;
 
-  /** Everything, for a page that knows nothing yet. */
+  /** The whole state, for a page that has just connected. */
   fullFrame(): Omit<Frame, 'now'> {
     const { state } = this;
     if (!state) return {};
@@ -43,7 +43,7 @@ export class FrameBuilder {
     };
   }
 
-  /** What pages that know the state before have to hear. */
+  /** Stores a new state, and returns what has changed since the previous one. */
   update(state: DashboardState): Omit<Frame, 'now'> {
     const { rows, more, summary, processes, problems, deaf, revision } = state;
     const hadMore = this.state?.more ?? false;

@@ -21,25 +21,27 @@ import { TaskPoller } from './task-poller.js';
 /** The time between two frames, in ms. */
 const FRAME_MS = 500;
 
-/** A page hears something at least this often, in ms, so that it notices when the connection is dead. */
+/** A page receives a frame at least this often, in ms, so that it can detect a dead connection. */
 const HEARTBEAT_MS = 5_000;
 
 /** An open page. */
 export interface Viewer {
-  /** The lock that it has open. */
+  /** The lock whose details it shows. */
   readonly key: string | undefined;
   send(frame: string): void;
 }
 
 interface ViewerState {
-  /** Whether it has been told about the locks, and so needs only what changes. */
+  /** Whether it has received the full list of locks, and so needs only changes. */
   isUpToDate: boolean;
   sentAt: number;
-  /** What it was last told about the lock that it has open. */
+  /** The JSON of its open lock, as last sent. */
   open: string | undefined;
 }
 
-/** Finds out what the pages of one server show, as long as anybody looks. All pages share one look at Redis. */
+/**
+ * Streams frames to the open pages of one server. They share one set of pollers, which run only while a page is open.
+ */
 export class LiveFeed {
   private readonly viewers = new Map<Viewer, ViewerState>();
   private readonly collector: ReportCollector;
@@ -50,7 +52,7 @@ export class LiveFeed {
   private timer: NodeJS.Timeout | undefined;
   private readonly activity: ActivityTotals;
 
-  /** @param reporter of this process, if it has one. */
+  /** @param reporter this process's own, if it has one. */
   constructor(
     private readonly client: LockClient,
     reporter?: Reporter,
@@ -85,12 +87,12 @@ export class LiveFeed {
     });
   }
 
-  /** Lets the pages see at once what an action has done to a task. */
+  /** Reloads a task, so that the pages show the effect of an action at once. */
   async taskChanged(name: string): Promise<void> {
     await this.tasks.reload(name);
   }
 
-  /** Shows a page everything, then what changes. Returns what to call when the page has gone. */
+  /** Sends a page the full state, then the changes. Returns a function to call when the page closes. */
   add(viewer: Viewer): () => void {
     const { key } = viewer;
     if (this.viewers.size === 0) runOutsideContext(() => this.start());
@@ -123,14 +125,14 @@ export class LiveFeed {
   }
 
   private tick(): void {
-    // If Redis is away, the look at all locks says so.
+    // The lock poller reports it if Redis is unreachable.
     this.openLocks.refreshNext().catch(() => undefined);
     void this.tasks.refresh();
     try {
       const changes = this.frames.update(this.state());
       for (const [viewer, viewerState] of this.viewers) this.sendFrame(viewer, viewerState, changes);
     } catch (error) {
-      // Locks are more important than a page that shows them.
+      // A failure of the dashboard must not crash the process that holds the locks.
       this.client.warnings.warn('DASHBOARD_FAILED', `The lock dashboard failed to refresh: ${inspect(error)}`, {
         once: 'refresh',
       });
@@ -177,10 +179,10 @@ export class LiveFeed {
     return tasks.error ? [...problems, `Could not read the tasks in Redis: ${tasks.error}`] : problems;
   }
 
-  /** How many callers wait. One that waits behind a holder of its own process isn't in Redis, but its process reports it. */
+  /** Counts the waiting callers. Those behind a holder in their own process aren't in Redis, and come from reports. */
   private waitingFor({ key, waiters, waiting: queued }: LockDetails): Pick<LockRow, 'waiting' | 'waitingSince'> {
     const reported = this.collector.waits.get(key);
-    // Who doesn't listen has died in the queue.
+    // A waiter that isn't subscribed has died in the queue.
     const others = waiters.filter(({ member, listening }) => listening !== false && !reported?.has(clientOf(member)));
     const counted = [...(reported?.values() ?? [])].filter(({ callers }) => callers > 0);
     const waiting = counted.reduce((sum, { callers }) => sum + callers, others.length + queued - waiters.length);

@@ -11,36 +11,36 @@ import type { LockRow } from '../frames.js';
 /** The most locks that a page gets. */
 export const MAX_LOCKS = 1_000;
 
-/** How many locks are asked for at once. */
+/** How many locks one command lists. */
 const PAGE_SIZE = 500;
 
-/** How many locks with waiting callers are looked at in between. */
+/** How many locks with waiting callers are inspected between two pages of a scan. */
 const MAX_URGENT = 3;
 
-/** How many commands a second the look at all locks takes, with any number of pages and servers. */
+/** The scan's budget of commands, whatever the number of pages and dashboard servers. */
 const COMMANDS_PER_SECOND = 10;
 
-/** The shortest time between two looks, in ms. */
+/** The shortest time between the starts of two scans, in ms. */
 const MIN_SCAN_INTERVAL_MS = 1_000;
 
 export interface LockPollerDeps {
   readonly client: LockClient;
   /** The keys that callers are known to wait for, the most important first. */
   readonly urgent: () => Iterable<string>;
-  /** How many servers share the load. */
+  /** How many dashboard servers share the load. */
   readonly servers: () => number;
   readonly rowOf: (lock: LockDetails, before: LockRow | undefined) => LockRow;
 }
 
-/** Looks at all locks again and again, no faster than Redis should notice. */
+/** Scans all locks repeatedly, at a rate that puts no noticeable load on Redis. */
 export class LockPoller {
-  /** Whoever compares them sees what has changed: a row stays the same until something happens to its lock. */
+  /** A row keeps its identity until its lock changes, so `===` detects changes. */
   readonly rows = new Map<string, LockRow>();
-  /** Whether the rows mean anything yet. */
+  /** Whether the first page has been loaded. */
   hasScanned = false;
   /** Whether there are more than {@link MAX_LOCKS}. */
   more = false;
-  /** What went wrong the last time. */
+  /** The error of the last scan, if it failed. */
   error: string | undefined;
   private stopping: AbortController | undefined;
 
@@ -94,7 +94,7 @@ export class LockPoller {
     for (const key of this.rows.keys()) if (!found.has(key)) this.rows.delete(key);
   }
 
-  /** What people look for must be there, however long it takes to see everything. Returns how many commands it took. */
+  /** Keeps contended locks up to date, however long a full scan takes. Returns how many commands it used. */
   private async inspectUrgent(found: Set<string>): Promise<number> {
     const urgent = [...this.deps.urgent()].filter((key) => !isTaskBookkeeping(key)).slice(0, MAX_URGENT);
     for (const key of urgent) {

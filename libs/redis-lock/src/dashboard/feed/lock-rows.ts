@@ -4,17 +4,17 @@ import type { Holder, LockRow, Waiter } from '../frames.js';
 /** How many holders a row names. */
 const MAX_HOLDERS = 3;
 
-/** How far the end of a lease may seem to move between two looks, in ms, without having moved. */
+/** The end of a lease may differ this much between two reads and still count as unchanged, in ms. */
 const JITTER_MS = 500;
 
-/** What else is known about a lock. */
+/** What a row needs besides the lock itself. */
 interface RowContext {
   readonly template: string;
-  /** How the lock looked before. */
+  /** The lock's previous row. */
   readonly before: LockRow | undefined;
 }
 
-/** A lock, as a page shows it. Nothing changes from one look to the next unless something has happened. */
+/** Converts a lock to its row. The row stays equal from one read to the next unless the lock has changed. */
 export function toLockRow(lock: LockDetails, { template, before }: RowContext): LockRow {
   const { key, kind = 'lock', holders, waiters, waiting, permits, restMs, handedOff } = lock;
   const earlier = new Map(before?.holders.map((holder) => [holder.member, holder]));
@@ -43,7 +43,7 @@ export function toWaiter({ listening, ...waiter }: LockWaiter): Waiter {
   return listening === undefined ? waiter : { ...waiter, listening };
 }
 
-/** Answers take their time, so the end of the same lease looks a little different each time. */
+/** Latency makes the end of the same lease differ slightly on each read, so the previous value is kept. */
 function ignoreJitter(time: number, before: number | undefined): number {
   return before !== undefined && Math.abs(time - before) < JITTER_MS ? before : time;
 }

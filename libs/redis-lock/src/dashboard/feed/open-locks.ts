@@ -14,7 +14,7 @@ export interface OpenLocksDeps {
   readonly waitsOf: (key: string) => ReadonlyMap<string, Waits> | undefined;
 }
 
-/** The locks whose own page somebody has open. One of them is looked at each time. */
+/** Tracks the locks whose details a page shows, and refreshes one of them at a time. */
 export class OpenLocks {
   private readonly viewers = new Map<string, number>();
   private readonly byKey = new Map<string, OpenLock>();
@@ -25,7 +25,7 @@ export class OpenLocks {
     return [...this.viewers.keys()];
   }
 
-  /** Undefined until it has been looked at. */
+  /** Undefined until the lock has been inspected. */
   get(key: string): OpenLock | undefined {
     const lock = this.byKey.get(key);
     return lock && { ...lock, events: this.deps.eventsOf(key) };
@@ -42,7 +42,7 @@ export class OpenLocks {
     this.byKey.delete(key);
   }
 
-  /** Looks at the one that nobody has looked at for longest. */
+  /** Inspects the lock that was refreshed least recently. */
   async refreshNext(): Promise<void> {
     const [next] = this.keys;
     const count = next === undefined ? undefined : this.viewers.get(next);
@@ -53,7 +53,7 @@ export class OpenLocks {
     if (this.viewers.has(next)) this.byKey.set(next, this.toOpenLock(lock, this.byKey.get(next)));
   }
 
-  /** Who is in the queue, and who waits behind a caller of their own process. */
+  /** The members in the Redis queue, then the callers that wait behind a holder in their own process. */
   private waitersOf(key: string, queued: LockDetails['waiters']): Waiter[] {
     const reported = this.deps.waitsOf(key) ?? new Map<string, Waits>();
     const ids = queued.map(({ member }) => clientOf(member));

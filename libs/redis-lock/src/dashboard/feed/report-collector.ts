@@ -13,44 +13,44 @@ import {
 } from '../reporting/messages.js';
 import { isValidReport } from './validate-report.js';
 
-/** The shortest time between two questions, in ms. */
+/** The shortest time between two requests, in ms. */
 const MIN_POLL_MS = 1_000;
 
-/** How many answers a second Redis passes on, with any number of processes and pages. */
+/** The budget of reports that Redis forwards, whatever the number of processes and pages. */
 const REPORTS_PER_SECOND = 5;
 
-/** How long a process may be silent at least before it counts as gone, in ms. */
+/** The shortest time without a report after which a process counts as gone, in ms. */
 const MIN_EXPIRY_MS = 3_000;
 
-/** How many points each question asks for again, in case an answer was lost. */
+/** How many points each request asks for again, in case a report was lost. */
 const OVERLAP_POINTS = 2;
 
-/** What one process has said. */
+/** What one process has reported. */
 interface ProcessEntry {
   report: Report;
   at: number;
-  /** By when they began. */
+  /** By start time. */
   readonly points: Map<number, Point>;
 }
 
-/** Asks all processes again and again what their locks do, and remembers the answers. */
+/** Polls all processes over pub/sub for reports on their locks, and keeps the latest ones. */
 export class ReportCollector {
-  /** Grows when a process is heard for the first time, with all that it remembers. */
+  /** Grows when a process reports for the first time, which adds its earlier points. */
   processesSeen = 0;
-  /** Whether other processes can't be heard, because Redis refuses pub/sub. */
+  /** Whether Redis refuses pub/sub, so that other processes can't report. */
   isPubSubRefused = false;
   /** The callers that wait for each key, by process; the keys with the most of them first. */
   waits: ReadonlyMap<string, ReadonlyMap<string, Waits>> = new Map();
   private readonly byProcess = new Map<string, ProcessEntry>();
-  /** Other pages' servers that ask too, and when they last did. */
+  /** The collectors of other dashboard servers, with the time of their last request. */
   private readonly otherCollectors = new Map<string, number>();
   private subscription: PeerSubscription | undefined;
   private pollTimer: NodeJS.Timeout | undefined;
 
   /**
-   * @param channel the channel for the answers.
-   * @param reportLocally reports for this process, so that it's there even without pub/sub.
-   * @param openKeys which locks somebody is looking at.
+   * @param channel where the reports are sent.
+   * @param reportLocally returns this process's report, so that it's available even without pub/sub.
+   * @param openKeys the locks whose details a page shows.
    */
   constructor(
     private readonly channel: string,
@@ -86,19 +86,19 @@ export class ReportCollector {
     }, this.pollMs);
   }
 
-  /** The time between two questions. */
+  /** The time between two requests. */
   private get pollMs(): number {
     return Math.max(MIN_POLL_MS, (1_000 * this.byProcess.size * (1 + this.otherCollectors.size)) / REPORTS_PER_SECOND);
   }
 
-  /** After this long without a word, somebody counts as gone. */
+  /** After this long without a message, a process or collector counts as gone. */
   private get expiryMs(): number {
     return MIN_EXPIRY_MS + 2 * this.pollMs;
   }
 
   /**
-   * Asks all processes.
-   * @param after only for points that began later, in ms since the epoch.
+   * Requests a report from every process.
+   * @param after includes only the points that began later, in ms since the epoch.
    */
   requestReports(after = Date.now() - this.pollMs - (OVERLAP_POINTS + 1) * POINT_MS): void {
     const request: ReportRequest = { ask: this.channel, after, keys: this.openKeys().slice(0, MAX_KEYS) };
@@ -107,13 +107,13 @@ export class ReportCollector {
     for (const [id, { at }] of this.byProcess) if (Date.now() - at > POINT_MS * POINTS) this.byProcess.delete(id);
   }
 
-  /** The processes that have answered lately. */
+  /** The latest report of each live process. */
   get reports(): Report[] {
     const all = [...this.byProcess.values()].filter(({ at }) => Date.now() - at < this.expiryMs);
     return all.map(({ report }) => report);
   }
 
-  /** What has happened in one stretch of time. Processes that are gone count too. */
+  /** Every process's point that starts at this time, including processes that are gone. */
   pointsAt(at: number): Point[] {
     return [...this.byProcess.values()].flatMap(({ points }) => points.get(at) ?? []);
   }
@@ -125,7 +125,7 @@ export class ReportCollector {
     return all.sort((one, other) => one.at - other.at);
   }
 
-  /** How many servers ask Redis for their pages, this one included. They share the load that one may cause. */
+  /** How many dashboard servers poll Redis, including this one. They share one load budget. */
   get servers(): number {
     for (const [channel, at] of this.otherCollectors)
       if (Date.now() - at > this.expiryMs) this.otherCollectors.delete(channel);

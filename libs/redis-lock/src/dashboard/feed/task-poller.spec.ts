@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import type { TaskStatus } from '../../client/tasks/task-status.js';
 import { TaskPoller } from './task-poller.js';
 
-/** A store with so many idle tasks, and a watch of it. */
+/** Creates a store with `count` idle tasks, and a poller for it. */
 function setUp(count: number, servers = 1) {
   const tasks = new Map<string, Partial<TaskStatus>>(Array.from({ length: count }, (_, n) => [`task-${n}`, {}]));
   const store = { tasks, reads: 0, scans: 0, scanMs: 0, isDown: false, reported: [] as string[] };
@@ -33,7 +33,7 @@ function setUp(count: number, servers = 1) {
   return { store, watch, keepOpen };
 }
 
-describe('The watch of all tasks', () => {
+describe('TaskPoller', () => {
   beforeEach(() => void jest.useFakeTimers());
   afterEach(() => void jest.useRealTimers());
 
@@ -67,7 +67,7 @@ describe('The watch of all tasks', () => {
     expect(watch.rows.get('scheduler:task-999')).toMatchObject({ nextTick: tick + 60_000, isOverdue: false });
   });
 
-  test('gets to an idle task however many others are running', async () => {
+  test('reaches an idle task however many others are running', async () => {
     const { store, watch, keepOpen } = setUp(1_000);
     for (let n = 0; n < 999; n++) store.tasks.set(`task-${n}`, { runs: [{ at: 1, failed: false, host: 'a', pid: 1 }] });
     await keepOpen(1);
@@ -98,7 +98,7 @@ describe('The watch of all tasks', () => {
     expect(store).toMatchObject({ reads: 220, scans: 2 });
   });
 
-  test('says what went wrong, until the store is back', async () => {
+  test('reports the error until the store is back', async () => {
     const { store, watch, keepOpen } = setUp(1);
     store.isDown = true;
     await keepOpen(1);

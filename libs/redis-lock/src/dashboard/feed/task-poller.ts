@@ -6,34 +6,36 @@ import type { TaskRow } from '../frames.js';
 import { hasEnded } from '../task-state.js';
 import { toTaskRow } from './task-rows.js';
 
-/** How many tasks are read again in one round, and the time between two rounds of one server, in ms. */
+/** How many tasks one round reloads, and the time between two rounds with a single server, in ms. */
 const ROUND = { tasks: 20, everyMs: 2_000 };
 
 /** How many tasks are read at once when they are new. A page shows each batch as it arrives. */
 const FIRST_READ_BATCH = 200;
 
-/** The shortest time between two searches for tasks, in ms. */
+/** The shortest time between two scans for tasks, in ms. */
 const SCAN_EVERY_MS = 30_000;
 
-/** A search scans the whole database, so it's followed by a rest that is this many times as long as it took. */
+/** A scan covers the whole database, so the pause after it is this many times as long as the scan took. */
 const SCAN_PAUSE_FACTOR = 100;
 
-/** How long what was read outlasts the last page, in ms. A page reconnects whenever it opens or leaves a lock. */
+/** How long rows are kept after the last page closes, in ms. A page reconnects whenever it opens or leaves a lock. */
 const CACHE_MS = 10_000;
 
 export interface TaskPollerDeps {
   readonly client: Pick<LockClient, 'keepsTaskRecords' | 'taskNames' | 'describeTasks'>;
-  /** The keys of the tasks that processes report, which may be newer than the last search. */
+  /** The keys of the tasks that processes report, which may be newer than the last scan. */
   readonly reported: () => Iterable<string>;
-  /** How many servers share the load. */
+  /** How many dashboard servers share the load. */
   readonly servers: () => number;
 }
 
-/** Reads the records of all tasks, and then a few at a time, so that the load doesn't grow with their number. */
+/**
+ * Reads the records of all tasks once, then reloads a few at a time, so that the load doesn't grow with their number.
+ */
 export class TaskPoller {
   /** By key. */
   readonly rows = new Map<string, TaskRow>();
-  /** What went wrong the last time. */
+  /** The error of the last round, if it failed. */
   error: string | undefined;
   /** When each task was last read, by key and on the wall clock. The one that has waited longest is first. */
   private readonly readAt = new Map<string, number>();
@@ -69,7 +71,7 @@ export class TaskPoller {
     }
   }
 
-  /** Reads a task at once, because somebody has just changed it. If that fails, its turn comes later. */
+  /** Reads a task at once, because an action has just changed it. If that fails, a later round reads it. */
   async reload(name: string): Promise<void> {
     if (this.deps.client.keepsTaskRecords) await this.read([taskKey(name)]).catch(() => undefined);
   }
@@ -125,7 +127,7 @@ export class TaskPoller {
   }
 }
 
-/** Whether a task was running when it was read, or something was to happen to it by now. */
+/** Whether a task was running when it was read, or its tick, its retry or the end of its pause has since become due. */
 function isStale(row: TaskRow | undefined, readAt: number): boolean {
   if (!row) return false;
   const { runs, nextTick, retry, pause, isOverdue } = row;

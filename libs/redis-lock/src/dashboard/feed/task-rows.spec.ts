@@ -23,13 +23,13 @@ function shown(stored: TaskRow | undefined, ...reported: TaskRow[]): TaskRow | u
 }
 
 describe('The row of a task', () => {
-  test('has the record, and newer runs from the reports', () => {
+  test('combines the record with newer runs from the reports', () => {
     const stored = row({ schedule: '0 2 * * *', runs: [run('a', 10)], lastSuccess: 11 });
     const reported = row({ runs: [run('b', 20), run('a', 10)], lastSuccess: 21 });
     expect(shown(stored, reported)).toEqual({ ...reported, schedule: '0 2 * * *' });
   });
 
-  test('takes the end of a run from whoever knows it', () => {
+  test('takes the end of a run from whichever source has it', () => {
     const running = { at: 10, failed: false, host: 'a', pid: 1 };
     const abandoned = { ...running, abandoned: true };
     expect(shown(row({ runs: [abandoned] }), row({ runs: [running] }))?.runs).toEqual([abandoned]);

@@ -7,21 +7,21 @@ import { hasEnded } from '../task-state.js';
 /** How many runs of a task a row has. */
 const MAX_RUNS = 10;
 
-/** Where a task was skipped: at most this many processes. */
+/** The most skipping processes that a row lists. */
 const MAX_SKIPS = 10;
 
 /** How long after a tick its run may take to reach the record, in ms. */
 const GRACE_MS = 5_000;
 
-/** A task that was just read from the store, as a page shows it. */
+/** Converts a task that was just read from the store to its row. */
 export function toTaskRow({ name, runs, ...status }: TaskStatus): TaskRow {
   const isOverdue = !status.pause && status.nextTick !== undefined && status.nextTick < Date.now() - GRACE_MS;
   return { key: taskKey(name), ...status, isOverdue, runs: runs.slice(0, MAX_RUNS), skipped: [] };
 }
 
 /**
- * All tasks by key: those in the store, with what processes report on top. Reports are newer than a paced read, and are
- * all there is on a store without records. A task that nobody reports keeps its row.
+ * Returns all tasks by key: the stored rows, merged with what processes report. Reports are newer than the rate-limited
+ * reads, and are the only source on a store without records. A task that no process reports keeps its stored row.
  */
 export function mergeTaskRows(stored: ReadonlyMap<string, TaskRow>, reports: readonly Report[]): Map<string, TaskRow> {
   const byKey = new Map(stored);
@@ -47,15 +47,18 @@ function mergeRow(key: string, stored: TaskRow | undefined, reported: readonly T
   };
 }
 
-/** The latest runs, each of them once: several processes know the same ones. Of two versions, the later one wins. */
+/** The latest runs without duplicates, since several processes report the same ones. An ended version of a run wins. */
 function latestRuns(runs: readonly TaskRun[]): TaskRun[] {
-  // A process may not have heard yet that a run is over.
+  // A process may not know yet that a run has ended.
   const endedLast = runs.toSorted((one, other) => Number(hasEnded(one)) - Number(hasEnded(other)));
   const unique = new Map(endedLast.map((run) => [`${run.at} ${run.host} ${run.pid}`, run]));
   return [...unique.values()].sort((one, other) => other.at - one.at).slice(0, MAX_RUNS);
 }
 
-/** Whether the process has run the last tick. It skipped an earlier one then, or found the lock taken by its own run. */
+/**
+ * Whether the skip is from the process that ran the last tick: it skipped an earlier tick, or its own run held the
+ * lock.
+ */
 function isFromRunner({ host, pid, at, code }: TaskSkip, runs: readonly TaskRun[]): boolean {
   const last = runs.find(({ by }) => by === undefined);
   const ofLastTick = runs.filter((run) => run === last || (run.tick !== undefined && run.tick === last?.tick));

@@ -5,7 +5,9 @@ import { sumByTemplate } from './activity-totals.js';
 import { toProcessRows } from './process-rows.js';
 import { mergeTaskRows } from './task-rows.js';
 
-/** Whether a page can show a report. Whoever may publish can send anything, and one report must not spoil the rest. */
+/**
+ * Whether a page can show a report. Any Redis client may publish anything, and one bad report must not break the rest.
+ */
 export function isValidReport(report: Report): boolean {
   try {
     JSON.stringify([toProcessRows([], [report]), mergeTaskRows(new Map(), [report]), addedUpKeys(report.hotKeys)]);

@@ -4,21 +4,21 @@ import { throwInvalidOption, assertKnownOptions } from '../../shared/invalid-opt
 
 /** Options of `LockDashboardModule.forRoot`. */
 export interface LockDashboardOptions {
-  /** Where the page is, as in `@Controller(path)`: `locks`. A global prefix and versions apply to it too. */
+  /** The page's path, as in `@Controller(path)`, such as `locks`. A global prefix and versioning apply to it too. */
   path: string;
   /**
-   * Who may see the page, as in `@UseGuards(...guards)`. Required, unless `insecure` is true: the names of locks tell
-   * something about your business. Browsers send cookies and basic authentication, but no token of their own.
+   * Who may see the page, as in `@UseGuards(...guards)`. Required unless `insecure` is true, because lock keys reveal
+   * details of your business. Browsers send cookies and basic authentication, but no bearer token.
    */
   guards?: (Type<CanActivate> | CanActivate)[];
   /**
-   * Lets everybody in who reaches the page, for a network that you trust or where a global guard protects it. A warning
-   * is logged at each start.
+   * Admits anyone who can reach the page. Use it on a trusted network, or where a global guard protects the page. The
+   * module logs a warning at each start.
    * @default false
    */
   insecure?: boolean;
   /**
-   * Whether the page may take locks away from their holders.
+   * Whether the page may force-release locks.
    * @default false
    */
   actions?: boolean;
@@ -28,7 +28,8 @@ export interface LockDashboardOptions {
    */
   taskActions?: boolean;
   /**
-   * Who acts, for the logs of a lock's holder and for a task's record. It gets the request of Express or Fastify.
+   * Names the user behind an action, for the lock holder's logs and the task's record. It receives the Express or
+   * Fastify request.
    * @default the host and process that serve the page
    */
   by?: (request: never) => string;

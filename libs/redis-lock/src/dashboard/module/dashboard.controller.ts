@@ -16,20 +16,19 @@ import {
 import type { LockDashboardOptions } from './dashboard-options.js';
 import { LockDashboard } from './lock-dashboard.js';
 
-/** What `@ApiExcludeController()` of `@nestjs/swagger` sets, which isn't needed for that. */
+/** The metadata of `@ApiExcludeController()`, set directly so that `@nestjs/swagger` isn't needed. */
 const HIDE_FROM_SWAGGER = SetMetadata('swagger/apiExcludeController', [true]);
 
-/** How Fastify writes and calls the rest of a path, which may be empty. If it isn't, the page isn't there. */
+/** Fastify's pattern and parameter name for the rest of a path. The page is served only if that rest is empty. */
 const WILDCARD = '*';
 
-/** A request of Fastify has Node's inside; one of Express is Node's. */
+/** A Fastify request wraps Node's request; an Express request is Node's request. */
 type AnyRequest = IncomingMessage | { readonly raw: IncomingMessage };
 
 type AnyResponse = ServerResponse | { readonly raw: ServerResponse; hijack(): void };
 
 /**
- * Makes a controller of the application for one page. Each has a class of its own, because its path and guards belong to
- * the class.
+ * Creates the controller for one page. Each page needs its own class, because the path and guards are class metadata.
  */
 export function createController({ path, guards = [], by }: LockDashboardOptions): Type {
   @Controller(path)
@@ -64,8 +63,8 @@ export function createController({ path, guards = [], by }: LockDashboardOptions
 }
 
 /**
- * Lets a page answer at `/locks/` too, which Fastify tells from `/locks` unless its options say otherwise. It has to be
- * called before Nest reads the routes.
+ * Serves the page at `/locks/` too, which Fastify by default treats as different from `/locks`. Call it before Nest
+ * reads the routes.
  */
 export function allowTrailingSlash(controller: Type): void {
   const prototype = controller.prototype as Record<'show' | 'act', unknown>;
@@ -78,7 +77,9 @@ function rawOf(request: AnyRequest): IncomingMessage {
   return 'raw' in request ? request.raw : request;
 }
 
-/** Nobody else answers: an interceptor that changes all answers of the application would break the page. */
+/**
+ * Takes the response over from the framework, since an interceptor that transforms all responses would break the page.
+ */
 function takeOver(response: AnyResponse): ServerResponse {
   if (!('raw' in response)) return response;
   response.hijack();

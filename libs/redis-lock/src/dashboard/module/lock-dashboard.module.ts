@@ -7,13 +7,12 @@ import { DASHBOARD_OPTIONS, LockDashboard } from './lock-dashboard.js';
 const CONTROLLER = Symbol('LockDashboardModule: controller');
 
 /**
- * Adds a page to the application that shows who holds which lock, who waits, and what is hot, in all processes. Import
- * it in every process, so that each reports what its locks do; one without HTTP reports too. Nothing is sent while
- * nobody looks.
+ * Adds a page that shows the holders, waiters and hot keys of all processes. Import it in every process, even one
+ * without HTTP, so that each reports its lock activity. Nothing is sent while no page is open.
  * @example
  * ```ts
  * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard] }) // read-only
- * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard], actions: true }) // can take locks away
+ * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard], actions: true }) // can force-release locks
  * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard], taskActions: true }) // can run and pause tasks
  * ```
  */

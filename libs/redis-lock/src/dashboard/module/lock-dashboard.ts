@@ -16,10 +16,10 @@ import type { LockDashboardOptions } from './dashboard-options.js';
 
 export const DASHBOARD_OPTIONS = Symbol('LockDashboardModule: options');
 
-/** One for each client, even if several pages show it. */
+/** One reporter per client, even if several pages show that client. */
 const reporters = new WeakMap<LockClient, Reporter>();
 
-/** One page, for as long as the application runs. */
+/** Ties one page's server to the lifecycle of the application. */
 @Injectable()
 export class LockDashboard implements OnModuleInit, OnApplicationBootstrap, BeforeApplicationShutdown {
   pages!: PageServer;
@@ -52,7 +52,7 @@ export class LockDashboard implements OnModuleInit, OnApplicationBootstrap, Befo
     this.pages.close();
   }
 
-  /** It may live in a module that isn't global. */
+  /** The lookup isn't strict, because the service may be in a module that isn't global. */
   private serviceOf(instance: string | undefined): LockService {
     try {
       return this.modules.get<LockService>(getLockServiceToken(instance), { strict: false });

@@ -1,16 +1,16 @@
 import { newTally, POINT_MS, POINTS, type Point, type Tally } from './messages.js';
 
-/** The most templates that a point has by themselves. */
+/** The most templates that a point counts separately. */
 const MAX_TEMPLATES = 50;
 
-/** Stands for all templates beyond that. */
+/** The label for all further templates. */
 const OTHERS = '(others)';
 
-/** Counts what the locks of a process do, in points of {@link POINT_MS}. It remembers {@link POINTS} of them. */
+/** Counts a process's lock activity in points of {@link POINT_MS}, and keeps the last {@link POINTS} of them. */
 export class ActivityLog {
   private points: { readonly at: number; readonly tallies: Map<string, Tally> }[] = [];
 
-  /** What is counted now for a template. */
+  /** Returns a template's counters in the current point. */
   tally(template: string): Tally {
     const { tallies } = this.current();
     const existing = tallies.get(template);
@@ -21,7 +21,7 @@ export class ActivityLog {
     return tally;
   }
 
-  /** The points that began after a time and are over. */
+  /** The complete points that began after a time. */
   after(time: number): Point[] {
     const lastComplete = Date.now() - POINT_MS;
     return this.points

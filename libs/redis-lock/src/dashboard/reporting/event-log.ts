@@ -1,12 +1,12 @@
 import type { LockEvent } from '../frames.js';
 
-/** How many events are remembered. */
+/** How many events are kept. */
 const CAPACITY = 20_000;
 
-/** How many of them a page gets about one lock. */
+/** The most events that a page gets for one lock. */
 const MAX_PER_KEY = 50;
 
-/** What happened, as it's told. */
+/** An event as it's stored in the ring buffer. */
 interface LoggedEvent {
   readonly key: string;
   readonly what: LockEvent['what'];
@@ -16,10 +16,10 @@ interface LoggedEvent {
   readonly detail?: string | undefined;
 }
 
-/** What is told once, however often it happens in a row. It would push out the rest. */
+/** Repeats of these events collapse into one entry, since they would push out all others. */
 const COLLAPSED: ReadonlySet<LockEvent['what']> = new Set(['renewed', 'renewalFailed', 'timedOut', 'busy']);
 
-/** Remembers what happened to all locks lately in this process. Every lock passes here, so adding must be quick. */
+/** A ring buffer of this process's recent lock events. Every lock passes through it, so `add` must be fast. */
 export class EventLog {
   private readonly events: LoggedEvent[] = [];
   private next = 0;

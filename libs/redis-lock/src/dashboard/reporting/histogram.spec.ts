@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { addTo, record, toPercentiles, type Histogram } from './histogram.js';
 
-describe('A distribution of durations', () => {
+describe('A histogram of durations', () => {
   const of = (...all: number[]): Histogram => {
     const distribution: Histogram = {};
     for (const ms of all) record(distribution, ms);
@@ -17,13 +17,13 @@ describe('A distribution of durations', () => {
     }
   });
 
-  test('tells the usual from the worst', () => {
+  test('separates the median from the tail', () => {
     const { p50 = 0, p99 = 0 } = toPercentiles(of(...Array.from({ length: 98 }, () => 1), 500, 500)) ?? {};
     expect(p50).toBeLessThan(1.3);
     expect(p99).toBeGreaterThan(499);
   });
 
-  test('can be added to another, after a trip through JSON', () => {
+  test('can be added to another after a round trip through JSON', () => {
     const sum = of(1, 1);
     addTo(sum, JSON.parse(JSON.stringify(of(1, 100))) as Histogram);
     expect(sum).toEqual(of(1, 1, 1, 100));

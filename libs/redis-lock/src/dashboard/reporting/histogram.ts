@@ -1,9 +1,9 @@
 import type { Percentiles } from '../frames.js';
 
-/** How many durations there were of each size. Sizes grow by a fifth, so it has few entries, and is easily added up. */
+/** Counts durations by bucket. Each bucket is 20 % wider than the last, so histograms are small and easy to add up. */
 export type Histogram = Record<number, number>;
 
-/** The upper limit of the first size, in ms. */
+/** The upper limit of the first bucket, in ms. */
 const SMALLEST_MS = 0.01;
 const GROWTH = 1.2;
 const LOG_GROWTH = Math.log(GROWTH);
@@ -17,7 +17,7 @@ export function addTo(sum: Histogram, other: Histogram): void {
   for (const [bucket, count] of Object.entries(other)) sum[Number(bucket)] = (sum[Number(bucket)] ?? 0) + count;
 }
 
-/** Returns undefined if the distribution is empty. */
+/** Returns undefined if the histogram is empty. */
 export function toPercentiles(histogram: Histogram): Percentiles | undefined {
   const buckets = Object.entries(histogram).map(([bucket, count]) => [Number(bucket), count] as const);
   const all = buckets.reduce((sum, [, count]) => sum + count, 0);

@@ -2,7 +2,7 @@ import { HotKeys } from '../../engine/observing/hot-keys.js';
 import type { HotKeyRow } from '../frames.js';
 import { POINT_MS, POINTS } from './messages.js';
 
-/** How long one half of the memory lasts, in ms. */
+/** The log has two windows, the current and the previous one. Each lasts this long, in ms. */
 const HALF_MS = (POINT_MS * POINTS) / 2;
 
 /** How many keys are reported. */
@@ -33,7 +33,7 @@ export class HotKeyLog {
   }
 }
 
-/** Adds up what several say about the same keys, and returns those with the longest waits. */
+/** Adds up the rows of each key, and returns the keys with the longest total waits. */
 export function mergeHotKeys(rows: readonly HotKeyRow[]): HotKeyRow[] {
   const byKey = new Map<string, HotKeyRow>();
   for (const { key, waits, waitedMs } of rows) {

@@ -2,31 +2,31 @@ import type { HotKeyRow, LockEvent, TaskRow } from '../frames.js';
 import type { Histogram } from './histogram.js';
 
 /**
- * The channel on which pages ask all processes for their reports. The answers come back on one of the page's own. The
- * number is the version of the messages: who speaks another one isn't heard.
+ * The channel on which dashboards request reports from all processes. Each dashboard receives the reports on its own
+ * channel. The number is the version of the messages, so processes with another version don't receive them.
  */
 export const BROADCAST_CHANNEL = 'everybody/1';
 
-/** How long each point of the activity lasts, in ms. All processes begin them at the same time. */
+/** The length of each activity point, in ms. Points start at the same times in all processes. */
 export const POINT_MS = 3_000;
 
 /** How many points a process keeps. */
 export const POINTS = 100;
 
-/** The most keys in a question. */
+/** The most keys in a request. */
 export const MAX_KEYS = 20;
 
-/** Asks all processes what their locks do. */
+/** Requests a report on their locks from all processes. */
 export interface ReportRequest {
-  /** The channel for the answers. */
+  /** The channel to send the reports to. */
   readonly ask: string;
   /** Only points that began later, in ms since the epoch. */
   readonly after: number;
-  /** The keys whose events somebody is looking at, {@link MAX_KEYS} at most. */
+  /** The keys whose events a page shows, {@link MAX_KEYS} at most. */
   readonly keys: readonly string[];
 }
 
-/** Returns undefined for what isn't a message of ours: whoever may publish can write anything. */
+/** Returns undefined for an invalid message, since any Redis client may publish anything. */
 export function parseMessage(text: string): ReportRequest | Report | undefined {
   try {
     const message = JSON.parse(text) as Partial<ReportRequest & Report> | null;
@@ -45,9 +45,9 @@ function isList(value: unknown): boolean {
   return Array.isArray(value) && value.every((each) => each !== null);
 }
 
-/** What one process answers. */
+/** One process's response to a {@link ReportRequest}. */
 export interface Report {
-  /** `<host>-<pid>-<random>`: how the names of its members begin. */
+  /** `<host>-<pid>-<random>`, the prefix of its members' names. */
   readonly id: string;
   readonly host: string;
   readonly pid: number;
@@ -56,7 +56,7 @@ export interface Report {
   readonly points: readonly Point[];
   /** The keys that its callers wait for, how many do, and since when. */
   readonly waits: readonly Waits[];
-  /** What happened to the keys in the question. */
+  /** The recent events of the requested keys. */
   readonly events: Readonly<Record<string, readonly LockEvent[]>>;
   readonly tasks: readonly TaskRow[];
   readonly hotKeys: readonly HotKeyRow[];
@@ -69,7 +69,7 @@ export interface Waits {
   readonly since: number;
 }
 
-/** What happened in one stretch of time, by template. */
+/** The activity in one interval, by template. */
 export interface Point {
   /** When it began, in ms since the epoch. */
   readonly at: number;

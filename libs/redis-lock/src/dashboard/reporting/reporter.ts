@@ -24,7 +24,7 @@ import { TaskReports } from './task-reports.js';
 /** How many keys with waiting callers a report has. */
 const MAX_WAITS = 200;
 
-/** Remembers what the locks of this process do, and tells every page that asks. Nothing is sent until one does. */
+/** Records this process's lock activity, and reports it to each dashboard on request. It sends nothing otherwise. */
 export class Reporter implements ClientTelemetry {
   private readonly where = { host: hostname(), pid: process.pid };
   private readonly activity = new ActivityLog();
@@ -60,7 +60,7 @@ export class Reporter implements ClientTelemetry {
     this.tasks.onRecorded(history);
   }
 
-  /** What a page gets to know. */
+  /** Builds this process's report. */
   report({ after, keys }: ReportRequest): Report {
     const { client, activity, events, tasks, hotKeys, where } = this;
     return {
@@ -75,7 +75,7 @@ export class Reporter implements ClientTelemetry {
     };
   }
 
-  /** The client has closed. */
+  /** Called when the client has closed. */
   closed(): void {
     void this.subscription?.close();
   }
@@ -123,12 +123,12 @@ export class Reporter implements ClientTelemetry {
   private onMessage(message: string): void {
     const request = parseMessage(message);
     if (!request || !('ask' in request)) return;
-    // If Redis is away, the page hears nothing, and says so.
+    // If Redis is unreachable the report is lost, and the page shows the outage itself.
     this.client.deps.store.peers?.say(request.ask, JSON.stringify(this.report(request))).catch(() => undefined);
   }
 }
 
-// Every lock passes here, so there are no closures.
+// Every lock passes through here, so these are classes rather than closures.
 
 class ReportedCaller implements AcquireTelemetry {
   constructor(

@@ -1,10 +1,10 @@
 import type { TaskHistory } from '../../shared/telemetry.js';
 import type { TaskRow, TaskSkip } from '../frames.js';
 
-/** How many tasks a report has. Their names may come from the data of an application. */
+/** The most tasks in a report. Their names may come from application data, so their number has no other bound. */
 const MAX_TASKS = 200;
 
-/** How many runs of each. */
+/** The most runs of each task. */
 const MAX_RUNS = 5;
 
 interface Entry extends TaskRow {
@@ -12,8 +12,8 @@ interface Entry extends TaskRow {
 }
 
 /**
- * The tasks that this process has dealt with last: their records as it saw them, and its own skips. Dashboards of earlier
- * releases, and those on a store without records, know nothing else about tasks.
+ * The tasks that this process has handled most recently: their records as it saw them, and its own skips. This is the
+ * only source of tasks for dashboards of earlier releases, and for those on a store without records.
  */
 export class TaskReports {
   /** The task that changed last is at the end. */

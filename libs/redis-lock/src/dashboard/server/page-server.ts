@@ -23,23 +23,23 @@ export interface PageServerOptions {
   readonly taskActions: boolean;
 }
 
-/** A request that has arrived. */
+/** An incoming request and its response. */
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** Its body, if somebody has parsed it already. */
+  /** The request's body, if a middleware has already parsed it. */
   readonly body?: unknown;
   /** Who acts, for the logs of a lock's holder and for a task's record. */
   readonly by?: string | undefined;
 }
 
 /**
- * A stream ends after this long, in ms, and the page opens another one. So guards are asked again, and somebody who has
- * signed out doesn't watch for ever.
+ * A stream ends after this long, in ms, and the page opens a new one. That runs the guards again, so a user who has
+ * signed out can't watch forever.
  */
 const STREAM_MS = 10 * 60_000;
 
-/** A page that has this much to read yet, in bytes, doesn't read any more. */
+/** A page with this many unsent bytes has stopped reading. */
 const MAX_BUFFERED_BYTES = 8 * 1_024 * 1_024;
 
 const HEADERS = {
@@ -48,7 +48,7 @@ const HEADERS = {
     "frame-ancestors 'none'; form-action 'none'; require-trusted-types-for 'script'; trusted-types lit-html",
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',
-  // What changes on the way, such as by compression, would wait for more.
+  // A proxy that transforms the response, for example by compressing it, would buffer the stream.
   'cache-control': 'no-store, no-transform',
 };
 
@@ -60,18 +60,18 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Serves the page: its files, the stream of what it shows, and its actions. Everything has the same path and differs in
- * the query, so it works wherever somebody mounts it, and however proxies rewrite the path.
+ * Serves the page's files, its event stream and its actions. They share one path and differ only in the query, so the
+ * page works wherever it's mounted, and however proxies rewrite the path.
  */
 export class PageServer {
-  private readonly board: LiveFeed;
+  private readonly feed: LiveFeed;
   private readonly streams = new Set<ServerResponse>();
   private readonly setup: Setup;
   private isClosing = false;
 
   constructor(private readonly options: PageServerOptions) {
     const { client, reporter, instance, actions, taskActions } = options;
-    this.board = new LiveFeed(client, reporter);
+    this.feed = new LiveFeed(client, reporter);
     const { prefix } = client.deps.settings;
     this.setup = {
       instance,
@@ -83,7 +83,7 @@ export class PageServer {
     };
   }
 
-  /** Answers a request, whatever it is. Never rejects. */
+  /** Handles any request. Never rejects. */
   async handle(exchange: Exchange): Promise<void> {
     const { request, response } = exchange;
     try {
@@ -99,7 +99,7 @@ export class PageServer {
       send(response, 200, PAGE_FILES[name as keyof typeof PAGE_FILES], type, cached || {});
     } catch (error) {
       const { status, message } = this.toErrorResponse(error);
-      // Nobody reads the rest of a body that is too long, so the connection can't be used again.
+      // The rest of an oversized body stays unread, so the connection can't be reused.
       const headers = status === 413 ? { connection: 'close' } : {};
       send(response, status, JSON.stringify({ message } satisfies ErrorResponse), 'json', headers);
     }
@@ -131,7 +131,7 @@ export class PageServer {
     }
     if (!taskActions) throw new HttpError(403, 'This page may not run, pause or resume tasks.');
     const response = await this.controlTask(action, who);
-    await this.board.taskChanged(action.task);
+    await this.feed.taskChanged(action.task);
     return response;
   }
 
@@ -144,7 +144,8 @@ export class PageServer {
     const { client } = this.options;
     if (action.action === 'run') {
       const { task, tick } = action;
-      // A run can outlast any proxy's patience. Its outcome reaches the page through the record.
+      // A run can outlast a proxy's timeout, so the response doesn't wait for it. The page reads the outcome from the
+      // record.
       const run = await client.startTask(task, { by, tick });
       if (typeof run === 'string') return {};
       const { host, pid, ended } = run;
@@ -162,22 +163,23 @@ export class PageServer {
   }
 
   private stream(response: ServerResponse, key: string | undefined): void {
-    // While a guard took its time, the page has gone. It won't say so again.
+    // The page disconnected while a guard was running, so its `close` event has already fired.
     if (!response.socket || response.socket.destroyed) return;
     response.writeHead(200, { ...HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' });
     if (response.req.method === 'HEAD') return void response.end();
     const sendFrame = (frame: string): void => {
-      // Its end is on the way. An error of this stream would end the process.
+      // A write after the end would raise an error on the stream, which would crash the process.
       if (response.writableEnded) return;
-      // It would miss what has changed. When it's back, it hears everything again.
+      // Dropping a frame would lose changes, so the page is disconnected. It receives the full state when it
+      // reconnects.
       if (response.writableLength > MAX_BUFFERED_BYTES) response.destroy();
       else response.write(`data: ${frame}\n\n`);
     };
     sendFrame(JSON.stringify({ now: Date.now(), setup: this.setup } satisfies Frame));
-    const unsubscribe = this.board.add({ key, send: sendFrame });
+    const unsubscribe = this.feed.add({ key, send: sendFrame });
     const limit = setTimeout(() => response.end(), STREAM_MS).unref();
     this.streams.add(response);
-    // Whoever has gone doesn't need an answer.
+    // A page that has disconnected needs no response.
     response.on('error', () => response.destroy());
     response.once('close', () => {
       clearTimeout(limit);

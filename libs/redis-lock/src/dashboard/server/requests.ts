@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { ReleaseRequest, TaskRequest } from '../actions.js';
 
-/** An answer other than 200, with what to tell the page. */
+/** An error that is sent to the page with its status and message. */
 export class HttpError extends Error {
   constructor(
     readonly status: number,
@@ -11,14 +11,14 @@ export class HttpError extends Error {
   }
 }
 
-/** The longest body of an action, in bytes. A key has up to 1,024, and JSON can make six of one. */
+/** The longest body of an action, in bytes. A key has up to 1,024 bytes, and JSON escaping can turn each into six. */
 const MAX_BODY_BYTES = 16_384;
 
 /**
- * Lets only our own page act. Browsers say where a request comes from: with `Sec-Fetch-Site` over HTTPS and on this
- * machine, and with `Origin` otherwise. Behind a proxy, the host of the page may be in `X-Forwarded-Host`, which no page
- * of another site can set.
- * @throws RefusedRequest
+ * Protects against CSRF by accepting only requests from the page itself. Browsers name a request's source in
+ * `Sec-Fetch-Site` over HTTPS and on localhost, and in `Origin` otherwise. Behind a proxy, the page's host may be in
+ * `X-Forwarded-Host`, which a page of another site can't set.
+ * @throws HttpError
  * @see https://cheatsheetseries.owasp.org/cheatsheets/Cross-Site_Request_Forgery_Prevention_Cheat_Sheet.html
  */
 export function requireSameOrigin({ headers }: IncomingMessage): void {
@@ -34,9 +34,9 @@ export function requireSameOrigin({ headers }: IncomingMessage): void {
 }
 
 /**
- * Reads what an action is to do.
- * @param parsed the body, if somebody has read it before.
- * @throws RefusedRequest
+ * Reads and validates the body of an action.
+ * @param parsed the body, if a middleware has already parsed it.
+ * @throws HttpError
  */
 export async function readAction(request: IncomingMessage, parsed: unknown): Promise<ReleaseRequest | TaskRequest> {
   if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { ANY_TIME, LEASE, SHORT_LEASE, type Reply } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
-/** How much two clocks may differ over a short lease, in ms. */
+/** The tolerated clock drift over a short lease, in ms. */
 const DRIFT = 50;
 
-/** How many connections ask at the same time, and how often. */
+/** How many connections compete for the lock, and in how many rounds. */
 const [CONNECTIONS, ROUNDS] = [4, 20];
 
-/** A hold of somebody else's data: no token has so few digits. */
+/** A hash field from unrelated data. It resembles a hold, but no token has so few digits. */
 const FOREIGN_FIELD = 'page/12';
 
 export const locks: Feature = {
@@ -137,8 +137,8 @@ export const locks: Feature = {
       );
     },
 
-    'an unknown script returns NOSCRIPT': async ({ connection: wire }) => {
-      const unknown = wire.call('EVALSHA', 'f'.repeat(40), 0).then(String, (error: Error) => error.message);
+    'an unknown script returns NOSCRIPT': async ({ connection }) => {
+      const unknown = connection.call('EVALSHA', 'f'.repeat(40), 0).then(String, (error: Error) => error.message);
       assert.match(await unknown, /^NOSCRIPT/, 'the client cannot tell that it must send the full script');
     },
 

@@ -44,7 +44,7 @@ export const messages: Feature = {
 export const listenerCount: Feature = {
   name: 'listener count',
   without: 'A process that dies while waiting delays the next waiter by 3 s',
-  // A node of a Cluster knows only its own subscribers, so nobody is counted there.
+  // A Cluster node knows only its own subscribers, so the scripts don't count them there.
   only: 'alone',
   rules: {
     'a member is told whether its inbox is open': async (lock) => {

@@ -4,7 +4,7 @@ import type { Feature } from '../feature.js';
 
 const WRONG_HOLDER = 'somebody else got the released lock, or nobody: can a script run PUBLISH?';
 
-/** How long a grant waits to be confirmed, in ms, and how much two clocks may differ over that time. */
+/** How long a grant waits for confirmation, and the tolerated clock drift over that time, in ms. */
 const [CONFIRM_MS, DRIFT] = [3_000, 50];
 
 export const queue: Feature = {

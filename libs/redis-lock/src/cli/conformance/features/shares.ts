@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { ANY_TIME, LEASE, SHORT_LEASE, UNCOUNTED, type Reply, type TestLock } from '../test-lock.js';
 import type { Feature } from '../feature.js';
 
-/** What a reader takes, and a writer. */
+/** The shares of a reader and of a writer. */
 const [READER, WRITER] = [
   [1, 1_000_000_000],
   [1_000_000_000, 1_000_000_000],
@@ -10,7 +10,7 @@ const [READER, WRITER] = [
 
 type Share = readonly [permits: number, limit: number];
 
-/** Asks for permits. If there are too few, the member queues. Returns the whole answer. */
+/** Requests permits, and queues the member if too few are free. Returns the whole reply. */
 async function requestPermits(lock: TestLock, member: string, share: Share, leaseMs = LEASE): Promise<Reply> {
   return (await lock.run('share-acquire', member, leaseMs, ANY_TIME, ...share, ...UNCOUNTED)) as Reply;
 }

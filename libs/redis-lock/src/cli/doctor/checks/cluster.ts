@@ -31,5 +31,5 @@ const nodes: Check = {
   },
 };
 
-/** Whether every lock of a Cluster has a master. */
+/** Checks that every slot of a Cluster has a working master. */
 export const CLUSTER_CHECKS: readonly Check[] = [slots, nodes];

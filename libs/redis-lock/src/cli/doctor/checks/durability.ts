@@ -5,7 +5,7 @@ import type { Server } from '../server.js';
 /** How far a replica may be behind, in seconds. Redis' own default for `min-replicas-max-lag`. */
 const MAX_LAG_S = 10;
 
-/** How to change settings for good: CONFIG SET alone is forgotten when the server restarts. */
+/** Tells how to change settings permanently: CONFIG SET alone doesn't survive a restart. */
 function configRemedy(...settings: readonly string[]): string {
   const commands = settings.map((each) => `redis-cli config set ${each}`).join(' and ');
   return `Run ${commands}, then redis-cli config rewrite (or edit redis.conf) so that the change survives a restart.`;
@@ -102,5 +102,5 @@ const minReplicas: Check = {
   },
 };
 
-/** What is left of a lock after a restart or a failover. */
+/** Checks whether locks survive a restart or a failover. */
 export const DURABILITY_CHECKS: readonly Check[] = [persistence, replicas, minReplicas];

@@ -8,7 +8,7 @@ import type { Server } from '../server.js';
 /** How many keys a line names. */
 const MAX_NAMED = 3;
 
-/** How long a client that has just begun to wait may take to listen, in ms. */
+/** How long a client that has just started waiting may take to subscribe, in ms. */
 const SUBSCRIBE_GRACE_MS = 1_000;
 
 function keyList(keys: readonly string[]): string {
@@ -43,7 +43,7 @@ const endless: Check = {
   },
 };
 
-/** The clients in some queues that don't listen to their inbox at any of the servers. */
+/** Finds the clients in these queues that aren't subscribed to their inbox on any server. */
 async function findUnsubscribedClients(
   queues: readonly string[],
   server: Server,
@@ -83,5 +83,5 @@ const queues: Check = {
   },
 };
 
-/** What is stored under the prefix. */
+/** Checks of the keys under the prefix. */
 export const KEY_CHECKS: readonly Check[] = [foreign, endless, queues];

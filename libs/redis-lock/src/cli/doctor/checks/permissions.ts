@@ -10,7 +10,7 @@ interface Refusal extends RequiredCommand {
   readonly message: string;
 }
 
-/** Sends each command on scratch keys. What fails for another reason, such as a full memory, is up to the scripts. */
+/** Sends each required command on scratch keys. Other errors, such as a full memory, are left to the script check. */
 async function findRefusedCommands(server: Server, prefix: string): Promise<readonly Refusal[]> {
   const scratch = new ScratchKeys(prefix, server);
   // Redis runs them in this order.
@@ -120,5 +120,5 @@ const messages: Check = {
   },
 };
 
-/** What this very user may do, tried out on keys that are deleted afterwards. */
+/** Checks what the connected user may do, on keys that are deleted afterwards. */
 export const PERMISSION_CHECKS: readonly Check[] = [permissions, renamed, scripts, messages];

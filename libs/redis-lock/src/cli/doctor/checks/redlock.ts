@@ -15,7 +15,7 @@ const serverCount: Check = {
   },
 };
 
-/** Pairs of nodes that fail together, or that show one lock as two. */
+/** Describes the servers that would fail together or count one lock twice: duplicates and replicas. */
 async function findDependentServers({ servers }: Setup): Promise<readonly string[]> {
   const nameByRunId = new Map<string, string>();
   const found: string[] = [];
@@ -42,7 +42,7 @@ const independence: Check = {
     if (found.length > 0) {
       return fail(found.join('; '), 'Run each node on a separate machine, without replication.');
     }
-    // Finding nothing proves nothing if a node doesn't say who it is.
+    // An empty list proves nothing if a server hides its ID or role, so the check is skipped then.
     for (const server of setup.servers.filter(({ failure }) => !failure)) {
       await Promise.all([server.requiredInfo('server', 'run_id'), server.requiredInfo('replication', 'role')]);
     }
@@ -50,5 +50,5 @@ const independence: Check = {
   },
 };
 
-/** Whether a majority of the nodes says anything. */
+/** Checks that a majority of the Redlock servers is a real quorum. */
 export const REDLOCK_CHECKS: readonly Check[] = [serverCount, independence];

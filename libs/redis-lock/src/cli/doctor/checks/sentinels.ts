@@ -1,7 +1,7 @@
 import { count, fail, pass, skip, warn, type Check, type Setup } from '../check.js';
 import { parseFields, type Server } from '../server.js';
 
-/** With fewer, the loss of one leaves no majority to agree on a new master. */
+/** With fewer Sentinels, losing one leaves no majority to elect a new master. */
 const MIN_SENTINELS = 3;
 
 const reachable = ({ sentinels }: Setup): readonly Server[] => sentinels.filter(({ failure }) => !failure);
@@ -63,5 +63,5 @@ const agreement: Check = {
   },
 };
 
-/** Whether a master that fails is replaced, by one other. */
+/** Checks that a failed master is replaced by exactly one new master. */
 export const SENTINEL_CHECKS: readonly Check[] = [quorum, agreement];

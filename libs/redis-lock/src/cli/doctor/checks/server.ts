@@ -4,10 +4,10 @@ import { durationText } from '../../output/duration-text.js';
 import { DEFAULTS } from '../../../client/options/option-table.js';
 import { fail, pass, skip, warn, type Check } from '../check.js';
 
-/** A difference between two clocks that shows in logs and in the ticks of cron jobs, in ms. */
+/** From this clock skew on, logs and the ticks of cron jobs are visibly off, in ms. */
 const MAX_CLOCK_SKEW_MS = 1_000;
 
-/** A time limit should allow for answers that take so many times as long as the slowest of 100. */
+/** A timeout should be at least this many times the p99 round trip. */
 const COMMAND_MARGIN = 10;
 const NODE_MARGIN = 2;
 
@@ -98,5 +98,5 @@ const roundTrip: Check = {
   },
 };
 
-/** What is true of each server by itself. */
+/** Checks of each server on its own. */
 export const SERVER_CHECKS: readonly Check[] = [version, role, eviction, clock, roundTrip];

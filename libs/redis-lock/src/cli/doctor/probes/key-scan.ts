@@ -5,7 +5,7 @@ import type { Server } from '../server.js';
 
 /** What is stored under the prefix of the locks. */
 export interface KeyScan {
-  /** The number of keys that were looked at. */
+  /** The number of keys that were scanned. */
   readonly scanned: number;
   readonly isComplete: boolean;
   readonly queues: readonly string[];
@@ -15,16 +15,16 @@ export interface KeyScan {
   readonly endless: readonly string[];
 }
 
-/** A survey ends after so many keys, or so many ms: a shared Redis may have millions of others. */
+/** A scan stops after this many keys or ms, because a shared Redis may have millions of other keys. */
 const MAX_KEYS = 10_000;
 const MAX_SCAN_MS = 3_000;
 const SCAN_COUNT = 500;
 
-/** What follows the prefix: a counter, a lock and its parts, or the same of a longer prefix. */
+/** Matches what follows the prefix in our keys: a counter, or a lock and its parts, also under a longer prefix. */
 const OWN_KEY =
   /^(?:[\w.:-]+:)?(?:(?<fence>fence)(?::\{\w+\})?|\{.*\}(?:.*\})?(?::(?<part>queue|members|highest|answer|trace))?)$/s;
 
-/** What each part of a lock is stored as. */
+/** The Redis type of each part of a lock. */
 const KINDS: Readonly<Record<string, KeyType>> = {
   queue: 'zset',
   members: 'hash',
@@ -34,15 +34,15 @@ const KINDS: Readonly<Record<string, KeyType>> = {
   fence: 'string',
 };
 
-/** The pattern of a hold in Lua, as JavaScript writes it. */
+/** The Lua pattern of a hold, translated to a JavaScript regular expression. */
 const HOLD = new RegExp(HOLD_PATTERN.replaceAll('%w', '[A-Za-z0-9]').replaceAll('%d', '\\d'), 's');
 
-/** Fields that a lock has besides its holds. After `minHold`, the first may be the only one. */
+/** The fields of a lock that aren't holds. During a cooldown, the first may be the only field. */
 const MARKER_FIELDS: readonly string[] = [COOLDOWN_FIELD, UNTIL_FIELD, HOLDS_FIELD];
 
 const scans = new WeakMap<Server, Promise<KeyScan>>();
 
-/** Looks at the keys of a server once, however many checks want to know. */
+/** Scans the keys of a server once, and shares the result among the checks. */
 export function getKeyScan(server: Server, prefix: string): Promise<KeyScan> {
   const scan = scans.get(server) ?? scanKeys(server, prefix);
   scans.set(server, scan);
@@ -72,7 +72,7 @@ async function classify(
   const ours = OWN_KEY.exec(rest);
   if (!ours) return void found.foreign.push(name);
   const [[kind, field, ttl, isOurs] = ['', '', 0, 0] as KeyContents] = await server.run(lookScript, [name], []);
-  // It has gone in the meantime.
+  // The key has expired or was deleted since the scan.
   if (kind === '') return;
   const part = ours.groups?.['part'] ?? ours.groups?.['fence'];
   if (part !== undefined) {
@@ -80,7 +80,7 @@ async function classify(
     else if (part === 'queue') found.queues.push(name);
     return;
   }
-  // A number is a fencing token under other names, but never a lock.
+  // A number is valid under other names, as a fencing token, but is never a lock.
   const isLock =
     (kind === 'hash' || kind === 'zset') && (isOurs === 1 || HOLD.test(field) || MARKER_FIELDS.includes(field));
   if (!isLock) found.foreign.push(name);

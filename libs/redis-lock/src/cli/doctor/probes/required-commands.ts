@@ -17,7 +17,7 @@ const onQueueKey =
   (...args: readonly (string | number)[]) =>
   (scratch: ScratchKeys): readonly (string | number)[] => [...scratch.keysOf(['queue']), ...args];
 
-/** The commands of docs/deployment.md, on the keys of a scratch lock, in an order in which each finds what it needs. */
+/** The commands listed in docs/deployment.md, run on scratch keys. Earlier ones write what later ones read. */
 export const REQUIRED_COMMANDS: readonly RequiredCommand[] = [
   { name: 'eval', args: ({ lock }) => ['return 1', 1, lock] },
   // The digest of "return 1".

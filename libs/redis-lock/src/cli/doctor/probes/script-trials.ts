@@ -27,7 +27,7 @@ import { renewScript as nodeRenewScript } from '../../../store/redlock/scripts/r
 import { tokenScript } from '../../../store/redlock/scripts/token.js';
 import { undoScript } from '../../../store/redlock/scripts/undo.js';
 
-/** Runs a script on the keys of one scratch lock. Returns undefined if it fails, which is noted under its name. */
+/** Runs a script on scratch keys. If it fails, the error is recorded under `name` and the result is undefined. */
 export type TryScript = <Args extends readonly unknown[], Reply>(
   name: string,
   script: Script<Args, Reply>,
@@ -36,10 +36,10 @@ export type TryScript = <Args extends readonly unknown[], Reply>(
 
 const LEASE_MS = 5_000;
 const AT_ANY_TIME = Number.MAX_SAFE_INTEGER;
-/** What stands in for a token if the script that gives one has failed. */
+/** Replaces the token if the script that should have returned one has failed. */
 const TOKEN = 1_000_000_000_000_000;
 
-/** Tries every script of one Redis, a master with Sentinels, or a Cluster: two members and all that they can do. */
+/** Runs the scripts of plain locks on a single server, a master behind Sentinels, or a Cluster. */
 export async function tryScripts(attempt: TryScript, member: string): Promise<void> {
   const [first, second, third] = [`${member}1`, `${member}2`, `${member}3`];
   const tokenOf = (reply: { readonly status: string } | undefined): string =>
@@ -57,7 +57,7 @@ export async function tryScripts(attempt: TryScript, member: string): Promise<vo
   await attempt('acquire', acquireScript, second, LEASE_MS, AT_ANY_TIME, '0', '');
   await attempt('join', joinScript, third, token, LEASE_MS);
   await attempt('release', releaseScript, third, token, 0);
-  // The second member doesn't listen, so the lock is free after this.
+  // The second member isn't subscribed, so the lock is free after this.
   await attempt('release', releaseScript, first, token, 0);
   const next = tokenOf(await attempt('acquire', acquireScript, first, LEASE_MS, AT_ANY_TIME));
   await attempt('hand-off', handOffScript, first, next, 1);
@@ -71,7 +71,7 @@ export async function tryScripts(attempt: TryScript, member: string): Promise<vo
   await attempt('ping', pingScript);
 }
 
-/** The same for semaphores and read/write locks. */
+/** Runs the scripts of semaphores and read/write locks. */
 export async function tryShareScripts(attempt: TryScript, member: string): Promise<void> {
   const owner = `${member}4`;
   const reply = await attempt('shares/acquire', shareAcquireScript, owner, LEASE_MS, AT_ANY_TIME, 2, 2);
@@ -84,7 +84,7 @@ export async function tryShareScripts(attempt: TryScript, member: string): Promi
   await attempt('shares/force', shareForceScript, '', 'doctor');
 }
 
-/** Tries every script of a Redlock node. */
+/** Runs the scripts of a Redlock server. */
 export async function tryRedlockScripts(attempt: TryScript, member: string): Promise<void> {
   const [first, second] = [`${member}1`, `${member}2`];
   const owner = `${first}/${TOKEN}`;

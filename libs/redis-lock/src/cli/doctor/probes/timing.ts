@@ -1,4 +1,4 @@
-/** How fast a server answers, and what its clock shows. */
+/** A server's round-trip times and clock offset. */
 export interface Timing {
   /** The median of the round trips, in ms. */
   readonly p50Ms: number;
@@ -9,15 +9,15 @@ export interface Timing {
 
 const ROUNDS = 3;
 
-/** A round has so many questions, but fewer if the server is far away. */
+/** The number of samples in a round. A distant server gets fewer, to stay within `ROUND_MS`. */
 const MAX_SAMPLES = 100;
 const MIN_SAMPLES = 10;
 const ROUND_MS = 1_000;
 
-/** If the slowest answer took this long, it may have been this machine: another round tells. */
+/** A slower p99 may be caused by load on this machine, so another round is measured. */
 const QUIET_MS = 5;
 
-/** Measures a server by TIME. The quietest of a few rounds counts: a busy moment on this machine is no slow network. */
+/** Measures a server with TIME. The best of a few rounds counts, so that local load isn't taken for a slow network. */
 export async function measureTiming(time: () => Promise<unknown>): Promise<Timing> {
   let best = await measureRound(time);
   for (let rounds = 1; rounds < ROUNDS && best.p99Ms > QUIET_MS; rounds++) {
@@ -40,6 +40,6 @@ async function measureRound(time: () => Promise<unknown>): Promise<Timing> {
   }
   samples.sort((a, b) => a.ms - b.ms);
   const at = (share: number): number => samples[Math.ceil(share * samples.length) - 1]?.ms ?? NaN;
-  // The faster the answer, the less there is to guess about when the server read its clock.
+  // The fastest reply leaves the least uncertainty about when the server read its clock.
   return { p50Ms: at(0.5), p99Ms: at(0.99), aheadMs: samples[0]?.aheadMs ?? NaN };
 }
