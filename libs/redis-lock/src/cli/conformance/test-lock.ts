@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { adaptScript } from '../../store/redis/capabilities/adapt-script.js';
-import { slotOf, tagOf } from '../../store/redis/connection/hash-slots.js';
 import { sha1 } from '../../store/redis/scripts/script.js';
+import { ScratchKeys } from '../doctor/probes/scratch-keys.js';
 import type { Server } from '../doctor/server.js';
 import type { Protocol } from './published-scripts.js';
 
@@ -34,10 +33,8 @@ const COUNTER_MS = 60_000;
  * docs/protocol.md, the published scripts and a connection.
  */
 export class TestLock {
-  /** The prefix of this lock alone. It begins with that of the locks, so the same permissions apply. */
-  readonly prefix: string;
+  readonly keys: ScratchKeys;
   private memberCount = 0;
-  private readonly names = new Set<string>();
   private readonly cleanups: (() => Promise<void>)[] = [];
   /** The connections that take turns running scripts; see {@link spreadOverConnections}. */
   private readonly extraConnections: Pick<ServerConnection, 'call'>[] = [];
@@ -47,21 +44,17 @@ export class TestLock {
     private readonly scripts: Protocol['scripts'],
     prefix: string,
   ) {
-    this.prefix = `${prefix}:conformance-${randomBytes(8).toString('hex')}`;
+    this.keys = new ScratchKeys(connection, prefix, 'conformance');
   }
 
-  /** Lets the counter expire by itself, which that of real locks doesn't. */
+  /** Prepares the keys for a rule. */
   async open(): Promise<void> {
-    await this.call('SET', 'fence', 1, 'PX', COUNTER_MS);
+    await this.keys.createCounter(COUNTER_MS);
   }
 
   /** The name of a key, by its name in the scripts. */
   key(part: string): string {
-    const tag = this.connection.slot === undefined ? 'lock' : tagOf(this.connection.slot);
-    const fence = `${this.prefix}:fence${this.connection.capabilities.perSlot ? `:{${tagOf(slotOf(tag))}}` : ''}`;
-    const name = part === 'fence' ? fence : `${this.prefix}:{${tag}}${part === 'lock' ? '' : `:${part}`}`;
-    this.names.add(name);
-    return name;
+    return this.keys.key(part);
   }
 
   /** Returns a new, unique member of a client. */
@@ -77,11 +70,10 @@ export class TestLock {
   /** Runs a script with EVALSHA, and falls back to EVAL if the server doesn't have it. */
   async run(script: string, ...args: readonly (string | number)[]): Promise<unknown> {
     const published = this.scripts[script] ?? assert.fail(`there is no script ${script}`);
-    const { keys } = published;
     // This prefix has no earlier tokens, and Redlock runs its scripts unmodified.
     const relays = this.connection.capabilities.relays && !script.startsWith('redlock/');
     const { lua, unwrap } = adaptScript(published, { ...this.connection.capabilities, relays, tokenFloor: 0 });
-    const names = (keys.length > 0 ? keys : ['lock']).map((part) => this.key(part));
+    const names = this.keys.scriptKeys(published.keys);
     const sender = this.extraConnections.shift() ?? this.connection;
     if (sender !== this.connection) this.extraConnections.push(sender);
     const reply = await sender.call('EVALSHA', sha1(lua), names.length, ...names, ...args).catch((error: Error) => {
@@ -127,9 +119,7 @@ export class TestLock {
   /** Subscribes to a client's inbox. Returns a list that grows as messages arrive. */
   async subscribeToInbox(client: string, connection = this.connection): Promise<readonly string[]> {
     const messages: string[] = [];
-    this.cleanups.push(
-      await connection.subscribe(`${this.prefix}:inbox:${client}`, (_, message) => messages.push(message)),
-    );
+    this.cleanups.push(await connection.subscribe(this.keys.inbox(client), (_, message) => messages.push(message)));
     return messages;
   }
 
@@ -152,6 +142,6 @@ export class TestLock {
   /** Closes the extra connections and deletes the keys. */
   async close(): Promise<void> {
     await Promise.allSettled(this.cleanups.map(async (cleanup) => cleanup()));
-    await Promise.allSettled([...this.names].map(async (name) => this.connection.call('DEL', name)));
+    await this.keys.remove();
   }
 }

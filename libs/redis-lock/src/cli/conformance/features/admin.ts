@@ -11,7 +11,7 @@ export const listing: Feature = {
       const found: string[] = [];
       let cursor = '0';
       do {
-        const scanned = await lock.connection.call('SCAN', cursor, 'MATCH', `${lock.prefix}:{*}`, 'COUNT', 1_000);
+        const scanned = await lock.connection.call('SCAN', cursor, 'MATCH', `${lock.keys.prefix}:{*}`, 'COUNT', 1_000);
         const [next, names] = scanned as [string, string[]];
         cursor = next;
         found.push(...names);

@@ -6,13 +6,16 @@ import { ScratchKeys } from '../probes/scratch-keys.js';
 import { tryRedlockScripts, tryScripts, tryShareScripts, type TryScript } from '../probes/script-trials.js';
 import type { Server } from '../server.js';
 
+/** How long the scratch counter lasts if it can't be deleted, in ms. */
+const COUNTER_MS = 10_000;
+
 interface Refusal extends RequiredCommand {
   readonly message: string;
 }
 
 /** Sends each required command on scratch keys. Other errors, such as a full memory, are left to the script check. */
 async function findRefusedCommands(server: Server, prefix: string): Promise<readonly Refusal[]> {
-  const scratch = new ScratchKeys(prefix, server);
+  const scratch = new ScratchKeys(server, prefix, 'doctor');
   // Redis runs them in this order.
   const results = REQUIRED_COMMANDS.map(async (command) => {
     const [name = '', ...sub] = command.name.toUpperCase().split('|');
@@ -20,7 +23,7 @@ async function findRefusedCommands(server: Server, prefix: string): Promise<read
     return isRefusal(error) ? [{ ...command, message: error.message }] : [];
   });
   const refused = (await Promise.all(results)).flat();
-  await scratch.remove(server);
+  await scratch.remove();
   return refused;
 }
 
@@ -69,27 +72,29 @@ const scripts: Check = {
   name: 'scripts',
   needsMaster: true,
   perServer: async (server, { prefix, topology }) => {
-    const scratch = new ScratchKeys(prefix, server);
+    const scratch = new ScratchKeys(server, prefix, 'doctor');
     const failed = new Map<string, Error>();
     const tried = new Set<string>();
     const attempt: TryScript = async (name, script, ...args) => {
       tried.add(name);
-      return server
-        .run(script, scratch.keysOf(script.keys.length > 0 ? script.keys : ['lock']), args)
-        .catch((error: Error) => {
-          failed.set(name, error);
-          return undefined;
-        });
+      // A ping leaves nothing behind, so it may use the key of the lock, which is free by then.
+      const parts = script.keys.map((part) => (part === 'ping' ? 'lock' : part));
+      return server.run(script, scratch.scriptKeys(parts), args).catch((error: Error) => {
+        failed.set(name, error);
+        return undefined;
+      });
     };
-    await scratch.prepare(server);
-    if (topology === 'redlock') await tryRedlockScripts(attempt, scratch.member);
+    // If the server refuses writes, the scripts fail too, and their error is reported.
+    const createCounter = async (): Promise<void> => scratch.createCounter(COUNTER_MS).catch(() => undefined);
+    await createCounter();
+    if (topology === 'redlock') await tryRedlockScripts(attempt, 'doctor#');
     else {
-      await tryScripts(attempt, scratch.member);
-      await scratch.remove(server);
-      await scratch.prepare(server);
-      await tryShareScripts(attempt, scratch.member);
+      await tryScripts(attempt, 'doctor#');
+      await scratch.remove();
+      await createCounter();
+      await tryShareScripts(attempt, 'doctor#');
     }
-    await scratch.remove(server);
+    await scratch.remove();
     const [[name, error] = []] = failed;
     if (!error) return pass(`All ${tried.size} run`);
     const reason = failWithExplanation(toUnavailable('', error), error, "Check the server's log, memory and disk.");
@@ -100,7 +105,7 @@ const scripts: Check = {
 const messages: Check = {
   name: 'messages',
   perServer: async (server, { prefix }) => {
-    const { inbox } = new ScratchKeys(prefix, server);
+    const inbox = new ScratchKeys(server, prefix, 'doctor').inbox('doctor');
     let onMessage!: () => void;
     const message = new Promise<void>((resolve) => (onMessage = resolve));
     const remedy = `Grant subscribe, publish and the channels &${prefix}:* to user ${server.user}.`;

@@ -11,17 +11,17 @@ export interface RequiredCommand {
 
 const onLockKey =
   (...args: readonly (string | number)[]) =>
-  ({ lock }: ScratchKeys): readonly (string | number)[] => [lock, ...args];
+  (scratch: ScratchKeys): readonly (string | number)[] => [scratch.key('lock'), ...args];
 
 const onQueueKey =
   (...args: readonly (string | number)[]) =>
-  (scratch: ScratchKeys): readonly (string | number)[] => [...scratch.keysOf(['queue']), ...args];
+  (scratch: ScratchKeys): readonly (string | number)[] => [scratch.key('queue'), ...args];
 
 /** The commands listed in docs/deployment.md, run on scratch keys. Earlier ones write what later ones read. */
 export const REQUIRED_COMMANDS: readonly RequiredCommand[] = [
-  { name: 'eval', args: ({ lock }) => ['return 1', 1, lock] },
+  { name: 'eval', args: (scratch) => ['return 1', 1, scratch.key('lock')] },
   // The digest of "return 1".
-  { name: 'evalsha', args: ({ lock }) => ['e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 1, lock] },
+  { name: 'evalsha', args: (scratch) => ['e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 1, scratch.key('lock')] },
   { name: 'time', args: () => [] },
   { name: 'hset', args: onLockKey('a', 1, 'b', 2) },
   { name: 'hget', args: onLockKey('a') },
@@ -44,7 +44,7 @@ export const REQUIRED_COMMANDS: readonly RequiredCommand[] = [
   { name: 'info', args: () => ['server'], without: 'the eviction policy cannot be checked' },
   {
     name: 'pubsub|numsub',
-    args: ({ inbox }) => [inbox],
+    args: (scratch) => [scratch.inbox('doctor')],
     without: 'a process that dies while waiting delays the next waiter by 3 s',
   },
 ];

@@ -1,51 +1,54 @@
 import { randomBytes } from 'node:crypto';
-import { adaptKeys } from '../../../store/redis/capabilities/adapt-script.js';
-import { tagOf } from '../../../store/redis/connection/hash-slots.js';
-import { toScriptKeys, physicalKey, tokenCounterKey } from '../../../store/redis/physical-key.js';
+import { slotOf, tagOf } from '../../../store/redis/connection/hash-slots.js';
 import type { Server } from '../server.js';
 
-/** How long a scratch key lasts if it can't be deleted, in ms. */
-const LASTS_MS = 10_000;
-
-const PARTS = ['queue', 'members', 'highest', 'answer', 'trace'] as const;
-
-/** The keys of a lock that exists for a check only: under the prefix of the locks, so the same permissions apply. */
+/**
+ * The keys of a temporary lock, for a doctor check or a conformance rule. They are named as docs/protocol.md says, below
+ * the prefix of the real locks, so that the same permissions apply.
+ */
 export class ScratchKeys {
-  /** The name of the lock in Redis. */
-  readonly lock: string;
-  readonly fence: string;
-  /** A client that never was. Its inbox is under the prefix, too. */
-  readonly member: string;
-  readonly inbox: string;
+  /** The unique prefix of these keys. */
+  readonly prefix: string;
+  private readonly used = new Set<string>();
 
-  constructor(prefix: string, { slot, capabilities }: Pick<Server, 'slot' | 'capabilities'>) {
-    const own = `${prefix}:doctor-${randomBytes(8).toString('hex')}`;
+  constructor(
+    private readonly server: Pick<Server, 'call' | 'slot' | 'capabilities'>,
+    prefix: string,
+    command: 'doctor' | 'conformance',
+  ) {
+    this.prefix = `${prefix}:${command}-${randomBytes(8).toString('hex')}`;
+  }
+
+  /** Returns a key by its name in the scripts, such as `queue`, and remembers it for {@link remove}. */
+  key(part: string): string {
+    const { slot, capabilities } = this.server;
     const tag = slot === undefined ? 'lock' : tagOf(slot);
-    this.lock = physicalKey(own, tag);
-    const [, fence = ''] = adaptKeys({ keys: ['lock', 'fence'] }, [this.lock, tokenCounterKey(own)], capabilities);
-    this.fence = fence;
-    this.inbox = `${own}:inbox:doctor`;
-    this.member = 'doctor#';
+    const fence = `${this.prefix}:fence${capabilities.perSlot ? `:{${tagOf(slotOf(tag))}}` : ''}`;
+    const key = part === 'fence' ? fence : `${this.prefix}:{${tag}}${part === 'lock' ? '' : `:${part}`}`;
+    this.used.add(key);
+    return key;
   }
 
-  /** The names of a script's KEYS. */
-  keysOf(parts: readonly string[]): string[] {
-    // The key of a ping is never written, so it may be that of a lock that is free.
-    const known = parts.map((part) => (part === 'ping' ? 'lock' : part));
-    return toScriptKeys(known, this.lock, this.fence);
+  /** Returns a script's KEYS. A script without fixed keys gets the lock. */
+  scriptKeys(parts: readonly string[]): string[] {
+    return (parts.length > 0 ? parts : ['lock']).map((part) => this.key(part));
   }
 
-  /** Lets the counter expire by itself, which no other lock's does. */
-  async prepare(server: Server): Promise<void> {
-    await server.call('SET', this.fence, 1, 'PX', LASTS_MS).catch(() => undefined);
+  /** Returns the channel of a client's inbox. */
+  inbox(client: string): string {
+    return `${this.prefix}:inbox:${client}`;
   }
 
-  async remove(server: Server): Promise<void> {
-    const names = [...this.keysOf(['lock', ...PARTS]), this.fence];
-    await Promise.all(
-      names.map(async (name) =>
-        server.call('DEL', name).catch(async () => server.call('PEXPIRE', name, 1).catch(() => 0)),
-      ),
+  /** Creates the token counter with an expiry, in case it can't be deleted. The scripts would create it without one. */
+  async createCounter(ttlMs: number): Promise<void> {
+    await this.server.call('SET', this.key('fence'), 1, 'PX', ttlMs);
+  }
+
+  /** Deletes the keys that were used, or expires them if DEL is refused. Never rejects. */
+  async remove(): Promise<void> {
+    const { server, used } = this;
+    await Promise.allSettled(
+      [...used].map(async (key) => server.call('DEL', key).catch(async () => server.call('PEXPIRE', key, 1))),
     );
   }
 }

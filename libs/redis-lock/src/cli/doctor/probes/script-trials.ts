@@ -27,6 +27,10 @@ import { renewScript as nodeRenewScript } from '../../../store/redlock/scripts/r
 import { tokenScript } from '../../../store/redlock/scripts/token.js';
 import { undoScript } from '../../../store/redlock/scripts/undo.js';
 
+// The doctor only needs to know whether each script runs, so these trials call every script in a few dozen commands and
+// continue after a failure. The conformance rules can't replace them: they wait for leases to expire, put load on the
+// server, provoke script errors and stop at their first failure.
+
 /** Runs a script on scratch keys. If it fails, the error is recorded under `name` and the result is undefined. */
 export type TryScript = <Args extends readonly unknown[], Reply>(
   name: string,
