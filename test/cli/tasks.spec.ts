@@ -7,7 +7,7 @@ import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { cli, cliJson } from './support/cli.js';
-import { Running } from './support/running.js';
+import { RunningProgram } from './support/running-program.js';
 import { describeWithTerminal, Terminal } from './support/terminal.js';
 
 const HERE = `${hostname()}:${process.pid}`;
@@ -74,7 +74,17 @@ describe('The tasks command', () => {
     const finish = deferred();
     task.work = async () => finish.promise;
     const tick = new Date(task.lastTick).toISOString();
-    const program = Running.start(['tasks', 'run', 'report', '--tick', tick, '--yes', '--by', 'ann', ...redis()]);
+    const program = RunningProgram.start([
+      'tasks',
+      'run',
+      'report',
+      '--tick',
+      tick,
+      '--yes',
+      '--by',
+      'ann',
+      ...redis(),
+    ]);
     fixture.closeLater(() => program.kill());
     await waitFor(() => program.stderr.includes(`Started on ${HERE}.`), { what: 'it says where', timeoutMs: 30_000 });
     expect(await tasks('run', 'report', '--yes')).toMatchObject({
@@ -89,7 +99,7 @@ describe('The tasks command', () => {
     expect((await status())?.runs[0]).toMatchObject({ by: 'ann', failed: false });
   });
 
-  test('run exits with 1 and has the error if the run fails', async () => {
+  test('run exits with 1 and prints the error if the run fails', async () => {
     const { task } = await node();
     task.work = () => Promise.reject(new RangeError('too many rows'));
     const { code, json } = await cliJson(['tasks', ...redis(), 'run', 'report', '-y', '--tick', String(task.lastTick)]);
@@ -97,14 +107,14 @@ describe('The tasks command', () => {
     expect([code, task.ticks]).toEqual([1, [task.lastTick]]);
   });
 
-  test('run says so if no node is up', async () => {
+  test('run exits with 2 if no node is up', async () => {
     await (await node()).locks.close();
     const { code, stdout, stderr } = await tasks('run', 'report', '--yes');
     expect(stderr).toMatch(/^error: no node that has the task "report" is up/);
     expect([code, stdout]).toEqual([2, '']);
   });
 
-  test('pause and resume say who did it, and that earlier releases go on', async () => {
+  test('pause and resume record who did it, and pause warns that earlier releases ignore it', async () => {
     const { status } = await node();
     const paused = await tasks('pause', 'report', '--until', '8h', '--yes', '--by', 'ann');
     expect(paused).toEqual({
@@ -144,14 +154,14 @@ describe('The tasks command', () => {
     expect([code, stdout.match(/Exit codes:/g)]).toEqual([0, ['Exit codes:']]);
   });
 
-  test('the standalone dashboard shows tasks, and has a node run one with --task-actions', async () => {
+  test('shows tasks in the standalone dashboard, which can run one with --task-actions', async () => {
     const { task } = await node();
-    const program = Running.start(['dashboard', '--port', '0', '--json', '--task-actions', ...redis()]);
+    const program = RunningProgram.start(['dashboard', '--port', '0', '--json', '--task-actions', ...redis()]);
     fixture.closeLater(() => program.kill());
     const { url } = JSON.parse(await program.line()) as { url: string };
     const page = await PageStream.open(`${url}/?stream`);
     fixture.closeLater(() => page.close());
-    expect(await page.until('it is there', (frame) => frame.tasks?.[0])).toMatchObject({ nextTick: task.nextTick });
+    expect(await page.until('it appears', (frame) => frame.tasks?.[0])).toMatchObject({ nextTick: task.nextTick });
     const headers = { 'content-type': 'application/json', 'sec-fetch-site': 'same-origin' };
     const body = JSON.stringify({ action: 'run', task: 'report' });
     const response = await fetch(url, { method: 'POST', headers, body });
@@ -165,13 +175,13 @@ describe('The tasks command', () => {
     test.each([
       ['y', 0, true],
       ['n', 1, false],
-    ])('shows the task and asks before it pauses: %s', async (answer, code, isPaused) => {
+    ])('shows the task and asks before it pauses: %s', async (input, code, isPaused) => {
       const { task, status } = await node();
       const terminal = Terminal.run(['tasks', 'pause', 'report', ...redis()]);
       fixture.closeLater(() => terminal.kill());
       await terminal.shows(/earlier releases[^]*Pause report until it is resumed\? \[y\/N\]/);
       expect(terminal.shown).toContain(task.schedule);
-      terminal.type(`${answer}\n`);
+      terminal.type(`${input}\n`);
       expect([await terminal.exit(), (await status())?.pause !== undefined]).toEqual([code, isPaused]);
     });
   });

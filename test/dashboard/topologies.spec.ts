@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
 import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
-import { Board } from '../../libs/redis-lock/src/dashboard/board/board.js';
+import { LiveFeed } from '../../libs/redis-lock/src/dashboard/feed/live-feed.js';
 import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { documentedRights, makeUser, refusals } from '../support/acl.js';
@@ -9,7 +9,7 @@ import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer, PATIENT } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 
-describeWithRedisServer('The page for locks hears of locks, and of what other processes report', () => {
+describeWithRedisServer('The dashboard receives locks and the reports of other processes', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   /** A process that holds a lock for which its own callers wait, and another one that shows the page. */
@@ -20,9 +20,9 @@ describeWithRedisServer('The page for locks hears of locks, and of what other pr
     await reporting.acquire('order:7', { wait: '10s', reentrant: false });
     for (let n = 0; n < 3; n++) reporting.run('order:7', () => undefined, { wait: '1m' }).catch(() => undefined);
     const frames: Frame[] = [];
-    const leave = new Board(showing as never).add({
+    const leave = new LiveFeed(showing as never).add({
       key: undefined,
-      show: (text) => frames.push(JSON.parse(text) as Frame),
+      send: (text) => frames.push(JSON.parse(text) as Frame),
     });
     fixture.closeLater(async () => leave());
     const rows = (): number[] =>
@@ -43,7 +43,7 @@ describeWithRedisServer('The page for locks hears of locks, and of what other pr
     expect(await waitingAsShown({ connection: { cluster: cluster.seeds } })).toBe(3);
   });
 
-  test('on the nodes of Redlock', async () => {
+  test('on Redlock servers', async () => {
     const nodes = await startNodes(3);
     fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
     expect(await waitingAsShown({ nodes: nodes.map(({ url }) => url), nodeTimeout: '5s' })).toBe(3);

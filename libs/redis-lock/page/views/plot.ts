@@ -12,8 +12,8 @@ export interface Line {
 export interface Chart {
   readonly lines: readonly Line[];
   readonly format: (value: number) => string;
-  /** How far up the chart goes at least. */
-  readonly least: number;
+  /** The lowest value for the top of the y-axis. */
+  readonly minTop: number;
 }
 
 export interface PlotData {
@@ -27,7 +27,7 @@ export interface PlotData {
 
 const HEIGHT = 170;
 
-/** Draws some figures over time. It's an element, so that the canvas lives and dies with its place in the page. */
+/** Plots figures over time. It's a custom element, so that the canvas is created and destroyed with its DOM node. */
 export class PlotElement extends HTMLElement {
   chart!: Chart;
   #data: PlotData | undefined;
@@ -58,7 +58,7 @@ export class PlotElement extends HTMLElement {
     if (!this.isConnected || !this.#data) return;
     const color = (name: string) => resolve(this, name);
     const axis = { stroke: color('muted'), grid: { stroke: color('line'), width: 1 }, ticks: { show: false } };
-    const { lines, format, least } = this.chart;
+    const { lines, format, minTop } = this.chart;
     this.#plot = new uPlot(
       {
         width: this.clientWidth,
@@ -66,7 +66,7 @@ export class PlotElement extends HTMLElement {
         ms: 1,
         padding: [10, 10, 0, 0],
         cursor: { y: false, drag: { x: false, y: false } },
-        scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, least)] } },
+        scales: { x: { time: true }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, minTop)] } },
         axes: [
           { ...axis, size: 30, space: 90, values: (_, ticks) => ticks.map(time) },
           { ...axis, size: 62, values: (_, ticks) => ticks.map(format) },
@@ -77,7 +77,7 @@ export class PlotElement extends HTMLElement {
             label,
             stroke: color(`line-${index + 1}`),
             width: 1.75,
-            // Whoever can't tell the colours apart can tell the lines.
+            // Dash patterns distinguish the lines for colour-blind users.
             dash: [[], [6, 4], [2, 3]][index],
             points: { size: 4 },
             value: (_: uPlot, value: number | null) => (value === null ? '–' : format(value)),
@@ -103,12 +103,12 @@ export class PlotElement extends HTMLElement {
   }
 }
 
-/** The legend has the latest values, unless the pointer is somewhere in the past. */
+/** The legend shows the latest values, unless the pointer is over the plot. */
 function showLatest(plot: uPlot): void {
   if ((plot.cursor.left ?? -1) < 0) plot.setLegend({ idx: plot.data[0].length - 1 }, false);
 }
 
-/** A colour of the theme, in a form that a canvas understands. */
+/** Resolves a theme colour to a value that a canvas accepts. */
 function resolve(element: HTMLElement, name: string): string {
   element.style.color = `var(--${name})`;
   const { color } = getComputedStyle(element);

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import type { Finding } from '../doctor/examine.js';
+import type { Finding } from '../doctor/run-checks.js';
 import type { Status } from '../doctor/check.js';
-import { EXIT } from '../failures.js';
+import { EXIT } from '../errors.js';
 import { findingText } from '../output/finding-text.js';
 import { addCommand } from './command.js';
 
@@ -26,11 +26,11 @@ export function addDoctor(program: Command): void {
     },
     async ({ target, output }) => {
       const { closeSetup, openSetup } = await import('../doctor/setup.js');
-      const { examine } = await import('../doctor/examine.js');
+      const { runChecks } = await import('../doctor/run-checks.js');
       const findings: Finding[] = [];
       const setup = await openSetup(target);
       try {
-        for await (const finding of examine(setup)) {
+        for await (const finding of runChecks(setup)) {
           findings.push(finding);
           if (!output.isJson) process.stdout.write(findingText(finding, output, setup.servers.length > 1));
         }

@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import type { ForcedHolder, ForcedRelease } from '../../client/inspecting/forced-release.js';
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
-import { withClient } from '../connection/session.js';
-import { EXIT } from '../failures.js';
-import { detailsText, isClosed } from '../locks/details-text.js';
-import { holderText, placeOf } from '../locks/lock-columns.js';
+import { withClient } from '../connection/client.js';
+import { EXIT } from '../errors.js';
+import { detailsText, isLocked } from '../locks/details-text.js';
+import { holderText, processText } from '../locks/lock-columns.js';
 import { underPrefix } from '../locks/prefix-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
@@ -16,7 +16,7 @@ const CONSEQUENCES =
   "The next waiter gets the lock immediately. The holder's signal aborts, but its work doesn't stop by itself. " +
   'Until it\ndoes, two callers run at the same time, unless the resource checks fencing tokens.';
 
-/** `release` takes a lock away. */
+/** `release` force-releases a lock. */
 export function addRelease(program: Command): void {
   addCommand<{ yes?: boolean; member?: string; by?: string }>(
     program,
@@ -36,9 +36,9 @@ export function addRelease(program: Command): void {
       if (!yes) requireTerminal();
       return withClient(target, async (client) => {
         const lock = await client.inspect(key);
-        const has = ({ holders, waiters }: LockDetails): boolean =>
+        const hasMember = ({ holders, waiters }: LockDetails): boolean =>
           [...holders, ...waiters].some((each) => each.member === member);
-        if (member === undefined ? !isClosed(lock) : !has(lock)) {
+        if (member === undefined ? !isLocked(lock) : !hasMember(lock)) {
           const what =
             member === undefined
               ? `${printable(key)} is free ${underPrefix(target.prefix)}.`
@@ -54,10 +54,10 @@ export function addRelease(program: Command): void {
             return EXIT.finding;
           }
         }
-        // Somebody else may have got the lock while you were asked, and keeps it.
-        const shown = yes ? [] : lock.holders.map((holder) => holder.member);
-        const forced = await takeAway(client, key, member === undefined ? shown : [member], by);
-        // The lock is taken away, even if Redis doesn't say any more who has it now.
+        // Another caller may have acquired the lock during the prompt. Only the holders that the user saw lose it.
+        const confirmedHolders = yes ? [] : lock.holders.map((holder) => holder.member);
+        const forced = await forceRelease(client, key, member === undefined ? confirmedHolders : [member], by);
+        // The release has succeeded, even if the next holder can't be looked up.
         const now = output.isJson ? undefined : await client.inspect(key).catch(() => undefined);
         output.write(
           forced,
@@ -70,8 +70,8 @@ export function addRelease(program: Command): void {
   );
 }
 
-/** @param members who loses the lock; if empty, whoever holds it, and whatever else keeps the key closed */
-async function takeAway(
+/** @param members who loses the lock. If empty, all holders lose it, and a cooldown or hand-off ends too. */
+async function forceRelease(
   client: LockClient,
   key: string,
   members: readonly string[],
@@ -86,13 +86,13 @@ async function takeAway(
 
 function forcedText(key: string, { released, removed }: ForcedRelease): string {
   const lines = [
-    ...released.map((holder) => `Taken from ${placeOf(holder)}, ${toldText(holder)}.`),
+    ...released.map((holder) => `Taken from ${processText(holder)}, ${noticeText(holder)}.`),
     ...removed.map((member) => `Removed from the queue: ${printable(member)}.`),
   ];
   return lines.length > 0 ? lines.join('\n') : `The holder of ${printable(key)} has already released it.`;
 }
 
-function toldText({ told, remainingMs }: ForcedHolder): string {
+function noticeText({ told, remainingMs }: ForcedHolder): string {
   const risk = `may keep working for up to ${durationText(Math.max(1_000, remainingMs))}`;
   return told
     ? `which was sent a notice. If it misses the notice, it ${risk}`

@@ -4,8 +4,8 @@ import { resolveBy, resolvePauseOptions, resolveRunOptions } from '../../client/
 import type { TaskStatus } from '../../client/tasks/task-status.js';
 import { isLockError } from '../../shared/lock.errors.js';
 import type { Flag } from '../connection/flags.js';
-import { withClient } from '../connection/session.js';
-import { describeFailure, EXIT, UsageError, type ExitCode } from '../failures.js';
+import { withClient } from '../connection/client.js';
+import { describeFailure, EXIT, UsageError, type ExitCode } from '../errors.js';
 import { underPrefix } from '../locks/prefix-text.js';
 import { clockText } from '../output/clock-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';
@@ -13,7 +13,7 @@ import { durationText } from '../output/duration-text.js';
 import { printable } from '../output/printable.js';
 import { wrap } from '../output/wrap.js';
 import { nodeText, pauseText, summaryText, tickText } from '../tasks/task-text.js';
-import { addCommand, type Call } from './command.js';
+import { addCommand, type Invocation } from './command.js';
 
 interface ActionFlags {
   readonly yes?: boolean;
@@ -38,7 +38,7 @@ const EARLIER_RELEASES =
 
 const RESUME = "The task runs again from its next tick. Ticks during the pause aren't caught up.";
 
-/** `tasks run` has a live node run a task, and waits for the outcome. */
+/** `tasks run` runs a task on a live node, and waits for the outcome. */
 export function addRun(tasks: Command): void {
   addCommand<ActionFlags & { tick?: string }>(
     tasks,
@@ -56,9 +56,9 @@ export function addRun(tasks: Command): void {
         flags,
         output,
       } = call;
-      const options = checked(() => resolveRunOptions({ tick: flags.tick, by: flags.by }, name));
+      const options = validateFlags(() => resolveRunOptions({ tick: flags.tick, by: flags.by }, name));
       const question = `Run ${printable(name)}${options.tick ? ` for the tick ${tickText(options.tick)}` : ''}?`;
-      return confirmed(call, RUN, question, async (client) => {
+      return confirmAndRun(call, RUN, question, async (client) => {
         const run = await client.startTask(name, options);
         if (typeof run === 'string') {
           const busy = `Nothing was started: ${printable(name)} is running, or in its cooldown.`;
@@ -67,7 +67,7 @@ export function addRun(tasks: Command): void {
         }
         const began = performance.now();
         process.stderr.write(`Started on ${nodeText(run)}. Ctrl-C stops waiting, but not the run.\n`);
-        const error = await run.ended.then(() => undefined, failureOf);
+        const error = await run.ended.then(() => undefined, describeRunError);
         const ms = Math.round(performance.now() - began);
         output.write({ ran: true, host: run.host, pid: run.pid, ms, failed: error !== undefined, error }, () =>
           error === undefined
@@ -80,8 +80,10 @@ export function addRun(tasks: Command): void {
   );
 }
 
-/** A run's error arrives from its node as a plain one. A lock error means that the outcome is unknown, and is rethrown. */
-function failureOf(error: unknown): string {
+/**
+ * The task's own error arrives as a plain error. A lock error means that the outcome is unknown, so the command fails.
+ */
+function describeRunError(error: unknown): string {
   if (!isLockError(error)) return String(error);
   throw new UsageError(
     'Lost contact with the node, so the outcome of the run is unknown',
@@ -110,9 +112,9 @@ export function addPause(tasks: Command): void {
         flags,
         output,
       } = call;
-      const options = checked(() => resolvePauseOptions({ until: flags.until, by: flags.by }, name));
+      const options = validateFlags(() => resolvePauseOptions({ until: flags.until, by: flags.by }, name));
       const question = `Pause ${printable(name)} until ${options.until ? clockText(options.until) : 'it is resumed'}?`;
-      return confirmed(call, `${PAUSE}\n${EARLIER_RELEASES}`, question, async (client) => {
+      return confirmAndRun(call, `${PAUSE}\n${EARLIER_RELEASES}`, question, async (client) => {
         const task = await client.pauseTask(name, options);
         const state = task.pause ? `is ${pauseText(task.pause)}` : 'was paused, and the pause has already ended';
         output.write(task, () => `${printable(name)} ${state}.`);
@@ -141,8 +143,8 @@ export function addResume(tasks: Command): void {
         flags,
         output,
       } = call;
-      const by = checked(() => resolveBy({ by: flags.by }, [], 'resumeTask', name));
-      return confirmed(call, RESUME, `Resume ${printable(name)}?`, async (client, before) => {
+      const by = validateFlags(() => resolveBy({ by: flags.by }, [], 'resumeTask', name));
+      return confirmAndRun(call, RESUME, `Resume ${printable(name)}?`, async (client, before) => {
         const task = await client.resumeTask(name, { by });
         const { nextTick = 0 } = task;
         const next = nextTick > Date.now() ? ` Its next tick is at ${clockText(nextTick)}.` : '';
@@ -153,9 +155,9 @@ export function addResume(tasks: Command): void {
   );
 }
 
-/** Shows the task and what would happen to it, and acts if the user agrees or has passed `--yes`. */
-async function confirmed(
-  { args: [name = ''], flags: { yes }, target, output }: Call<ActionFlags>,
+/** Shows the task and the consequences, and runs the action if the user confirms or has passed `--yes`. */
+async function confirmAndRun(
+  { args: [name = ''], flags: { yes }, target, output }: Invocation<ActionFlags>,
   consequences: string,
   question: string,
   act: (client: LockClient, task: TaskStatus) => Promise<ExitCode>,
@@ -180,10 +182,10 @@ async function confirmed(
 }
 
 /**
- * Checks flags as the client checks its options, so that a mistake shows before the question.
+ * Validates flags with the client's own option parser, so that a mistake is reported before the prompt.
  * @throws UsageError that names the flag.
  */
-function checked<Options>(resolve: () => Options): Options {
+function validateFlags<Options>(resolve: () => Options): Options {
   try {
     return resolve();
   } catch (error) {

@@ -4,20 +4,20 @@ import { prefix as parsePrefix } from '../../client/options/parsers.js';
 import { DEFAULTS } from '../../client/options/option-table.js';
 import { parseDuration } from '../../shared/duration.js';
 import { isRedisUrl, parseRedisUrl } from '../../store/redis/ioredis/redis-url.js';
-import { UsageError } from '../failures.js';
+import { UsageError } from '../errors.js';
 import { parseAddresses, splitUrls } from './addresses.js';
 import type { ConnectionFlags } from './flags.js';
 
-/** The options of ioredis, for one server or for the master that Sentinels name. */
+/** The ioredis options for one server, or for the master behind Sentinels. */
 export type ServerOptions = ReturnType<typeof parseRedisUrl>;
 
 /** The kinds of Redis setups; see docs/deployment.md. */
 export type Topology = 'redis' | 'sentinel' | 'cluster' | 'redlock';
 
-/** The Redis that a command is about. */
+/** The Redis setup that a command connects to. */
 export interface Target {
   readonly topology: Topology;
-  /** One Redis or the master of Sentinels; some nodes of a Cluster; or all nodes of Redlock. */
+  /** A single server, the master behind Sentinels, the seed nodes of a Cluster, or all Redlock servers. */
   readonly servers: readonly ServerOptions[];
   /** The Sentinels themselves. */
   readonly sentinels: readonly ServerOptions[];
@@ -34,15 +34,15 @@ const SENTINEL_PORT = 26379;
  */
 export function readTarget(flags: ConnectionFlags, env: NodeJS.ProcessEnv = process.env): Target {
   const timeoutMs = parseDuration(flags.timeout ?? '5s', '--timeout', 'flags', { min: 1 });
-  const access = accessOf(flags, env, timeoutMs);
+  const commonOptions = parseCommonOptions(flags, env, timeoutMs);
   return {
-    ...placeOf(flags, env, access),
+    ...parseTopology(flags, env, commonOptions),
     prefix: parsePrefix(flags.prefix ?? DEFAULTS.prefix, '--prefix', 'flags'),
     timeoutMs,
   };
 }
 
-/** The options of a lock client for a target. It logs nothing: what can be wrong with Redis is the doctor's topic. */
+/** The lock client's options for a target. The client logs nothing, since the doctor reports problems with Redis. */
 export function clientOptions({ topology, servers, prefix, timeoutMs }: Target): LockClientOptions {
   const common = { prefix, commandTimeout: timeoutMs, logger: { warn: () => undefined } };
   const [server = {}] = servers;
@@ -53,10 +53,10 @@ export function clientOptions({ topology, servers, prefix, timeoutMs }: Target):
   return { ...common, connection: { cluster, options: { redisOptions } } };
 }
 
-function placeOf(
+function parseTopology(
   flags: ConnectionFlags,
   env: NodeJS.ProcessEnv,
-  access: ServerOptions,
+  commonOptions: ServerOptions,
 ): Pick<Target, 'topology' | 'servers' | 'sentinels'> {
   const { url, sentinel, cluster, node, masterName } = flags;
   const given = Object.entries({ url, sentinel, cluster, node }).filter(([, value]) => value !== undefined);
@@ -70,44 +70,47 @@ function placeOf(
     throw new UsageError('--sentinel and --master-name must be used together', 'Pass both.');
   }
   if (cluster !== undefined) {
-    const servers = parseAddresses(cluster, '--cluster', DEFAULT_PORT).map((address) => ({ ...access, ...address }));
+    const servers = parseAddresses(cluster, '--cluster', DEFAULT_PORT).map((address) => ({
+      ...commonOptions,
+      ...address,
+    }));
     return { topology: 'cluster', servers, sentinels: [] };
   }
   if (sentinel !== undefined)
-    return sentinelsOf(parseAddresses(sentinel, '--sentinel', SENTINEL_PORT), flags, env, access);
+    return toSentinelTopology(parseAddresses(sentinel, '--sentinel', SENTINEL_PORT), flags, env, commonOptions);
   if (node !== undefined) {
     return {
       topology: 'redlock',
-      servers: splitUrls(node).map((each) => serverAt(each, '--node', access)),
+      servers: splitUrls(node).map((each) => parseServerUrl(each, '--node', commonOptions)),
       sentinels: [],
     };
   }
   const [text, source] = url === undefined ? [env['REDIS_URL'], '$REDIS_URL'] : [url, '--url'];
   if (!text) throw new UsageError('No Redis server specified', 'Pass --url redis://localhost:6379, or set REDIS_URL.');
-  return { topology: 'redis', servers: [serverAt(text, source, access)], sentinels: [] };
+  return { topology: 'redis', servers: [parseServerUrl(text, source, commonOptions)], sentinels: [] };
 }
 
-function sentinelsOf(
+function toSentinelTopology(
   addresses: { host: string; port: number }[],
   { masterName }: ConnectionFlags,
   env: NodeJS.ProcessEnv,
-  access: ServerOptions,
+  commonOptions: ServerOptions,
 ): Pick<Target, 'topology' | 'servers' | 'sentinels'> {
-  const { tls, connectTimeout } = access;
+  const { tls, connectTimeout } = commonOptions;
   const password = env['REDIS_SENTINEL_PASSWORD'];
-  const master: ServerOptions = { ...access, sentinels: addresses, name: masterName };
+  const master: ServerOptions = { ...commonOptions, sentinels: addresses, name: masterName };
   if (tls) Object.assign(master, { sentinelTLS: tls, enableTLSForSentinelMode: true });
   if (password) master.sentinelPassword = password;
-  const own: ServerOptions = { connectTimeout, ...(tls ? { tls } : {}), ...(password ? { password } : {}) };
+  const sentinelOptions: ServerOptions = { connectTimeout, ...(tls ? { tls } : {}), ...(password ? { password } : {}) };
   return {
     topology: 'sentinel',
     servers: [master],
-    sentinels: addresses.map((address) => ({ ...own, ...address })),
+    sentinels: addresses.map((address) => ({ ...sentinelOptions, ...address })),
   };
 }
 
-function serverAt(url: string, source: string, access: ServerOptions): ServerOptions {
-  // Not the text itself: it may contain a password.
+function parseServerUrl(url: string, source: string, commonOptions: ServerOptions): ServerOptions {
+  // The message omits the URL, which may contain a password.
   if (!isRedisUrl(url)) {
     throw new UsageError(
       `${source} is not a valid Redis URL`,
@@ -115,11 +118,15 @@ function serverAt(url: string, source: string, access: ServerOptions): ServerOpt
     );
   }
   const options = parseRedisUrl(url);
-  return { ...options, ...access, ...(options.tls && access.tls ? { tls: { ...options.tls, ...access.tls } } : {}) };
+  return {
+    ...options,
+    ...commonOptions,
+    ...(options.tls && commonOptions.tls ? { tls: { ...options.tls, ...commonOptions.tls } } : {}),
+  };
 }
 
-/** What applies to every server, and wins over its URL. */
-function accessOf(flags: ConnectionFlags, env: NodeJS.ProcessEnv, connectTimeout: number): ServerOptions {
+/** The options that apply to every server. They override those in its URL. */
+function parseCommonOptions(flags: ConnectionFlags, env: NodeJS.ProcessEnv, connectTimeout: number): ServerOptions {
   const { user, db, tlsCa, tlsCert, tlsKey } = flags;
   const options: ServerOptions = { connectTimeout };
   const password = env['REDIS_PASSWORD'];

@@ -6,15 +6,15 @@ export interface Column<Row> {
   readonly head: string;
   readonly text: (row: Row) => string;
   readonly align?: 'right';
-  /** The column may lose its end in a narrow terminal. */
+  /** The column may be truncated in a narrow terminal. */
   readonly shrinks?: true;
-  /** The column may go in a narrow terminal, the one with the highest number first. */
-  readonly goes?: number;
+  /** The column may be dropped in a narrow terminal. The highest number is dropped first. */
+  readonly dropOrder?: number;
 }
 
-/** What separates two columns, in characters. */
+/** The space between two columns, in characters. */
 const GAP = 2;
-const NARROWEST = 12;
+const MIN_WIDTH = 12;
 
 const NO_LINES = Object.fromEntries(
   'top-mid top-left top-right bottom bottom-mid bottom-left bottom-right left left-mid mid mid-mid right right-mid middle'
@@ -23,9 +23,8 @@ const NO_LINES = Object.fromEntries(
 );
 
 /**
- * Writes a table without lines. If it's wider than the terminal, columns that may go are left out, and the others
- * shortened.
- * @param width the width of the terminal; undefined for as wide as it gets.
+ * Formats a table without borders. If it's wider than the terminal, columns are dropped or truncated as they allow.
+ * @param width the terminal's width; undefined for no limit.
  */
 export function tableText<Row>(
   rows: readonly Row[],
@@ -35,28 +34,30 @@ export function tableText<Row>(
 ): string {
   const { lines, widest } = draw(rows, columns, colors);
   if (widest <= width) return lines;
-  const [going] = columns.filter(({ goes }) => goes !== undefined).sort((a, b) => (b.goes ?? 0) - (a.goes ?? 0));
+  const [toDrop] = columns
+    .filter(({ dropOrder }) => dropOrder !== undefined)
+    .sort((a, b) => (b.dropOrder ?? 0) - (a.dropOrder ?? 0));
   const shrinking = columns.findIndex(({ shrinks }) => shrinks);
   const column = columns[shrinking];
-  const own = column ? draw(rows, [column], colors).widest : 0;
-  const fits = own - (widest - width);
-  if (going && fits < Math.min(own, NARROWEST)) {
+  const fullWidth = column ? draw(rows, [column], colors).widest : 0;
+  const availableWidth = fullWidth - (widest - width);
+  if (toDrop && availableWidth < Math.min(fullWidth, MIN_WIDTH)) {
     return tableText(
       rows,
-      columns.filter((each) => each !== going),
+      columns.filter((each) => each !== toDrop),
       colors,
       width,
     );
   }
   if (!column) return lines;
-  return draw(rows, columns, colors, { [shrinking]: Math.max(NARROWEST, fits) + GAP }).lines;
+  return draw(rows, columns, colors, { [shrinking]: Math.max(MIN_WIDTH, availableWidth) + GAP }).lines;
 }
 
 /**
- * Writes a table whose last column is never shortened. If the table is wider than the terminal, this column gets lines
- * of its own.
+ * Formats a table whose last column is never truncated. If the table is wider than the terminal, that column moves to
+ * separate lines.
  */
-export function tableWithWholeEnd<Row>(
+export function tableWithFullLastColumn<Row>(
   rows: readonly Row[],
   columns: readonly [...Column<Row>[], Column<Row>],
   colors: Colors,
@@ -70,7 +71,7 @@ export function tableWithWholeEnd<Row>(
   return others.map((line, index) => `${line}\n  ${ends[index]}`).join('\n');
 }
 
-/** A line of its own at the top tells how wide a table is, whatever is written in it. */
+/** Renders with a top border and strips it again: its length is the table's width, whatever the cells contain. */
 function draw<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],

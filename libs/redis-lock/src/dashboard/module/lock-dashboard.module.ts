@@ -1,19 +1,18 @@
 import { Inject, Module, type DynamicModule, type NestModule, type Type } from '@nestjs/common';
 import { HttpAdapterHost } from '@nestjs/core';
 import { checkDashboardOptions, type LockDashboardOptions } from './dashboard-options.js';
-import { allowSlash, createController } from './dashboard.controller.js';
+import { allowTrailingSlash, createController } from './dashboard.controller.js';
 import { DASHBOARD_OPTIONS, LockDashboard } from './lock-dashboard.js';
 
 const CONTROLLER = Symbol('LockDashboardModule: controller');
 
 /**
- * Adds a page to the application that shows who holds which lock, who waits, and what is hot, in all processes. Import
- * it in every process, so that each reports what its locks do; one without HTTP reports too. Nothing is sent while
- * nobody looks.
+ * Adds a page that shows the holders, waiters and hot keys of all processes. Import it in every process, even one
+ * without HTTP, so that each reports its lock activity. Nothing is sent while no page is open.
  * @example
  * ```ts
  * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard] }) // read-only
- * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard], actions: true }) // can take locks away
+ * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard], actions: true }) // can force-release locks
  * LockDashboardModule.forRoot({ path: 'locks', guards: [AdminGuard], taskActions: true }) // can run and pause tasks
  * ```
  */
@@ -43,6 +42,6 @@ export class LockDashboardModule implements NestModule {
 
   /** Nest calls this before it reads the routes. */
   configure(): void {
-    if (this.host.httpAdapter?.getType() === 'fastify') allowSlash(this.controller);
+    if (this.host.httpAdapter?.getType() === 'fastify') allowTrailingSlash(this.controller);
   }
 }

@@ -1,31 +1,31 @@
 import { newTally, POINT_MS, POINTS, type Point, type Tally } from './messages.js';
 
-/** The most templates that a point has by themselves. */
-const MOST_TEMPLATES = 50;
+/** The most templates that a point counts separately. */
+const MAX_TEMPLATES = 50;
 
-/** Stands for all templates beyond that. */
+/** The label for all further templates. */
 const OTHERS = '(others)';
 
-/** Counts what the locks of a process do, in points of {@link POINT_MS}. It remembers {@link POINTS} of them. */
+/** Counts a process's lock activity in points of {@link POINT_MS}, and keeps the last {@link POINTS} of them. */
 export class ActivityLog {
   private points: { readonly at: number; readonly tallies: Map<string, Tally> }[] = [];
 
-  /** What is counted now for a template. */
+  /** Returns a template's counters in the current point. */
   tally(template: string): Tally {
     const { tallies } = this.current();
-    const known = tallies.get(template);
-    if (known) return known;
-    if (tallies.size >= MOST_TEMPLATES && template !== OTHERS) return this.tally(OTHERS);
+    const existing = tallies.get(template);
+    if (existing) return existing;
+    if (tallies.size >= MAX_TEMPLATES && template !== OTHERS) return this.tally(OTHERS);
     const tally = newTally();
     tallies.set(template, tally);
     return tally;
   }
 
-  /** The points that began after a time and are over. */
+  /** The complete points that began after a time. */
   after(time: number): Point[] {
-    const isOver = Date.now() - POINT_MS;
+    const lastComplete = Date.now() - POINT_MS;
     return this.points
-      .filter(({ at }) => at > time && at <= isOver)
+      .filter(({ at }) => at > time && at <= lastComplete)
       .map(({ at, tallies }) => ({ at, tallies: Object.fromEntries(tallies) }));
   }
 

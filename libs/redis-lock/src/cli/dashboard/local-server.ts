@@ -1,0 +1,72 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import type { PageServer } from '../../dashboard/server/page-server.js';
+import { UsageError } from '../errors.js';
+
+/** Loopback, so that other machines can't connect. */
+const ADDRESS = '127.0.0.1';
+
+/** Matches the `Host` header of a browser on this machine, and captures the port. */
+const OWN_HOST = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::(\d+))?$/i;
+
+/** How long connections may stay open after closing, in ms. Browsers keep connections open that they never use. */
+const GRACE_MS = 300;
+
+/** The HTTP server of the `dashboard` command, for browsers on this machine only. */
+export class LocalServer {
+  private readonly server = createServer((request, response) => void this.onRequest(request, response));
+
+  private constructor(private readonly pages: PageServer) {}
+
+  /**
+   * @param port 0 picks a free port.
+   * @throws UsageError if the port is in use.
+   */
+  static async open(pages: PageServer, port: number): Promise<LocalServer> {
+    const local = new LocalServer(pages);
+    try {
+      await once(local.server.listen(port, ADDRESS), 'listening');
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
+      throw new UsageError(
+        `Port ${port} is already in use`,
+        'Choose another port, or use --port 0 to pick a free one.',
+      );
+    }
+    return local;
+  }
+
+  get url(): string {
+    return `http://${ADDRESS}:${this.port}`;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.pages.close();
+    const closed = once(this.server, 'close');
+    this.server.close();
+    const limit = setTimeout(() => this.server.closeAllConnections(), GRACE_MS);
+    await closed;
+    clearTimeout(limit);
+  }
+
+  private get port(): number {
+    return (this.server.address() as AddressInfo).port;
+  }
+
+  private async onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    // A kept-alive connection would outlive its last response, and keep the server from closing.
+    response.shouldKeepAlive = false;
+    if (this.hasLocalHostHeader(request)) return this.pages.handle({ request, response });
+    response.writeHead(403, { 'content-type': 'text/plain' }).end(`This dashboard is only available at ${this.url}\n`);
+  }
+
+  /**
+   * Protects against DNS rebinding: another site can point its own name at this machine, and the browser would then
+   * treat it as our origin. The `Host` header still reveals that name.
+   */
+  private hasLocalHostHeader({ headers }: IncomingMessage): boolean {
+    const [name, port = 80] = OWN_HOST.exec(headers.host ?? '') ?? [];
+    return name !== undefined && Number(port) === this.port;
+  }
+}

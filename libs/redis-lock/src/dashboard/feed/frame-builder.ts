@@ -1,0 +1,88 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Activity, ActivityPoint, Frame, LockRow, ProcessRow, TaskRow } from '../frames.js';
+import { TIMING } from './activity-totals.js';
+
+/** What the pages should show now. */
+export interface DashboardState {
+  /** Undefined until the first scan. An unchanged lock has the same row object as before. */
+  readonly rows: ReadonlyMap<string, LockRow> | undefined;
+  readonly more: boolean;
+  /** All retained points, the oldest first. */
+  readonly points: readonly ActivityPoint[];
+  /** Changes when points that were already sent have changed. */
+  readonly revision: number;
+  readonly summary: Pick<Activity, 'templates' | 'hotKeys'>;
+  readonly processes: readonly ProcessRow[];
+  /** By key. */
+  readonly tasks: ReadonlyMap<string, TaskRow>;
+  readonly areTasksLoading: boolean;
+  readonly problems: readonly string[];
+  readonly deaf: boolean;
+}
+
+/** Remembers the state that the pages have received, and builds full frames for new pages and diffs for the others. */
+export class FrameBuilder {
+  private state: DashboardState | undefined;
+  private rows: ReadonlyMap<string, LockRow> = new Map();
+  private lastJson: Partial<Record<keyof DashboardState, string>> = {};
+  private latestPointAt = 0;
+
+  /** The whole state, for a page that has just connected. */
+  fullFrame(): Omit<Frame, 'now'> {
+    const { state } = this;
+    if (!state) return {};
+    const { rows, more, points, summary, processes, tasks, areTasksLoading, problems, deaf } = state;
+    return {
+      ...(rows && { locks: { all: true, changed: [...rows.values()], gone: [], more } }),
+      activity: { ...TIMING, all: true, points, ...summary },
+      processes,
+      tasks: [...tasks.values()],
+      taskList: { all: true, gone: [], isLoading: areTasksLoading },
+      problems,
+      deaf,
+    };
+  }
+
+  /** Stores a new state, and returns what has changed since the previous one. */
+  update(state: DashboardState): Omit<Frame, 'now'> {
+    const { rows, more, summary, processes, problems, deaf, revision } = state;
+    const hadMore = this.state?.more ?? false;
+    const all = this.state?.revision !== revision;
+    const taskChanges = this.taskChanges(state);
+    this.state = state;
+    const [changed, gone] = this.diffRows(rows ?? new Map<string, LockRow>());
+    const points = state.points.filter(({ at }) => all || at > this.latestPointAt);
+    this.latestPointAt = points.at(-1)?.at ?? this.latestPointAt;
+    const hasActivity = this.hasChanged('summary', summary) || points.length > 0 || all;
+    return {
+      ...(changed.length + gone.length > 0 || more !== hadMore ? { locks: { all: false, changed, gone, more } } : {}),
+      ...(hasActivity && { activity: { ...TIMING, all, points, ...summary } }),
+      ...(this.hasChanged('processes', processes) && { processes }),
+      ...taskChanges,
+      ...(this.hasChanged('problems', problems) && { problems }),
+      ...(this.hasChanged('deaf', deaf) && { deaf }),
+    };
+  }
+
+  private taskChanges({ tasks, areTasksLoading: isLoading }: DashboardState): Pick<Frame, 'tasks' | 'taskList'> {
+    const before = this.state?.tasks;
+    const changed = [...tasks.values()].filter((row) => !isDeepStrictEqual(row, before?.get(row.key)));
+    const gone = [...(before?.keys() ?? [])].filter((key) => !tasks.has(key));
+    if (changed.length + gone.length === 0 && isLoading === this.state?.areTasksLoading) return {};
+    return { tasks: changed, taskList: { all: !before, gone, isLoading } };
+  }
+
+  private diffRows(rows: ReadonlyMap<string, LockRow>): [changed: LockRow[], gone: string[]] {
+    const changed = [...rows.values()].filter((row) => this.rows.get(row.key) !== row);
+    const gone = [...this.rows.keys()].filter((key) => !rows.has(key));
+    this.rows = new Map(rows);
+    return [changed, gone];
+  }
+
+  private hasChanged(name: keyof DashboardState, value: unknown): boolean {
+    const text = JSON.stringify(value);
+    if (this.lastJson[name] === text) return false;
+    this.lastJson[name] = text;
+    return true;
+  }
+}

@@ -1,0 +1,192 @@
+import { randomUUID } from 'node:crypto';
+import { inspect } from 'node:util';
+import type { LockDetails } from '../../client/inspecting/lock-details.js';
+import type { LockClient } from '../../client/lock-client.js';
+import { runOutsideContext } from '../../shared/async-context.js';
+import { stripKeyValues } from '../../shared/key-label.js';
+import { clientOf } from '../../store/layout.js';
+import type { Frame, LockRow } from '../frames.js';
+import { mergeHotKeys } from '../reporting/hot-key-log.js';
+import type { Reporter } from '../reporting/reporter.js';
+import { ActivityTotals } from './activity-totals.js';
+import { ReportCollector } from './report-collector.js';
+import { toLockRow } from './lock-rows.js';
+import { LockPoller } from './lock-poller.js';
+import { OpenLocks } from './open-locks.js';
+import { toProcessRows } from './process-rows.js';
+import { FrameBuilder, type DashboardState } from './frame-builder.js';
+import { mergeTaskRows } from './task-rows.js';
+import { TaskPoller } from './task-poller.js';
+
+/** The time between two frames, in ms. */
+const FRAME_MS = 500;
+
+/** A page receives a frame at least this often, in ms, so that it can detect a dead connection. */
+const HEARTBEAT_MS = 5_000;
+
+/** An open page. */
+export interface Viewer {
+  /** The lock whose details it shows. */
+  readonly key: string | undefined;
+  send(frame: string): void;
+}
+
+interface ViewerState {
+  /** Whether it has received the full list of locks, and so needs only changes. */
+  isUpToDate: boolean;
+  sentAt: number;
+  /** The JSON of its open lock, as last sent. */
+  open: string | undefined;
+}
+
+/**
+ * Streams frames to the open pages of one server. They share one set of pollers, which run only while a page is open.
+ */
+export class LiveFeed {
+  private readonly viewers = new Map<Viewer, ViewerState>();
+  private readonly collector: ReportCollector;
+  private readonly lockPoller: LockPoller;
+  private readonly tasks: TaskPoller;
+  private readonly openLocks: OpenLocks;
+  private frames = new FrameBuilder();
+  private timer: NodeJS.Timeout | undefined;
+  private readonly activity: ActivityTotals;
+
+  /** @param reporter this process's own, if it has one. */
+  constructor(
+    private readonly client: LockClient,
+    reporter?: Reporter,
+  ) {
+    const rowFor = (lock: LockDetails, before: LockRow | undefined): LockRow => ({
+      ...toLockRow(lock, { template: stripKeyValues(lock.key), before }),
+      ...this.waitingFor(lock),
+    });
+    this.openLocks = new OpenLocks({
+      client,
+      rowOf: rowFor,
+      eventsOf: (key) => this.collector.eventsOf(key),
+      waitsOf: (key) => this.collector.waits.get(key),
+    });
+    this.collector = new ReportCollector(
+      randomUUID(),
+      client.deps.store.peers,
+      reporter && ((request) => reporter.report(request)),
+      () => this.openLocks.keys,
+    );
+    this.activity = new ActivityTotals(this.collector);
+    this.lockPoller = new LockPoller({
+      client,
+      rowOf: rowFor,
+      servers: () => this.collector.servers,
+      urgent: () => this.collector.waits.keys(),
+    });
+    this.tasks = new TaskPoller({
+      client,
+      servers: () => this.collector.servers,
+      reported: () => this.collector.reports.flatMap(({ tasks }) => tasks.map(({ key }) => key)),
+    });
+  }
+
+  /** Reloads a task, so that the pages show the effect of an action at once. */
+  async taskChanged(name: string): Promise<void> {
+    await this.tasks.reload(name);
+  }
+
+  /** Sends a page the full state, then the changes. Returns a function to call when the page closes. */
+  add(viewer: Viewer): () => void {
+    const { key } = viewer;
+    if (this.viewers.size === 0) runOutsideContext(() => this.start());
+    const viewerState: ViewerState = { isUpToDate: false, sentAt: 0, open: undefined };
+    this.viewers.set(viewer, viewerState);
+    if (key !== undefined) {
+      this.openLocks.open(key);
+      this.collector.requestReports();
+    }
+    this.sendFrame(viewer, viewerState, {});
+    return () => {
+      if (!this.viewers.delete(viewer)) return;
+      if (key !== undefined) this.openLocks.close(key);
+      if (this.viewers.size === 0) void this.stop();
+    };
+  }
+
+  private start(): void {
+    this.frames = new FrameBuilder();
+    this.collector.start();
+    this.lockPoller.start();
+    void this.tasks.refresh();
+    this.timer = setInterval(() => this.tick(), FRAME_MS);
+  }
+
+  private async stop(): Promise<void> {
+    clearInterval(this.timer);
+    this.lockPoller.stop();
+    await this.collector.stop();
+  }
+
+  private tick(): void {
+    // The lock poller reports it if Redis is unreachable.
+    this.openLocks.refreshNext().catch(() => undefined);
+    void this.tasks.refresh();
+    try {
+      const changes = this.frames.update(this.state());
+      for (const [viewer, viewerState] of this.viewers) this.sendFrame(viewer, viewerState, changes);
+    } catch (error) {
+      // A failure of the dashboard must not crash the process that holds the locks.
+      this.client.warnings.warn('DASHBOARD_FAILED', `The lock dashboard failed to refresh: ${inspect(error)}`, {
+        once: 'refresh',
+      });
+    }
+  }
+
+  private sendFrame(viewer: Viewer, viewerState: ViewerState, changes: Omit<Frame, 'now'>): void {
+    const open = viewer.key === undefined ? undefined : this.openLocks.get(viewer.key);
+    const text = JSON.stringify(open);
+    const frame = {
+      ...(viewerState.isUpToDate ? changes : this.frames.fullFrame()),
+      ...(text !== viewerState.open && { open }),
+    };
+    const now = Date.now();
+    if (Object.keys(frame).length === 0 && now - viewerState.sentAt < HEARTBEAT_MS) return;
+    viewerState.isUpToDate ||= 'locks' in frame;
+    viewerState.open = text;
+    viewerState.sentAt = now;
+    viewer.send(JSON.stringify({ now, ...frame } satisfies Frame));
+  }
+
+  private state(): DashboardState {
+    const { lockPoller, tasks, collector, activity } = this;
+    const { reports } = collector;
+    activity.update();
+    return {
+      rows: lockPoller.hasScanned ? lockPoller.rows : undefined,
+      more: lockPoller.more,
+      points: activity.points,
+      revision: activity.revision,
+      summary: { templates: activity.templates, hotKeys: mergeHotKeys(reports.flatMap(({ hotKeys }) => hotKeys)) },
+      processes: toProcessRows(lockPoller.rows.values(), reports),
+      tasks: mergeTaskRows(tasks.rows, reports),
+      areTasksLoading: tasks.isLoading,
+      deaf: collector.isPubSubRefused,
+      problems: this.problems(),
+    };
+  }
+
+  private problems(): string[] {
+    const { lockPoller, tasks, client } = this;
+    if (lockPoller.error) return [`Could not list the locks in Redis: ${lockPoller.error}`];
+    const problems = client.engine.health.problems().map(({ message }) => message);
+    return tasks.error ? [...problems, `Could not read the tasks in Redis: ${tasks.error}`] : problems;
+  }
+
+  /** Counts the waiting callers. Those behind a holder in their own process aren't in Redis, and come from reports. */
+  private waitingFor({ key, waiters, waiting: queued }: LockDetails): Pick<LockRow, 'waiting' | 'waitingSince'> {
+    const reported = this.collector.waits.get(key);
+    // A waiter that isn't subscribed has died in the queue.
+    const others = waiters.filter(({ member, listening }) => listening !== false && !reported?.has(clientOf(member)));
+    const counted = [...(reported?.values() ?? [])].filter(({ callers }) => callers > 0);
+    const waiting = counted.reduce((sum, { callers }) => sum + callers, others.length + queued - waiters.length);
+    const since = Math.min(...counted.map((each) => each.since), ...others.map((each) => each.since));
+    return { waiting, ...(waiting > 0 && Number.isFinite(since) && { waitingSince: since }) };
+  }
+}

@@ -1,0 +1,123 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import type { LockClient } from '../../client/lock-client.js';
+import { adminOf } from '../../client/inspecting/admin-of.js';
+import { detailsOf, type LockDetails } from '../../client/inspecting/lock-details.js';
+import { isTaskBookkeeping } from '../../client/tasks/task-keys.js';
+import { LockUnavailableError } from '../../shared/lock.errors.js';
+import type { ListReply } from '../../store/lock-store.js';
+import type { LockRow } from '../frames.js';
+
+/** The most locks that a page gets. */
+export const MAX_LOCKS = 1_000;
+
+/** How many locks one command lists. */
+const PAGE_SIZE = 500;
+
+/** How many locks with waiting callers are inspected between two pages of a scan. */
+const MAX_URGENT = 3;
+
+/** The scan's budget of commands, whatever the number of pages and dashboard servers. */
+const COMMANDS_PER_SECOND = 10;
+
+/** The shortest time between the starts of two scans, in ms. */
+const MIN_SCAN_INTERVAL_MS = 1_000;
+
+export interface LockPollerDeps {
+  readonly client: LockClient;
+  /** The keys that callers are known to wait for, the most important first. */
+  readonly urgent: () => Iterable<string>;
+  /** How many dashboard servers share the load. */
+  readonly servers: () => number;
+  readonly rowOf: (lock: LockDetails, before: LockRow | undefined) => LockRow;
+}
+
+/** Scans all locks repeatedly, at a rate that puts no noticeable load on Redis. */
+export class LockPoller {
+  /** A row keeps its identity until its lock changes, so `===` detects changes. */
+  readonly rows = new Map<string, LockRow>();
+  /** Whether the first page has been loaded. */
+  hasScanned = false;
+  /** Whether there are more than {@link MAX_LOCKS}. */
+  more = false;
+  /** The error of the last scan, if it failed. */
+  error: string | undefined;
+  private stopping: AbortController | undefined;
+
+  constructor(private readonly deps: LockPollerDeps) {}
+
+  start(): void {
+    if (this.stopping) return;
+    this.stopping = new AbortController();
+    void this.poll(this.stopping.signal);
+  }
+
+  stop(): void {
+    this.stopping?.abort();
+    this.stopping = undefined;
+    this.hasScanned = false;
+    this.rows.clear();
+  }
+
+  private async poll(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const began = performance.now();
+      try {
+        await this.scan(signal);
+        this.error = undefined;
+      } catch (error) {
+        this.error = error instanceof LockUnavailableError ? error.what : String(error);
+      }
+      await sleep(Math.max(MIN_SCAN_INTERVAL_MS - (performance.now() - began), 0), signal);
+    }
+  }
+
+  private async scan(signal: AbortSignal): Promise<void> {
+    const found = new Set<string>();
+    let cursor: string | undefined;
+    do {
+      const page = await this.listPage(cursor);
+      if (signal.aborted) return;
+      for (const lock of page.locks) {
+        if (isTaskBookkeeping(lock.key)) continue;
+        if (found.size >= MAX_LOCKS && !this.rows.has(lock.key)) continue;
+        found.add(lock.key);
+        this.rows.set(lock.key, this.rowOf(detailsOf(lock)));
+      }
+      ({ cursor } = page);
+      this.hasScanned = true;
+      const commands = (page.commands ?? 1) + (cursor === undefined ? 0 : await this.inspectUrgent(found));
+      await sleep((commands * 1_000 * this.deps.servers()) / COMMANDS_PER_SECOND, signal);
+    } while (cursor !== undefined && found.size < MAX_LOCKS && !signal.aborted);
+    if (signal.aborted) return;
+    this.more = cursor !== undefined;
+    for (const key of this.rows.keys()) if (!found.has(key)) this.rows.delete(key);
+  }
+
+  /** Keeps contended locks up to date, however long a full scan takes. Returns how many commands it used. */
+  private async inspectUrgent(found: Set<string>): Promise<number> {
+    const urgent = [...this.deps.urgent()].filter((key) => !isTaskBookkeeping(key)).slice(0, MAX_URGENT);
+    for (const key of urgent) {
+      const row = this.rowOf(await this.deps.client.inspect(key));
+      if (row.held === 0 && row.restsUntil === undefined && !row.handedOff) continue;
+      this.rows.set(key, row);
+      found.add(key);
+    }
+    return 2 * urgent.length;
+  }
+
+  private async listPage(cursor: string | undefined): Promise<ListReply> {
+    const { client } = this.deps;
+    return client.ask('*', async (store) => adminOf(store, '*').list({ limit: PAGE_SIZE, cursor }), true);
+  }
+
+  private rowOf(lock: LockDetails): LockRow {
+    const before = this.rows.get(lock.key);
+    const row = this.deps.rowOf(lock, before);
+    return before && isDeepStrictEqual(row, before) ? before : row;
+  }
+}
+
+async function sleep(ms: number, signal: AbortSignal): Promise<void> {
+  await pause(ms, undefined, { signal, ref: false }).catch(() => undefined);
+}

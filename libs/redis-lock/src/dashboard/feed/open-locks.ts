@@ -1,0 +1,82 @@
+import type { LockClient } from '../../client/lock-client.js';
+import type { LockDetails } from '../../client/inspecting/lock-details.js';
+import { processOf } from '../../shared/process-name.js';
+import { clientOf } from '../../store/layout.js';
+import type { LockEvent, LockRow, OpenLock, Waiter } from '../frames.js';
+import type { Waits } from '../reporting/messages.js';
+import { toHolder, toWaiter } from './lock-rows.js';
+
+export interface OpenLocksDeps {
+  readonly client: LockClient;
+  readonly rowOf: (lock: LockDetails, before: LockRow | undefined) => LockRow;
+  readonly eventsOf: (key: string) => readonly LockEvent[];
+  /** The callers that wait for a key, by process, as far as it's reported. */
+  readonly waitsOf: (key: string) => ReadonlyMap<string, Waits> | undefined;
+}
+
+/** Tracks the locks whose details a page shows, and refreshes one of them at a time. */
+export class OpenLocks {
+  private readonly viewers = new Map<string, number>();
+  private readonly byKey = new Map<string, OpenLock>();
+
+  constructor(private readonly deps: OpenLocksDeps) {}
+
+  get keys(): readonly string[] {
+    return [...this.viewers.keys()];
+  }
+
+  /** Undefined until the lock has been inspected. */
+  get(key: string): OpenLock | undefined {
+    const lock = this.byKey.get(key);
+    return lock && { ...lock, events: this.deps.eventsOf(key) };
+  }
+
+  open(key: string): void {
+    this.viewers.set(key, (this.viewers.get(key) ?? 0) + 1);
+  }
+
+  close(key: string): void {
+    const left = (this.viewers.get(key) ?? 0) - 1;
+    if (left > 0) return void this.viewers.set(key, left);
+    this.viewers.delete(key);
+    this.byKey.delete(key);
+  }
+
+  /** Inspects the lock that was refreshed least recently. */
+  async refreshNext(): Promise<void> {
+    const [next] = this.keys;
+    const count = next === undefined ? undefined : this.viewers.get(next);
+    if (next === undefined || count === undefined) return;
+    this.viewers.delete(next);
+    this.viewers.set(next, count);
+    const lock = await this.deps.client.inspect(next);
+    if (this.viewers.has(next)) this.byKey.set(next, this.toOpenLock(lock, this.byKey.get(next)));
+  }
+
+  /** The members in the Redis queue, then the callers that wait behind a holder in their own process. */
+  private waitersOf(key: string, queued: LockDetails['waiters']): Waiter[] {
+    const reported = this.deps.waitsOf(key) ?? new Map<string, Waits>();
+    const ids = queued.map(({ member }) => clientOf(member));
+    const isAlone = (id: string): boolean => ids.indexOf(id) === ids.lastIndexOf(id);
+    const inRedis = queued.map((waiter, index) => {
+      const callers = isAlone(ids[index] ?? '') ? reported.get(ids[index] ?? '')?.callers : undefined;
+      return { ...toWaiter(waiter), ...(callers && { callers }) };
+    });
+    const others = [...reported].filter(([id, { callers }]) => callers > 0 && !ids.includes(id));
+    const local = others.map(([id, { callers, since }]): Waiter => {
+      return { member: '', ...processOf(`${id}#0`), since, mode: 'lock', callers };
+    });
+    return [...inRedis, ...local];
+  }
+
+  private toOpenLock(lock: LockDetails, before: OpenLock | undefined): OpenLock {
+    const { holders, waiters } = lock;
+    const earlier = new Map(before?.holders.map((holder) => [holder.member, holder]));
+    return {
+      ...this.deps.rowOf(lock, before),
+      holders: holders.map((holder) => toHolder(holder, earlier.get(holder.member))),
+      waiters: this.waitersOf(lock.key, waiters),
+      events: [],
+    };
+  }
+}

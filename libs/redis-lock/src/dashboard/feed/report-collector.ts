@@ -1,0 +1,161 @@
+import type { LockPeers, PeerSubscription } from '../../store/lock-store.js';
+import type { LockEvent } from '../frames.js';
+import {
+  BROADCAST_CHANNEL,
+  MAX_KEYS,
+  POINT_MS,
+  POINTS,
+  parseMessage,
+  type Point,
+  type ReportRequest,
+  type Report,
+  type Waits,
+} from '../reporting/messages.js';
+import { isValidReport } from './validate-report.js';
+
+/** The shortest time between two requests, in ms. */
+const MIN_POLL_MS = 1_000;
+
+/** The budget of reports that Redis forwards, whatever the number of processes and pages. */
+const REPORTS_PER_SECOND = 5;
+
+/** The shortest time without a report after which a process counts as gone, in ms. */
+const MIN_EXPIRY_MS = 3_000;
+
+/** How many points each request asks for again, in case a report was lost. */
+const OVERLAP_POINTS = 2;
+
+/** What one process has reported. */
+interface ProcessEntry {
+  report: Report;
+  at: number;
+  /** By start time. */
+  readonly points: Map<number, Point>;
+}
+
+/** Polls all processes over pub/sub for reports on their locks, and keeps the latest ones. */
+export class ReportCollector {
+  /** Grows when a process reports for the first time, which adds its earlier points. */
+  processesSeen = 0;
+  /** Whether Redis refuses pub/sub, so that other processes can't report. */
+  isPubSubRefused = false;
+  /** The callers that wait for each key, by process; the keys with the most of them first. */
+  waits: ReadonlyMap<string, ReadonlyMap<string, Waits>> = new Map();
+  private readonly byProcess = new Map<string, ProcessEntry>();
+  /** The collectors of other dashboard servers, with the time of their last request. */
+  private readonly otherCollectors = new Map<string, number>();
+  private subscription: PeerSubscription | undefined;
+  private pollTimer: NodeJS.Timeout | undefined;
+
+  /**
+   * @param channel where the reports are sent.
+   * @param reportLocally returns this process's report, so that it's available even without pub/sub.
+   * @param openKeys the locks whose details a page shows.
+   */
+  constructor(
+    private readonly channel: string,
+    private readonly peers: LockPeers | undefined,
+    private readonly reportLocally: ((request: ReportRequest) => Report) | undefined,
+    private readonly openKeys: () => readonly string[],
+  ) {}
+
+  start(): void {
+    this.requestReports(0);
+    this.isPubSubRefused = false;
+    this.subscription ??= this.peers?.listen([this.channel, BROADCAST_CHANNEL], {
+      heard: (message) => this.onMessage(message),
+      opened: () => this.requestReports(0),
+      refused: () => (this.isPubSubRefused = true),
+    });
+    this.schedulePoll();
+  }
+
+  async stop(): Promise<void> {
+    clearTimeout(this.pollTimer);
+    const { subscription } = this;
+    [this.pollTimer, this.subscription] = [undefined, undefined];
+    this.byProcess.clear();
+    this.waits = new Map();
+    await subscription?.close();
+  }
+
+  private schedulePoll(): void {
+    this.pollTimer = setTimeout(() => {
+      this.requestReports();
+      this.schedulePoll();
+    }, this.pollMs);
+  }
+
+  /** The time between two requests. */
+  private get pollMs(): number {
+    return Math.max(MIN_POLL_MS, (1_000 * this.byProcess.size * (1 + this.otherCollectors.size)) / REPORTS_PER_SECOND);
+  }
+
+  /** After this long without a message, a process or collector counts as gone. */
+  private get expiryMs(): number {
+    return MIN_EXPIRY_MS + 2 * this.pollMs;
+  }
+
+  /**
+   * Requests a report from every process.
+   * @param after includes only the points that began later, in ms since the epoch.
+   */
+  requestReports(after = Date.now() - this.pollMs - (OVERLAP_POINTS + 1) * POINT_MS): void {
+    const request: ReportRequest = { ask: this.channel, after, keys: this.openKeys().slice(0, MAX_KEYS) };
+    if (this.reportLocally) this.addReport(this.reportLocally(request));
+    this.peers?.say(BROADCAST_CHANNEL, JSON.stringify(request)).catch(() => undefined);
+    for (const [id, { at }] of this.byProcess) if (Date.now() - at > POINT_MS * POINTS) this.byProcess.delete(id);
+  }
+
+  /** The latest report of each live process. */
+  get reports(): Report[] {
+    const all = [...this.byProcess.values()].filter(({ at }) => Date.now() - at < this.expiryMs);
+    return all.map(({ report }) => report);
+  }
+
+  /** Every process's point that starts at this time, including processes that are gone. */
+  pointsAt(at: number): Point[] {
+    return [...this.byProcess.values()].flatMap(({ points }) => points.get(at) ?? []);
+  }
+
+  eventsOf(key: string): LockEvent[] {
+    const all = [...this.byProcess.values()].flatMap(({ report }) =>
+      Object.hasOwn(report.events, key) ? (report.events[key] ?? []) : [],
+    );
+    return all.sort((one, other) => one.at - other.at);
+  }
+
+  /** How many dashboard servers poll Redis, including this one. They share one load budget. */
+  get servers(): number {
+    for (const [channel, at] of this.otherCollectors)
+      if (Date.now() - at > this.expiryMs) this.otherCollectors.delete(channel);
+    return 1 + this.otherCollectors.size;
+  }
+
+  private onMessage(message: string): void {
+    const parsed = parseMessage(message);
+    if (!parsed) return;
+    if ('ask' in parsed) {
+      if (parsed.ask !== this.channel) this.otherCollectors.set(parsed.ask, Date.now());
+    } else if (isValidReport(parsed)) this.addReport(parsed);
+  }
+
+  private addReport(report: Report): void {
+    const entry = this.byProcess.get(report.id);
+    if (!entry) this.processesSeen++;
+    const points = entry?.points ?? new Map<number, Point>();
+    for (const point of report.points) points.set(point.at, point);
+    for (const at of points.keys()) if (at < Date.now() - POINT_MS * POINTS) points.delete(at);
+    this.byProcess.set(report.id, { report, at: Date.now(), points });
+    this.waits = groupWaitsByKey(this.reports);
+  }
+}
+
+function groupWaitsByKey(reports: readonly Report[]): Map<string, Map<string, Waits>> {
+  const byKey = new Map<string, Map<string, Waits>>();
+  const all = reports.flatMap(({ id, waits }) => waits.map((each) => ({ id, each })));
+  for (const { id, each } of all.sort((one, other) => other.each.callers - one.each.callers)) {
+    byKey.set(each.key, (byKey.get(each.key) ?? new Map<string, Waits>()).set(id, each));
+  }
+  return byKey;
+}
