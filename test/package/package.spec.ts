@@ -107,9 +107,11 @@ describe('The package, as it is built', () => {
 
     test.each([
       ['require', 'core', 'cjs'],
+      ['require', 'store', 'cjs'],
       ['require', 'testing', 'cjs'],
       ['import', 'core', 'esm'],
       ['import', 'dashboard', 'esm'],
+      ['import', 'store', 'esm'],
     ])('after %s of /%s, each entry gives the %s build, however it is loaded', async (how, first, format) => {
       const entries = Object.keys(manifest.exports).filter((path) => typeof manifest.exports[path] !== 'string');
       const source = `(async () => {
