@@ -26,7 +26,7 @@ export async function makeBusy(
   kind: Pick<LockOptions, 'permits' | 'take' | 'mode'> = {},
 ): Promise<LockHandle> {
   const name = LockKey.of(key);
-  // Another client on the same store, like that of another process. It logs no warnings.
+  // A second client on the same store stands in for another process. It logs no warnings.
   const observers = { name: 'makeBusy', telemetry: undefined };
   const other = new LockClient({ ...locks.deps, observers, warnings: new Warnings(), ownsStore: false });
   const busy = await other.acquire(name, {

@@ -11,7 +11,7 @@ import type { ScopeHandle } from '../engine/holding/scope-handle.js';
 
 /** A recorded call. */
 export interface RecordedCall {
-  /** The method that was called. Decorators call `acquire`, and those of idempotent calls `idempotent`. */
+  /** The method that was called. Lock decorators call `acquire`, and idempotency decorators call `idempotent`. */
   readonly method: 'run' | 'tryRun' | 'acquire' | 'tryAcquire' | 'idempotent';
   /** The key. Several keys are joined by `, `. */
   readonly key: string;

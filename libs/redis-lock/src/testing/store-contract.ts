@@ -48,15 +48,15 @@ export interface StoreContractOptions {
  * ```
  */
 export function storeContract(open: () => Promise<StoreUnderTest>, { lacks }: StoreContractOptions = {}): StoreCheck[] {
-  const check = (name: string, body: (bench: StoreHarness) => Promise<void>): StoreCheck => ({
+  const check = (name: string, body: (harness: StoreHarness) => Promise<void>): StoreCheck => ({
     name,
     run: async () => {
       const opened = await open();
-      const bench = new StoreHarness(adaptStore(opened.store));
+      const harness = new StoreHarness(adaptStore(opened.store));
       try {
-        await body(bench);
+        await body(harness);
       } finally {
-        await bench.close();
+        await harness.close();
         await opened.close();
       }
     },
@@ -66,42 +66,46 @@ export function storeContract(open: () => Promise<StoreUnderTest>, { lacks }: St
     return Object.entries(checks).map(([name, body]) =>
       missing
         ? toSkip(name, SKIP_REASONS[missing])
-        : check(name, async (bench) => {
-            if (!lacks && (await findMissingCapabilities(bench.store, needs)).length > 0) return;
-            await body(bench, needs.includes('queue') ? await bench.client() : bench.closedClient());
+        : check(name, async (harness) => {
+            if (!lacks && (await findMissingCapabilities(harness.store, needs)).length > 0) return;
+            await body(harness, needs.includes('queue') ? await harness.client() : harness.closedClient());
           }),
     );
   };
   if (!lacks) return GROUPS.filter(({ strict }) => !strict).flatMap(checksOf);
   return [
-    check('has every capability not listed in "lacks"', async (bench) => {
-      const missing = await findMissingCapabilities(bench.store);
+    check('has every capability not listed in "lacks"', async (harness) => {
+      const missing = await findMissingCapabilities(harness.store);
       compare(missing, lacks);
-      if (missing.includes('queue')) refusesFair(bench.store);
+      if (missing.includes('queue')) refusesFair(harness.store);
     }),
     ...GROUPS.flatMap(checksOf),
   ];
 }
 
-/** If a test runner runs it anyway, it must not pass. */
+/** Creates a check that must be skipped. It fails if a test runner runs it anyway. */
 function toSkip(name: string, skip: string): StoreCheck {
   return { name, skip, run: async () => assert.fail(`"${name}" does not apply, because ${skip}: skip it.`) };
 }
 
 function refusesFair({ unsupported = [] }: LockStore): void {
-  const remedy = "give it `unsupported: ['fair']`, so that callers who ask for it are refused";
+  const remedy = "give it `unsupported: ['fair']`, so that callers that request it are refused";
   assert.ok(unsupported.includes('fair'), `Without a queue the store has no fair order: ${remedy}.`);
 }
 
 function compare(missing: readonly StorePart[], lacks: readonly StorePart[]): void {
-  // Without a queue, there's nobody to listen.
-  const said = lacks.filter((part) => part !== 'listening' || !lacks.includes('queue'));
+  // Without a queue, `listening` doesn't apply.
+  const declared = lacks.filter((part) => part !== 'listening' || !lacks.includes('queue'));
   const listOf = (parts: readonly StorePart[]): string =>
     `[${[...parts]
       .sort()
       .map((part) => `'${part}'`)
       .join(', ')}]`;
-  const [right, told] = [listOf(missing), listOf(said)];
-  const remedy = `write storeContract(open, { lacks: ${right} })`;
-  assert.equal(told, right, `The store lacks ${right}, but was declared to lack ${told}: ${remedy}.`);
+  const [actualText, declaredText] = [listOf(missing), listOf(declared)];
+  const remedy = `write storeContract(open, { lacks: ${actualText} })`;
+  assert.equal(
+    declaredText,
+    actualText,
+    `The store lacks ${actualText}, but was declared to lack ${declaredText}: ${remedy}.`,
+  );
 }

@@ -2,34 +2,34 @@ import type { LockStore } from '../../store/lock-store.js';
 import { expectAcquired, StoreHarness } from './store-harness.js';
 
 /**
- * What a LockStore may leave out:
- * - `admin`: it can't show who holds what, or take a lock away (`admin`)
+ * The optional capabilities of a LockStore, and what it means to lack each:
+ * - `admin`: it can't list or force-release locks (`admin`)
  * - `answers`: it stores no results of idempotent calls (`answers`)
  * - `fences`: it remembers no fencing tokens (`raiseFence`)
- * - `health`: it doesn't know what is wrong with it (`ping` and `problems`)
+ * - `health`: it has no health check (`ping` and `problems`)
  * - `joins`: no other process can join a lock (`join` and `handOff`)
- * - `listening`: it can't see whose inbox is open, as in a Cluster, so it never skips a waiting client
- * - `peers`: its clients can't talk to each other (`peers`)
- * - `queue`: its inbox isn't `usable`, so nobody queues
+ * - `listening`: it can't detect whether an inbox is open, as in a Cluster, so it never skips a waiting client
+ * - `peers`: its clients can't exchange messages (`peers`)
+ * - `queue`: its inbox isn't `usable`, so callers poll instead of queueing
  * - `shares`: it has no semaphores and no read/write locks (`holders` and `reduce`)
  */
 export type StorePart =
   'admin' | 'answers' | 'fences' | 'health' | 'joins' | 'listening' | 'peers' | 'queue' | 'shares';
 
-/** Why checks don't apply. */
+/** For each capability, the reason to skip its checks. */
 export const SKIP_REASONS: Readonly<Record<StorePart, string>> = {
-  admin: 'this store does not show who holds what',
-  answers: 'this store keeps no answers',
+  admin: 'this store cannot list or force-release locks',
+  answers: 'this store does not store results',
   fences: 'this store remembers no fencing tokens',
-  health: 'this store does not know what is wrong with it',
+  health: 'this store has no health check',
   joins: 'locks of this store cannot be joined',
-  listening: 'this store does not see who listens',
-  peers: 'clients of this store do not hear each other',
-  queue: 'nobody can queue in this store',
+  listening: 'this store cannot detect open inboxes',
+  peers: 'clients of this store cannot exchange messages',
+  queue: 'this store has no queue',
   shares: 'this store has no shares',
 };
 
-/** Finds out which of these parts the store doesn't support. Without a queue, `listening` isn't listed. */
+/** Finds out which of these capabilities the store lacks. Without a queue, `listening` isn't listed. */
 export async function findMissingCapabilities(
   store: LockStore,
   among: readonly StorePart[] = Object.keys(SKIP_REASONS) as StorePart[],
@@ -47,16 +47,16 @@ export async function findMissingCapabilities(
 }
 
 async function probeQueue(store: LockStore, withListening: boolean): Promise<StorePart[]> {
-  const bench = new StoreHarness(store);
+  const harness = new StoreHarness(store);
   try {
-    const client = bench.closedClient();
+    const client = harness.closedClient();
     if (!(await client.open())) return ['queue'];
     if (!withListening) return [];
-    expectAcquired(await bench.acquire('a#1'));
-    const { place } = await bench.enqueue(client.member());
+    expectAcquired(await harness.acquire('a#1'));
+    const { place } = await harness.enqueue(client.member());
     return place.listening === undefined ? ['listening'] : [];
   } finally {
-    await bench.close();
+    await harness.close();
   }
 }
 

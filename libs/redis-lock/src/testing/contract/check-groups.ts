@@ -15,7 +15,7 @@ import { shareChecks } from './share-checks.js';
 import { shareListeningChecks, shareQueueChecks } from './share-queue-checks.js';
 import { successorChecks } from './successor-checks.js';
 
-/** Checks, and what a store must support for them. */
+/** A group of checks, and the capabilities that they need. */
 export interface Group {
   readonly needs: readonly StorePart[];
   readonly checks: Checks;

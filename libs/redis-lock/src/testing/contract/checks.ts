@@ -1,5 +1,5 @@
 import type { StoreHarness } from './store-harness.js';
 import type { ContractClient } from './contract-client.js';
 
-/** What a store must do, by the name of each check. In checks of a queue, the client's inbox is open. */
-export type Checks = Record<string, (bench: StoreHarness, client: ContractClient) => Promise<void>>;
+/** Checks by their names. In the checks that need a queue, the client's inbox is open. */
+export type Checks = Record<string, (harness: StoreHarness, client: ContractClient) => Promise<void>>;

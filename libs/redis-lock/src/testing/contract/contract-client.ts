@@ -36,18 +36,18 @@ export class ContractClient {
 
   /** Waits for the nth grant and returns it. */
   async waitForGrant(n = 1): Promise<Grant> {
-    await until('the grant is told', () => this.grants.length >= n);
-    return this.grants[n - 1] ?? assert.fail(`grant ${n} was not told`);
+    await until('the grant has arrived', () => this.grants.length >= n);
+    return this.grants[n - 1] ?? assert.fail(`grant ${n} did not arrive`);
   }
 
-  /** Waits until a member hears that something was taken away from it. */
+  /** Waits for the notice that a member was force-released or removed from the queue. */
   async waitForForcedNotice(): Promise<ForcedNotice> {
-    return until('the member is told what was taken away', () => this.forced[0] ?? false);
+    return until('the notice of the forced release has arrived', () => this.forced[0] ?? false);
   }
 
-  /** Expects no more than the first n grants. */
+  /** Expects that exactly n grants have arrived, after giving further ones time to arrive. */
   async expectGrantCount(n: number): Promise<void> {
     await sleep(100);
-    assert.equal(this.grants.length, n, 'each grant is told once, to the client of the member, and nothing else');
+    assert.equal(this.grants.length, n, 'each grant is delivered once, and only to the client of its member');
   }
 }

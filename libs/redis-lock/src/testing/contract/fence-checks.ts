@@ -3,22 +3,22 @@ import { SHORT, type StoreHarness } from './store-harness.js';
 import type { Checks } from './checks.js';
 import { until } from './polling.js';
 
-/** The highest token that has been seen for a name. */
+/** Checks of `raiseFence`, which remembers the highest token for a name. */
 export const fenceChecks: Checks = {
-  'remembers the highest token that was seen for a name, and for no other': async (bench) => {
-    assert.equal(await raise(bench, 7), 7);
-    assert.equal(await raise(bench, 9), 9);
-    assert.equal(await raise(bench, 8), 9);
-    assert.equal(await raise(bench, 9), 9, 'the same token may come again');
-    assert.equal(await raise(bench.withNewKey(), 8), 8);
-    assert.equal(await raise(bench, Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
-    assert.equal(await raise(bench, Number.MAX_SAFE_INTEGER - 1), Number.MAX_SAFE_INTEGER);
-    assert.ok(await bench.isFree(), 'it is no lock');
+  'remembers the highest token separately for each name': async (harness) => {
+    assert.equal(await raise(harness, 7), 7);
+    assert.equal(await raise(harness, 9), 9);
+    assert.equal(await raise(harness, 8), 9);
+    assert.equal(await raise(harness, 9), 9, 'the same token may come again');
+    assert.equal(await raise(harness.withNewKey(), 8), 8);
+    assert.equal(await raise(harness, Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
+    assert.equal(await raise(harness, Number.MAX_SAFE_INTEGER - 1), Number.MAX_SAFE_INTEGER);
+    assert.ok(await harness.isFree(), 'a fence does not lock the key');
   },
 
-  'forgets a token when the time for which it is kept is over': async (bench) => {
-    assert.equal(await raise(bench, 9, SHORT), 9);
-    await until('the token is forgotten', async () => (await raise(bench, 8, SHORT)) === 8);
+  'forgets a token after keepMs': async (harness) => {
+    assert.equal(await raise(harness, 9, SHORT), 9);
+    await until('the token is forgotten', async () => (await raise(harness, 8, SHORT)) === 8);
   },
 };
 

@@ -3,20 +3,20 @@ import type { PingReply } from '../../store/lock-store.js';
 import type { StoreHarness } from './store-harness.js';
 import type { Checks } from './checks.js';
 
-/** What the store says about itself while nothing is wrong. */
+/** Checks of what a healthy store reports about itself. */
 export const healthChecks: Checks = {
-  'answers a ping with the time that it took, and has no problems': async (bench) => {
-    const { roundTripMs = -1, problems } = await ping(bench);
+  'replies to a ping with the round-trip time and no problems': async (harness) => {
+    const { roundTripMs = -1, problems } = await ping(harness);
     assert.ok(roundTripMs >= 0 && roundTripMs <= LIMIT_MS, `the round trip took ${roundTripMs} ms`);
     assert.deepEqual(problems, []);
-    assert.deepEqual(bench.store.problems?.(), [], 'it has found none without asking either');
+    assert.deepEqual(harness.store.problems?.(), [], 'problems() reports none either');
   },
 
-  'changes no lock when it is pinged': async (bench) => {
-    await bench.acquire('a#1');
-    const before = await bench.store.inspect(bench.key);
-    await ping(bench);
-    const after = await bench.store.inspect(bench.key);
+  'changes no lock when it is pinged': async (harness) => {
+    await harness.acquire('a#1');
+    const before = await harness.store.inspect(harness.key);
+    await ping(harness);
+    const after = await harness.store.inspect(harness.key);
     assert.ok(before.status === 'held' && after.status === 'held', 'the lock is still held');
     assert.deepEqual([after.holder, after.token], [before.holder, before.token]);
   },

@@ -4,34 +4,34 @@ import type { StoreHarness } from './store-harness.js';
 import type { Checks } from './checks.js';
 import { until } from './polling.js';
 
-/** What clients hear of each other. */
+/** Checks of messages between clients. */
 export const peerChecks: Checks = {
-  'passes a message to everybody who listens to its channel, and to nobody else': async (bench) => {
+  'delivers a message only to the subscribers of its channel': async (harness) => {
     const [one, other, elsewhere] = [new Listener(), new Listener(), new Listener()];
-    await one.listen(bench, 'a', 'b');
-    await other.listen(bench, 'b');
-    await elsewhere.listen(bench, 'c');
-    const peers = peersOf(bench);
-    await peers.say(`${bench.key}-b`, 'to b');
-    await peers.say(`${bench.key}-a`, 'to a');
-    await peers.say(`${bench.key}-c`, 'to c');
+    await one.listen(harness, 'a', 'b');
+    await other.listen(harness, 'b');
+    await elsewhere.listen(harness, 'c');
+    const peers = peersOf(harness);
+    await peers.say(`${harness.key}-b`, 'to b');
+    await peers.say(`${harness.key}-a`, 'to a');
+    await peers.say(`${harness.key}-c`, 'to c');
     await one.waitFor('to a');
     await other.waitFor('to b');
     await elsewhere.waitFor('to c');
-    assert.deepEqual([...one.heard].sort(), ['to a', 'to b']);
-    assert.deepEqual([...other.heard, ...elsewhere.heard], ['to b', 'to c']);
+    assert.deepEqual([...one.messages].sort(), ['to a', 'to b']);
+    assert.deepEqual([...other.messages, ...elsewhere.messages], ['to b', 'to c']);
     await Promise.all([one, other, elsewhere].map(async (listener) => listener.close()));
   },
 
-  'passes on nothing after the subscription has closed': async (bench) => {
-    const [gone, there] = [new Listener(), new Listener()];
-    await gone.listen(bench, 'a');
-    await there.listen(bench, 'a');
-    await gone.close();
-    await peersOf(bench).say(`${bench.key}-a`, 'hello');
-    await there.waitFor('hello');
-    assert.deepEqual([...gone.heard], []);
-    await there.close();
+  'delivers nothing after the subscription has closed': async (harness) => {
+    const [closed, open] = [new Listener(), new Listener()];
+    await closed.listen(harness, 'a');
+    await open.listen(harness, 'a');
+    await closed.close();
+    await peersOf(harness).say(`${harness.key}-a`, 'hello');
+    await open.waitFor('hello');
+    assert.deepEqual([...closed.messages], []);
+    await open.close();
   },
 };
 
@@ -41,21 +41,21 @@ function peersOf({ store }: StoreHarness): LockPeers {
 
 /** Remembers each message once, because it may arrive twice. */
 class Listener {
-  readonly heard = new Set<string>();
+  readonly messages = new Set<string>();
   private isOpen = false;
   private subscription: PeerSubscription | undefined;
 
-  async listen(bench: StoreHarness, ...names: readonly [string, ...string[]]): Promise<void> {
-    const [first, ...others] = names.map((name) => `${bench.key}-${name}`) as [string, ...string[]];
-    this.subscription = peersOf(bench).listen([first, ...others], {
-      heard: (message) => void this.heard.add(message),
+  async listen(harness: StoreHarness, ...names: readonly [string, ...string[]]): Promise<void> {
+    const [first, ...others] = names.map((name) => `${harness.key}-${name}`) as [string, ...string[]];
+    this.subscription = peersOf(harness).listen([first, ...others], {
+      heard: (message) => void this.messages.add(message),
       opened: () => (this.isOpen = true),
     });
     await until('the subscription is open', () => this.isOpen);
   }
 
   async waitFor(message: string): Promise<void> {
-    await until(`"${message}" arrives`, () => this.heard.has(message));
+    await until(`"${message}" arrives`, () => this.messages.has(message));
   }
 
   async close(): Promise<void> {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 
-/** Uses the timers that a test may have faked, so that a store in memory is checked in no time. */
+/** Uses the global timers, which a test may have faked, so that an in-memory store can be checked without waiting. */
 export async function sleep(ms: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Asks again until the answer isn't `false`, and returns it. */
+/** Polls until the result isn't `false`, and returns it. */
 export async function until<T>(
   what: string,
   reached: () => T | false | Promise<T | false>,
@@ -15,7 +15,7 @@ export async function until<T>(
   for (;;) {
     const result = await reached();
     if (result !== false) return result;
-    assert.ok(performance.now() < end, `it took too long until ${what}`);
+    assert.ok(performance.now() < end, `timed out waiting until ${what}`);
     await sleep(5);
   }
 }

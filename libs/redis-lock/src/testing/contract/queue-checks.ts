@@ -4,116 +4,116 @@ import { expectAcquired, expectFullLease, expectHeld, SHORT } from './store-harn
 import type { Checks } from './checks.js';
 import { until } from './polling.js';
 
-/** Who waits, and in which place. Each check gets a client whose inbox is open. */
+/** Checks of the queue and its order. Each check gets a client whose inbox is open. */
 export const queueChecks: Checks = {
-  'opens an inbox when it is told to, and says so each time': async (bench) => {
-    const client = bench.closedClient();
-    expectAcquired(await bench.acquire('a#1'));
+  'opens an inbox on request, and reports each opening': async (harness) => {
+    const client = harness.closedClient();
+    expectAcquired(await harness.acquire('a#1'));
     const member = client.member();
-    const { listening } = (await bench.enqueue(member)).place;
-    assert.notEqual(listening, true, 'it is closed at first');
+    const { listening } = (await harness.enqueue(member)).place;
+    assert.notEqual(listening, true, 'the inbox is closed at first');
     await client.expectGrantCount(0);
     assert.equal(client.opened, 0);
     for (let times = 1; times <= 2; times++) {
       assert.ok(await client.open());
-      assert.notEqual((await bench.enqueue(member)).place.listening, false);
+      assert.notEqual((await harness.enqueue(member)).place.listening, false);
     }
     await client.inbox.close();
-    await until('it is closed again', async () => (await bench.enqueue(member)).place.listening === listening);
+    await until('the inbox is closed again', async () => (await harness.enqueue(member)).place.listening === listening);
   },
 
-  'queues who asks to wait behind the holder, under arrival numbers that grow': async (bench, client) => {
-    const { token } = expectAcquired(await bench.acquire('a#1'));
-    const first = await bench.enqueue(client.member());
+  'queues waiters behind the holder with growing arrival numbers': async (harness, client) => {
+    const { token } = expectAcquired(await harness.acquire('a#1'));
+    const first = await harness.enqueue(client.member());
     assert.equal(first.holder, 'a#1');
     assert.equal(first.token, token);
     assert.equal(first.queued, 1);
     assert.equal(first.place.rejoined, false);
     assert.ok(Number.isSafeInteger(first.place.arrival) && first.place.arrival > token + RESERVED_TOKENS);
-    const second = await bench.enqueue(client.member());
+    const second = await harness.enqueue(client.member());
     assert.equal(second.queued, 2);
     assert.ok(second.place.arrival > first.place.arrival);
-    const passing = expectHeld(await bench.acquire('b#1'));
+    const passing = expectHeld(await harness.acquire('b#1'));
     assert.equal(passing.place, undefined, 'one attempt has no place');
     assert.equal(passing.queued, 2);
-    assert.equal((await bench.holder()).queued, 2, 'nor does it leave one behind');
+    assert.equal((await harness.holder()).queued, 2, 'a single attempt leaves no waiter behind');
     assert.ok(
-      expectAcquired(await bench.withNewKey().acquire('a#1')).token > second.place.arrival,
-      'one counter for both',
+      expectAcquired(await harness.withNewKey().acquire('a#1')).token > second.place.arrival,
+      'tokens and arrival numbers share one counter',
     );
   },
 
-  'counts a member that asks again once, at the same place': async (bench, client) => {
-    expectAcquired(await bench.acquire('a#1'));
+  'keeps the place of a waiter that repeats its acquire, and counts it once': async (harness, client) => {
+    expectAcquired(await harness.acquire('a#1'));
     const [first, second] = [client.member(), client.member()];
-    const { arrival } = (await bench.enqueue(first)).place;
-    await bench.enqueue(second);
+    const { arrival } = (await harness.enqueue(first)).place;
+    await harness.enqueue(second);
     for (const queue of [{}, { arrival }]) {
-      const again = await bench.enqueue(first, queue);
+      const again = await harness.enqueue(first, queue);
       assert.equal(again.queued, 2);
       assert.equal(again.place.arrival, arrival);
       assert.equal(again.place.rejoined, false, 'it was in the queue');
     }
-    await bench.free('a#1');
-    assert.equal((await bench.holder()).holder, first);
-    assert.equal((await bench.holder()).queued, 1);
+    await harness.free('a#1');
+    assert.equal((await harness.holder()).holder, first);
+    assert.equal((await harness.holder()).queued, 1);
   },
 
-  'serves in the order of the arrival numbers': async (bench, client) => {
-    const clients = [client, await bench.client(), client];
-    expectAcquired(await bench.acquire('a#1'));
+  'serves waiters in the order of their arrival numbers': async (harness, client) => {
+    const clients = [client, await harness.client(), client];
+    expectAcquired(await harness.acquire('a#1'));
     const members = clients.map((each) => each.member());
-    for (const member of members) await bench.enqueue(member);
+    for (const member of members) await harness.enqueue(member);
     let holder = 'a#1';
     for (const member of members) {
-      await bench.free(holder);
-      holder = (await bench.holder()).holder;
+      await harness.free(holder);
+      holder = (await harness.holder()).holder;
       assert.equal(holder, member);
     }
-    await bench.free(holder);
-    assert.ok(await bench.isFree());
+    await harness.free(holder);
+    assert.ok(await harness.isFree());
   },
 
-  'gives who lost its place the place of its arrival number back': async (bench, client) => {
-    expectAcquired(await bench.acquire('a#1'));
+  'restores a lost place from its arrival number': async (harness, client) => {
+    expectAcquired(await harness.acquire('a#1'));
     const [lost, second, again] = [client.member(), client.member(), client.member()];
-    const { arrival } = (await bench.enqueue(lost)).place;
-    await bench.enqueue(second);
-    await bench.release(lost);
-    const { place, queued } = await bench.enqueue(again, { arrival });
+    const { arrival } = (await harness.enqueue(lost)).place;
+    await harness.enqueue(second);
+    await harness.release(lost);
+    const { place, queued } = await harness.enqueue(again, { arrival });
     assert.equal(queued, 2);
     assert.equal(place.rejoined, true);
     assert.equal(place.arrival, arrival);
-    await bench.free('a#1');
-    assert.equal((await bench.holder()).holder, again);
+    await harness.free('a#1');
+    assert.equal((await harness.holder()).holder, again);
   },
 
-  'takes a member that leaves out of the queue': async (bench, client) => {
-    expectAcquired(await bench.acquire('a#1'));
+  'removes a waiter that leaves from the queue': async (harness, client) => {
+    expectAcquired(await harness.acquire('a#1'));
     const [first, second] = [client.member(), client.member()];
-    await bench.enqueue(first);
-    await bench.enqueue(second);
-    assert.deepEqual(await bench.release(first), { status: 'lost' }, 'it did not own the lock');
-    const state = await bench.holder();
+    await harness.enqueue(first);
+    await harness.enqueue(second);
+    assert.deepEqual(await harness.release(first), { status: 'lost' }, 'it did not own the lock');
+    const state = await harness.holder();
     assert.equal(state.holder, 'a#1');
     assert.equal(state.queued, 1);
-    await bench.free('a#1');
-    assert.equal((await bench.holder()).holder, second);
+    await harness.free('a#1');
+    assert.equal((await harness.holder()).holder, second);
   },
 
-  'gives a free key to the first in the queue that asks, with its full lease': async (bench, client) => {
-    expectAcquired(await bench.acquire('a#1', { leaseMs: SHORT }));
+  'gives the first waiter a full lease when it polls a free key': async (harness, client) => {
+    expectAcquired(await harness.acquire('a#1', { leaseMs: SHORT }));
     const member = client.member();
-    await bench.enqueue(member);
-    await bench.untilFree();
-    expectFullLease(await bench.acquire(member, { queue: {} }));
+    await harness.enqueue(member);
+    await harness.untilFree();
+    expectFullLease(await harness.acquire(member, { queue: {} }));
     await client.expectGrantCount(0);
-    assert.equal((await bench.holder()).queued, 0);
+    assert.equal((await harness.holder()).queued, 0);
   },
 
-  'grants a free key to the first in the queue when somebody else asks': async (bench, client) => {
+  'grants a free key to the first waiter when another member tries to acquire it': async (harness, client) => {
     for (const [n, queue] of [undefined, {}].entries()) {
-      const passing = bench.withNewKey();
+      const passing = harness.withNewKey();
       expectAcquired(await passing.acquire('a#1', { leaseMs: SHORT }));
       const [first, other] = [client.member(), client.member()];
       await passing.enqueue(first);

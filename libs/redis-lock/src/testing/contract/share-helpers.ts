@@ -8,11 +8,11 @@ export const TWO = share(2);
 export const ALL = share(3);
 
 export async function holdersOf({ store, key }: StoreHarness): Promise<Holders> {
-  return (await store.holders?.(key)) ?? assert.fail('a store with shares can say who holds them');
+  return (await store.holders?.(key)) ?? assert.fail('a store with shares must implement holders');
 }
 
-export async function namesOf(bench: StoreHarness): Promise<string[]> {
-  return (await holdersOf(bench)).holders.map(({ holder }) => holder).sort();
+export async function namesOf(harness: StoreHarness): Promise<string[]> {
+  return (await holdersOf(harness)).holders.map(({ holder }) => holder).sort();
 }
 
 export async function reduce(
@@ -21,5 +21,8 @@ export async function reduce(
   token: number,
   from: Share,
 ): Promise<boolean> {
-  return (await store.reduce?.({ key, member, token, share: from })) ?? assert.fail('a store with shares reduces them');
+  return (
+    (await store.reduce?.({ key, member, token, share: from })) ??
+    assert.fail('a store with shares must implement reduce')
+  );
 }

@@ -20,7 +20,7 @@ import { sleep, until } from './polling.js';
 export const LEASE = 30_000;
 /** Short enough to wait for, and long enough for a few commands on a busy machine. */
 export const SHORT = 2_000;
-/** The same in fencing tokens, which are µs, less the rounding of two clocks. */
+/** `SHORT` as a difference of fencing tokens, which count µs, less a margin for the rounding of two clocks. */
 export const SHORT_US = (SHORT - 10) * 1_000;
 
 export interface Attempt {
@@ -32,19 +32,19 @@ export interface Attempt {
 
 export type QueuedReply = HeldReply & { readonly place: QueuePlace };
 
-/** A store, and a key that no other check uses. */
+/** Sends commands to the store under test, for a key that no other check uses. */
 export class StoreHarness {
   readonly key = `contract-${randomUUID()}`;
   private readonly clients: ContractClient[] = [];
 
   constructor(readonly store: LockStore) {}
 
-  /** The part of the store that shows who holds what. */
+  /** The store's admin capability. Fails the check if it has none. */
   get admin(): LockAdmin {
     return this.store.admin ?? assert.fail('this store has no admin');
   }
 
-  /** The same store with another key. */
+  /** A harness for the same store with a different key. */
   withNewKey(): StoreHarness {
     return new StoreHarness(this.store);
   }
@@ -52,7 +52,7 @@ export class StoreHarness {
   /** A client whose inbox is open. */
   async client(): Promise<ContractClient> {
     const client = this.closedClient();
-    assert.ok(await client.open(), "the inbox can be opened; if it never can, say that the store lacks ['queue']");
+    assert.ok(await client.open(), "the inbox can be opened; if it never can, declare that the store lacks ['queue']");
     return client;
   }
 
@@ -109,7 +109,7 @@ export class StoreHarness {
     return this.store.handOff?.(command) ?? assert.fail('a store that has join has handOff as well');
   }
 
-  /** Makes the store grant the free key to a member, and returns the token. Nobody else may be queued before it. */
+  /** Makes the store grant the free key to a member, and returns the token. The queue must be empty beforehand. */
   async grantTo(member: string, ...behind: string[]): Promise<number> {
     expectAcquired(await this.acquire('former#1'));
     for (const each of [member, ...behind]) await this.enqueue(each);
@@ -137,20 +137,20 @@ export class StoreHarness {
   }
 
   private async until(reached: (state: LockState) => boolean): Promise<void> {
-    await until('the lease runs down', async () => reached(await this.store.inspect(this.key)), 10_000);
+    await until('the lease has run down', async () => reached(await this.store.inspect(this.key)), 10_000);
   }
 }
 
 export function expectAcquired(reply: AcquireReply | undefined): AcquiredReply {
   if (reply?.status === 'acquired') return reply;
-  return assert.fail(reply ? `not acquired, but held by ${reply.holder}` : 'no answer');
+  return assert.fail(reply ? `not acquired, but held by ${reply.holder}` : 'there is no reply');
 }
 
-/** Expects a lock that was acquired in the answer itself, with the full lease and nothing to confirm. */
+/** Expects a lock that the reply itself acquired, with the full lease and no grant to confirm. */
 export function expectFullLease(reply: AcquireReply | undefined): AcquiredReply {
   const own = expectAcquired(reply);
-  assert.ok(!own.granted, 'what is acquired in the answer is not a grant');
-  assert.ok(own.remainingMs > LEASE - 5_000 && own.remainingMs <= LEASE, 'it has its full lease');
+  assert.ok(!own.granted, 'a lock that the reply acquired is not a grant');
+  assert.ok(own.remainingMs > LEASE - 5_000 && own.remainingMs <= LEASE, 'the lock has its full lease');
   return own;
 }
 
@@ -160,5 +160,5 @@ export function expectHeld(reply: AcquireReply | undefined): HeldReply {
 
 export function expectQueued(reply: AcquireReply | undefined): QueuedReply {
   const { place, ...rest } = expectHeld(reply);
-  return place ? { ...rest, place } : assert.fail('who waits is told its place');
+  return place ? { ...rest, place } : assert.fail('the reply to a waiter includes its place');
 }

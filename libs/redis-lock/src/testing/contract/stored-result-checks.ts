@@ -8,96 +8,96 @@ import { sleep, until } from './polling.js';
 const TEXTS = ['{"id":7}', '', ' ', '"€ 中文 😀"', 'a\0b', '\r\n', '7', 'x'.repeat(100_000)];
 
 function resultsOf({ store }: StoreHarness): LockAnswers {
-  return store.answers ?? assert.fail('this store keeps no answers');
+  return store.answers ?? assert.fail('this store does not store results');
 }
 
-async function read(bench: StoreHarness): Promise<string | undefined> {
-  return resultsOf(bench).read(bench.key);
+async function read(harness: StoreHarness): Promise<string | undefined> {
+  return resultsOf(harness).read(harness.key);
 }
 
 async function keep(
-  bench: StoreHarness,
+  harness: StoreHarness,
   member: string,
   token: number,
-  answer: string,
+  result: string,
   keepMs = LEASE,
 ): Promise<boolean> {
-  return resultsOf(bench).keep({ key: bench.key, member, token, answer, keepMs });
+  return resultsOf(harness).keep({ key: harness.key, member, token, answer: result, keepMs });
 }
 
-/** Stored results. */
+/** Checks of stored results, which the port calls `answers`. */
 export const resultChecks: Checks = {
-  'keeps the answer of the owner, also when the lock is free again': async (bench) => {
-    assert.equal(await read(bench), undefined);
-    const { token } = expectAcquired(await bench.acquire('a#1'));
-    assert.equal(await read(bench), undefined, 'a lock is no answer');
-    assert.equal(await keep(bench, 'a#1', token, 'done'), true);
-    assert.equal(await read(bench), 'done');
-    await bench.free('a#1');
-    assert.equal(await read(bench), 'done');
-    assert.ok(await bench.isFree(), 'an answer is no lock');
-    expectAcquired(await bench.acquire('b#1'));
-    assert.equal(await read(bench), 'done');
-    assert.equal(await read(bench.withNewKey()), undefined, 'each key has its own');
+  'stores the result of the owner, and keeps it after the release': async (harness) => {
+    assert.equal(await read(harness), undefined);
+    const { token } = expectAcquired(await harness.acquire('a#1'));
+    assert.equal(await read(harness), undefined, 'acquiring stores no result');
+    assert.equal(await keep(harness, 'a#1', token, 'done'), true);
+    assert.equal(await read(harness), 'done');
+    await harness.free('a#1');
+    assert.equal(await read(harness), 'done');
+    assert.ok(await harness.isFree(), 'a stored result does not lock the key');
+    expectAcquired(await harness.acquire('b#1'));
+    assert.equal(await read(harness), 'done');
+    assert.equal(await read(harness.withNewKey()), undefined, 'each key has its own result');
   },
 
-  'keeps an answer as it is, in place of the one before': async (bench) => {
-    const { token } = expectAcquired(await bench.acquire('a#1'));
+  'stores a result unchanged, replacing the previous one': async (harness) => {
+    const { token } = expectAcquired(await harness.acquire('a#1'));
     for (const text of TEXTS) {
-      assert.equal(await keep(bench, 'a#1', token, text), true);
-      assert.equal(await read(bench), text);
+      assert.equal(await keep(harness, 'a#1', token, text), true);
+      assert.equal(await read(harness), text);
     }
   },
 
-  'keeps no answer of a member that does not own the lock': async (bench) => {
-    assert.equal(await keep(bench, 'a#1', 1, 'of nobody'), false);
-    const { token } = expectAcquired(await bench.acquire('a#1'));
-    await keep(bench, 'a#1', token, 'done');
-    assert.equal(await keep(bench, 'b#1', token, 'of another'), false);
-    await bench.free('a#1');
-    assert.equal(await keep(bench, 'a#1', token, 'after the release'), false);
-    expectAcquired(await bench.acquire('b#1'));
-    assert.equal(await keep(bench, 'a#1', token, 'under the lock of another'), false);
-    assert.equal(await read(bench), 'done');
+  'stores no result for a member that does not own the lock': async (harness) => {
+    assert.equal(await keep(harness, 'a#1', 1, 'of nobody'), false);
+    const { token } = expectAcquired(await harness.acquire('a#1'));
+    await keep(harness, 'a#1', token, 'done');
+    assert.equal(await keep(harness, 'b#1', token, 'of another'), false);
+    await harness.free('a#1');
+    assert.equal(await keep(harness, 'a#1', token, 'after the release'), false);
+    expectAcquired(await harness.acquire('b#1'));
+    assert.equal(await keep(harness, 'a#1', token, 'under the lock of another'), false);
+    assert.equal(await read(harness), 'done');
   },
 
-  'keeps no answer under an old token of the same member': async (bench) => {
-    const { token: old } = expectAcquired(await bench.acquire('a#1'));
-    await bench.free('a#1');
-    const { token } = expectAcquired(await bench.acquire('a#1'));
-    assert.equal(await keep(bench, 'a#1', old, 'late'), false);
-    assert.equal(await read(bench), undefined);
-    assert.equal(await keep(bench, 'a#1', token, 'in time'), true);
+  'stores no result under an old token of the same member': async (harness) => {
+    const { token: old } = expectAcquired(await harness.acquire('a#1'));
+    await harness.free('a#1');
+    const { token } = expectAcquired(await harness.acquire('a#1'));
+    assert.equal(await keep(harness, 'a#1', old, 'late'), false);
+    assert.equal(await read(harness), undefined);
+    assert.equal(await keep(harness, 'a#1', token, 'in time'), true);
   },
 
-  'keeps no answer under a lease that has ended': async (bench) => {
-    const { token } = expectAcquired(await bench.acquire('a#1', { leaseMs: SHORT }));
-    await bench.untilFree();
-    assert.equal(await keep(bench, 'a#1', token, 'late'), false);
-    assert.equal(await read(bench), undefined);
+  'stores no result after the lease has ended': async (harness) => {
+    const { token } = expectAcquired(await harness.acquire('a#1', { leaseMs: SHORT }));
+    await harness.untilFree();
+    assert.equal(await keep(harness, 'a#1', token, 'late'), false);
+    assert.equal(await read(harness), undefined);
   },
 
-  'forgets an answer when its time is over, which begins anew with each': async (bench) => {
-    const { token } = expectAcquired(await bench.acquire('a#1'));
-    await keep(bench, 'a#1', token, 'short', SHORT);
-    await until('the answer is forgotten', async () => (await read(bench)) === undefined);
-    await keep(bench, 'a#1', token, 'short', SHORT);
-    await keep(bench, 'a#1', token, 'long');
-    const other = bench.withNewKey();
+  'expires a result after keepMs, counted from the latest write': async (harness) => {
+    const { token } = expectAcquired(await harness.acquire('a#1'));
+    await keep(harness, 'a#1', token, 'short', SHORT);
+    await until('the result has expired', async () => (await read(harness)) === undefined);
+    await keep(harness, 'a#1', token, 'short', SHORT);
+    await keep(harness, 'a#1', token, 'long');
+    const other = harness.withNewKey();
     const { token: theirs } = expectAcquired(await other.acquire('b#1'));
     await keep(other, 'b#1', theirs, 'short', 2 * SHORT);
-    await until('a later one is forgotten', async () => (await read(other)) === undefined);
-    assert.equal(await read(bench), 'long');
+    await until('a later result has expired', async () => (await read(other)) === undefined);
+    assert.equal(await read(harness), 'long');
   },
 };
 
 /** For stores with a queue. */
 export const resultQueueChecks: Checks = {
-  'keeps no answer under a grant that is void': async (bench, client) => {
+  'stores no result under an expired grant': async (harness, client) => {
     const member = client.member();
-    const token = await bench.grantTo(member);
+    const token = await harness.grantTo(member);
     await sleep(GRANT_CONFIRM_MS + 100);
-    assert.equal(await keep(bench, member, token, 'late'), false);
-    assert.equal(await read(bench), undefined);
+    assert.equal(await keep(harness, member, token, 'late'), false);
+    assert.equal(await read(harness), undefined);
   },
 };

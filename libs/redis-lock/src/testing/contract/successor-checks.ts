@@ -4,28 +4,28 @@ import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, SHORT_US, ex
 import type { Checks } from './checks.js';
 import type { ContractClient } from './contract-client.js';
 
-/** What a release does for the next member of the same client. Each check gets a client whose inbox is open. */
+/** Checks of a release that queues the same client's next member. Each check gets a client whose inbox is open. */
 export const successorChecks: Checks = {
-  'makes a successor that is the first in the queue the owner with the answer': async (bench, client) => {
-    const { token } = expectAcquired(await bench.acquire('a#1'));
+  'makes a successor the owner in the reply if it is first in the queue': async (harness, client) => {
+    const { token } = expectAcquired(await harness.acquire('a#1'));
     const successor = successorOf(client);
-    const reply = await bench.release('a#1', { token, successor });
+    const reply = await harness.release('a#1', { token, successor });
     assert.equal(reply.status, 'released');
     const own = expectFullLease(reply.successor);
     assert.ok(own.token > token);
-    const state = await bench.holder();
+    const state = await harness.holder();
     assert.deepEqual([state.holder, state.token, state.queued], [successor.member, own.token, 0]);
     assert.ok(state.remainingMs > LEASE - 5_000, 'there is nothing to confirm');
     await client.expectGrantCount(0);
   },
 
-  'queues a successor behind others, and tells it when it is its turn': async (bench, client) => {
-    const other = await bench.client();
-    expectAcquired(await bench.acquire('a#1'));
+  'queues a successor behind others, and notifies it of its grant': async (harness, client) => {
+    const other = await harness.client();
+    expectAcquired(await harness.acquire('a#1'));
     const first = other.member();
-    const { arrival } = (await bench.enqueue(first)).place;
+    const { arrival } = (await harness.enqueue(first)).place;
     const successor = successorOf(client);
-    const reply = await bench.release('a#1', { successor });
+    const reply = await harness.release('a#1', { successor });
     assert.equal(reply.status, 'released');
     const { holder, token, queued, place } = expectQueued(reply.successor);
     assert.deepEqual([holder, queued, place.rejoined], [first, 1, false]);
@@ -33,46 +33,48 @@ export const successorChecks: Checks = {
     assert.notEqual(place.listening, false);
     assert.equal((await other.waitForGrant()).token, token);
     await client.expectGrantCount(0);
-    await bench.free(first);
+    await harness.free(first);
     assert.equal((await client.waitForGrant()).member, successor.member);
   },
 
-  'gives a successor the place of its arrival number': async (bench, client) => {
-    expectAcquired(await bench.acquire('a#1'));
+  'gives a successor the place of its arrival number': async (harness, client) => {
+    expectAcquired(await harness.acquire('a#1'));
     const lost = client.member();
-    const { arrival } = (await bench.enqueue(lost)).place;
+    const { arrival } = (await harness.enqueue(lost)).place;
     const second = client.member();
-    await bench.enqueue(second);
-    await bench.release(lost);
+    await harness.enqueue(second);
+    await harness.release(lost);
     const successor = { ...successorOf(client), arrival };
-    expectFullLease((await bench.release('a#1', { successor })).successor);
-    const state = await bench.holder();
+    expectFullLease((await harness.release('a#1', { successor })).successor);
+    const state = await harness.holder();
     assert.deepEqual([state.holder, state.queued], [successor.member, 1]);
   },
 
-  'queues no successor of a lock that was lost': async (bench, client) => {
-    const { token } = expectAcquired(await bench.acquire('a#1'));
+  'queues no successor if the lock was lost': async (harness, client) => {
+    const { token } = expectAcquired(await harness.acquire('a#1'));
     for (const [member, wrong] of [['a#1', token - 1] as const, ['b#1', undefined] as const])
-      assert.deepEqual(await bench.release(member, { token: wrong, successor: successorOf(client) }), LOST);
-    const state = await bench.holder();
+      assert.deepEqual(await harness.release(member, { token: wrong, successor: successorOf(client) }), LOST);
+    const state = await harness.holder();
     assert.deepEqual([state.holder, state.queued], ['a#1', 0]);
-    await bench.free('a#1');
-    assert.deepEqual(await bench.release('a#1', { token, successor: successorOf(client) }), LOST);
-    assert.ok(await bench.isFree(), 'nor does it get a free key');
+    await harness.free('a#1');
+    assert.deepEqual(await harness.release('a#1', { token, successor: successorOf(client) }), LOST);
+    assert.ok(await harness.isFree(), 'the successor does not get a free key either');
   },
 
-  'queues a successor behind minHold': async (bench, client) => {
-    const { token } = expectAcquired(await bench.acquire('a#1'));
+  'queues a successor during a cooldown': async (harness, client) => {
+    const { token } = expectAcquired(await harness.acquire('a#1'));
     const successor = successorOf(client);
-    const reply = await bench.release('a#1', { token, minHoldMs: SHORT, successor });
+    const reply = await harness.release('a#1', { token, minHoldMs: SHORT, successor });
     assert.equal(reply.status, 'kept');
     const rest = expectQueued(reply.successor);
     assert.deepEqual([rest.token, rest.queued, rest.place.rejoined], [0, 1, false]);
     assert.ok(rest.remainingMs <= SHORT);
-    assert.equal(expectHeld(await bench.acquire('b#1')).queued, 1);
-    await bench.untilFree();
+    assert.equal(expectHeld(await harness.acquire('b#1')).queued, 1);
+    await harness.untilFree();
     const { arrival } = rest.place;
-    assert.ok(expectFullLease(await bench.acquire(successor.member, { queue: { arrival } })).token >= token + SHORT_US);
+    assert.ok(
+      expectFullLease(await harness.acquire(successor.member, { queue: { arrival } })).token >= token + SHORT_US,
+    );
   },
 };
 
