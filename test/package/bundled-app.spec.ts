@@ -38,7 +38,7 @@ describeWithRedis('An app that esbuild has bundled with the library', () => {
   test.each([
     ['cjs', 'app.cjs'],
     ['esm', 'app.mjs'],
-  ])('locks, and is told what bundling broke: %s', async (format, name) => {
+  ])('takes locks, and warns about what bundling broke: %s', async (format, name) => {
     await mkdir(join(modules, '.cache'), { recursive: true });
     const folder = await mkdtemp(join(modules, '.cache/bundle-'));
     try {

@@ -14,7 +14,7 @@ interface Manifest {
   readonly dependencies: Record<string, string>;
 }
 
-describe('The command line, as it is installed', () => {
+describe('The installed command line', () => {
   let project: string;
   let manifest: Manifest;
 
@@ -28,7 +28,7 @@ describe('The command line, as it is installed', () => {
     const installed = join(project, 'node_modules/nestjs-redis-lock');
     await mkdir(installed, { recursive: true });
     await run('tar', ['-xzf', join(project, filename), '--strip-components=1', '-C', installed]);
-    // Nothing of Nest is there, nor any other peer.
+    // Neither Nest nor any other optional peer is installed.
     for (const name of [...Object.keys(manifest.dependencies), 'ioredis']) {
       await symlink(join(root, 'node_modules', name), join(project, 'node_modules', name));
     }

@@ -1,4 +1,5 @@
-// Compiled, never run: what must and what must not type-check. An expected error that does not come is an error itself.
+// This file is compiled but never run. It shows what must and what must not type-check: an expected error that doesn't
+// occur fails the compilation.
 import type { Observable } from 'rxjs';
 import {
   CronLocked,
@@ -110,65 +111,65 @@ export class Accepted {
 }
 
 export class Refused {
-  // @ts-expect-error a plain value leaves nothing to hold a lock for
+  // @ts-expect-error a synchronous method can't wait for a lock
   @Locked('all')
   plain(): number {
     return 1;
   }
 
-  // @ts-expect-error nor does nothing
+  // @ts-expect-error neither can a void method
   @Locked('all')
   nothing(): void {}
 
-  // @ts-expect-error the key function asks for a string
+  // @ts-expect-error the key function takes a string
   @Locked((userId: string) => `order:${userId}`)
   async wrongParameter(userId: number): Promise<number> {
     return userId;
   }
 
-  // @ts-expect-error the key function asks for more than the method has
+  // @ts-expect-error the key function has more parameters than the method
   @Locked((userId: number, voucherId: number) => `order:${userId}:${voucherId}`)
   async tooFew(userId: number): Promise<number> {
     return userId;
   }
 
-  // @ts-expect-error undefined may come out of a skipped call
+  // @ts-expect-error a skipped call returns undefined
   @Locked('all', { onBusy: 'skip' })
   async skipsNumber(): Promise<number> {
     return 1;
   }
 
-  // @ts-expect-error the function gives what the method does not
+  // @ts-expect-error onBusy returns a different type than the method
   @Locked('all', { onBusy: () => 'later' })
   async givesText(): Promise<number> {
     return 1;
   }
 
-  // @ts-expect-error the condition asks for a string
+  // @ts-expect-error the condition takes a string
   @Locked('order:<id>', { when: (id: string) => id !== '' })
   async wrongCondition(id: number): Promise<number> {
     return id;
   }
 
-  // @ts-expect-error the condition asks for more than the method has
+  // @ts-expect-error the condition has more parameters than the method
   @Locked('order:<id>', { when: (id: number, isPaid: boolean) => isPaid })
   async tooFewForTheCondition(id: number): Promise<number> {
     return id;
   }
 
-  // @ts-expect-error a promise is neither true nor false
+  // @ts-expect-error the condition must return a boolean, not a promise
   @Locked('order:<id>', { when: async (id: number) => id > 0 })
   async awaitedCondition(id: number): Promise<number> {
     return id;
   }
 
-  // @ts-expect-error nor is undefined
+  // @ts-expect-error the condition must return a boolean, not undefined
   @Locked('order:<id>', { when: (id: number) => void id })
   async noCondition(id: number): Promise<number> {
     return id;
   }
 
-  // @ts-expect-error an idempotent call that runs without its lock would keep no answer
+  // @ts-expect-error an idempotent call that ran without its lock would store no result
   @Idempotent('pay:<id>', { when: (id: number) => id > 0 })
   async payWhen(id: number): Promise<number> {
     return id;
@@ -178,13 +179,13 @@ export class Refused {
   @LockedHandler('pay:<params.id>', { when: () => true })
   async handleWhen(): Promise<void> {}
 
-  // @ts-expect-error these options may say skip
+  // @ts-expect-error these options may contain onBusy: 'skip'
   @Locked('all', anyOptions)
   async skipsPerhaps(): Promise<number> {
     return 1;
   }
 
-  // @ts-expect-error a scheduled task that is skipped gives undefined
+  // @ts-expect-error a skipped task returns undefined
   @CronLocked('report')
   async cron(): Promise<number> {
     return 1;
@@ -198,19 +199,19 @@ export class Refused {
   @Locked('all', { ttl: '5 parsecs' })
   async parsecs(): Promise<void> {}
 
-  // @ts-expect-error an idempotent call has one answer
+  // @ts-expect-error an idempotent call has a single result
   @Idempotent('pay')
   stream(): Observable<number> {
     return undefined as never;
   }
 
-  // @ts-expect-error the parameters of the key function are not those of the method
+  // @ts-expect-error the parameters of the key function don't match the method
   @Idempotent((id: string) => `pay:${id}`)
   async pay(id: number): Promise<number> {
     return id;
   }
 
-  // @ts-expect-error an idempotent call is alone under its key
+  // @ts-expect-error an idempotent call needs an exclusive lock
   @Idempotent('pay', { mode: 'read' })
   async read(): Promise<void> {}
 
@@ -218,11 +219,11 @@ export class Refused {
   @LockedHandler('all', { coalesce: 'next' })
   async handler(): Promise<void> {}
 
-  // @ts-expect-error there is a scope
+  // @ts-expect-error the scope is required
   @IdempotentHandler()
   async noScope(): Promise<void> {}
 
-  // @ts-expect-error a field is no method
+  // @ts-expect-error a field is not a method
   @Locked('all')
   field = 1;
 }
@@ -231,7 +232,7 @@ export async function values(locks: LockService): Promise<number> {
   // @ts-expect-error a handle can't be shared
   await locks.acquire('k', { coalesce: 'running' });
   const done = await locks.tryRun('k', () => 1, { coalesce: 'running' });
-  // @ts-expect-error the value is there only if the work ran
+  // @ts-expect-error the value exists only if the work ran
   void done.value;
   return done.ran ? done.value : done.reason.length;
 }

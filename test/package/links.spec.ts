@@ -5,7 +5,7 @@ import { expect, test } from '@jest/globals';
 import { links } from '../docs/markdown.js';
 import { readPage } from '../docs/pages.js';
 
-test('the links of the installed READMEs open, and so do those within the manual', async () => {
+test('the links in the installed READMEs and within the manual resolve', async () => {
   const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
   const { stdout } = await promisify(execFile)('npm', args, { cwd: join(import.meta.dirname, '../..') });
   const files = (JSON.parse(stdout) as [{ files: { path: string }[] }])[0].files.map(({ path }) => path);

@@ -24,7 +24,7 @@ interface Packed {
   files: { path: string }[];
 }
 
-describe('The package, as it is built', () => {
+describe('The built package', () => {
   let manifest: Manifest;
   let files: string[];
 
@@ -40,7 +40,7 @@ describe('The package, as it is built', () => {
     return readFile(root + path, 'utf8');
   }
 
-  /** What a file of the package imports, by the text that names it. */
+  /** Returns the import specifiers in a file of the package. */
   async function importsOf(path: string): Promise<string[]> {
     return ts.preProcessFile(await read(path), true, true).importedFiles.map(({ fileName }) => fileName);
   }
@@ -112,7 +112,7 @@ describe('The package, as it is built', () => {
       ['import', 'core', 'esm'],
       ['import', 'dashboard', 'esm'],
       ['import', 'store', 'esm'],
-    ])('after %s of /%s, each entry gives the %s build, however it is loaded', async (how, first, format) => {
+    ])('after %s of /%s, every entry resolves to the %s build, however it is loaded', async (how, first, format) => {
       const entries = Object.keys(manifest.exports).filter((path) => typeof manifest.exports[path] !== 'string');
       const source = `(async () => {
         await ${how}('nestjs-redis-lock/${first}');
@@ -130,7 +130,7 @@ describe('The package, as it is built', () => {
       expect(await evaluate(['--no-warnings', '--input-type=commonjs'], source)).toEqual([]);
     });
 
-    test('the CommonJS files work for those who do not know module-sync', async () => {
+    test('the CommonJS files work in tools that do not support module-sync', async () => {
       const source = `
         const main = require('./dist/cjs/index.js');
         const testing = require('./dist/cjs/testing/index.js');
@@ -158,14 +158,14 @@ describe('The package, as it is built', () => {
       },
     );
 
-    test('an import does nothing that keeps the process alive', async () => {
+    test('an import does not keep the process alive', async () => {
       const source = `import 'nestjs-redis-lock'; import 'nestjs-redis-lock/testing'; console.log('[]');`;
       expect(await evaluate(['--no-warnings', '--input-type=module'], source)).toEqual([]);
     });
   });
 
   describe('its tarball', () => {
-    test('holds what is compiled and the manual, and nothing else', () => {
+    test('contains only the compiled code and the manual', () => {
       const kindOf = (path: string): string =>
         path.replace(/^dist\/(esm|cjs)\/.*?((\.d)?\.\w+(\.map)?)$/, 'dist/$1/*$2');
       const kinds = files.filter((path) => !/^dist\/(cjs\/package\.json|lua\/)|^docs\//.test(path)).map(kindOf);
@@ -188,7 +188,7 @@ describe('The package, as it is built', () => {
       expect(files.filter((path) => /\.(spec|test)\./.test(path))).toEqual([]);
     });
 
-    test('holds every file that its manifest names', () => {
+    test('contains every file that its manifest names', () => {
       const named = [manifest.main, manifest.types, ...Object.values(manifest.typesVersions['*'] ?? {}).flat()];
       for (const target of Object.values(manifest.exports)) {
         if (typeof target === 'string') named.push(target.replace('*', 'index.json'));
@@ -198,7 +198,7 @@ describe('The package, as it is built', () => {
       expect(named.map((path) => posix.normalize(path)).filter((path) => !files.includes(path))).toEqual([]);
     });
 
-    test('holds what every relative import asks for', async () => {
+    test('contains the target of every relative import', async () => {
       const missing: string[] = [];
       for (const path of compiled()) {
         for (const name of (await importsOf(path)).filter(isRelative)) {
@@ -232,7 +232,7 @@ describe('The package, as it is built', () => {
       expect(importers).toEqual([]);
     });
 
-    test('has types with their comments, and with nothing that is internal', async () => {
+    test('has types with their comments, and without internal members', async () => {
       expect(await read('dist/esm/client/lock-client.d.ts')).toContain('* Runs the work once per key, under a lock');
       expect(await read('libs/redis-lock/src/engine/model/lock-events.ts')).toContain('@internal');
       const declarations = await Promise.all(
@@ -262,7 +262,7 @@ describe('The package, as it is built', () => {
   });
 
   describe('its imports', () => {
-    test('are dependencies, peers or of Node', async () => {
+    test('are dependencies, peers or Node built-ins', async () => {
       const imported = await importedPackages(compiled());
       const declared = new Set([...Object.keys(manifest.dependencies), ...Object.keys(manifest.peerDependencies)]);
       const undeclared = [...imported].filter(

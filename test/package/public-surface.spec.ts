@@ -21,7 +21,7 @@ const entries = Object.entries(targets).flatMap(([path, target]) =>
 );
 
 describe('The public surface', () => {
-  test('the defaults', () => {
+  test('has the documented defaults', () => {
     expect(DEFAULTS).toEqual({
       prefix: 'lock',
       enabled: true,
@@ -50,7 +50,7 @@ describe('The public surface', () => {
   });
 });
 
-describe('The public types, as they are built', () => {
+describe('The built public types', () => {
   let program: ts.Program;
 
   beforeAll(() => {
@@ -61,7 +61,7 @@ describe('The public types, as they are built', () => {
   });
 
   test.each(entries)(
-    '$name: both formats declare the same names, and the values that exist at run time',
+    'declare the same names in both formats, and exactly the values that exist at run time: $name',
     async ({ name, esm, cjs }) => {
       expect(namesOf(cjs)).toEqual(namesOf(esm));
       expect(Object.keys(await import(name)).sort()).toEqual(namesOf(esm).values);
@@ -76,7 +76,7 @@ describe('The public types, as they are built', () => {
     return checker.getExportsOfModule(symbol);
   }
 
-  /** The exports of a declaration file: which of them are values, and which are types only. */
+  /** Splits the exports of a declaration file into values and types. */
   function namesOf(entry: string): { values: string[]; types: string[] } {
     const checker = program.getTypeChecker();
     const names = { values: [] as string[], types: [] as string[] };
@@ -89,7 +89,7 @@ describe('The public types, as they are built', () => {
     return { values: names.values.sort(), types: names.types.sort() };
   }
 
-  /** `export type { … }` and `export { type … }`, also of a class. */
+  /** Whether the export is `export type { … }` or `export { type … }`, even for a class. */
   function isTypeOnly(symbol: ts.Symbol): boolean {
     return (symbol.declarations ?? []).some(
       (declaration) => ts.isExportSpecifier(declaration) && ts.isTypeOnlyExportDeclaration(declaration),

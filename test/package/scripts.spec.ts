@@ -11,8 +11,8 @@ const require = createRequire(import.meta.url);
 const { protocol, scripts } = publishedScripts();
 const folder = dirname(require.resolve('nestjs-redis-lock/lua/index.json'));
 
-describe('The scripts, as they are published', () => {
-  test('are all that the library sends, byte for byte', async () => {
+describe('The published scripts', () => {
+  test('are exactly those that the library sends, byte for byte', async () => {
     const sent = [...(await digestsIn('redis')), ...(await digestsIn('redlock'))];
     const published = Object.values(scripts).map(({ file }) =>
       createHash('sha1')
@@ -27,7 +27,7 @@ describe('The scripts, as they are published', () => {
     ).toEqual(published);
   });
 
-  test('are files that the index names, and no others', () => {
+  test('are exactly the files that the index names', () => {
     const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.lua'));
     expect(files.sort()).toEqual(
       Object.values(scripts)
@@ -48,12 +48,12 @@ describe('The scripts, as they are published', () => {
     expect(scripts['describe-all']?.repeats).toBe(true);
   });
 
-  test.each(Object.entries(scripts))('%s uses the keys and arguments that it names, and no others', (name, script) => {
+  test.each(Object.entries(scripts))('%s uses exactly the keys and arguments that it declares', (name, script) => {
     const text = readFileSync(join(folder, script.file), 'utf8');
     const highest = (of: string): number =>
       Math.max(0, ...[...text.matchAll(new RegExp(`\\b${of}\\[(\\d+)\\]`, 'g'))].map(([, number]) => Number(number)));
     expect(highest('KEYS')).toBeLessThanOrEqual(script.keys.length);
-    // A batch gives each call an ARGV of its own. Other scripts on several locks work out their numbers.
+    // A batch gives each call its own ARGV. Other scripts on several locks compute their indexes.
     const called = ['acquire', 'release', 'renew'].map((each) => scripts[name.replace(/batch$/, each)] ?? script);
     const counts = called.map(({ repeats, args, optional }) => (repeats ? 0 : args.length + (optional?.length ?? 0)));
     expect(highest('ARGV')).toBe(Math.max(...counts));

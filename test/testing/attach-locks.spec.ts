@@ -28,10 +28,10 @@ class WithoutLocks {
   }
 }
 
-describeWithRedis('Instances that Nest did not build', () => {
+describeWithRedis('An instance that Nest did not build', () => {
   const fixture = NestFixture.use();
 
-  test('new → an error that says what to do, and the method does not run', async () => {
+  test('throws an error with a remedy if it was created with new', async () => {
     const error = await rejection(Promise.resolve().then(async () => new Orders('x').buy(7)));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(
@@ -39,7 +39,7 @@ describeWithRedis('Instances that Nest did not build', () => {
     );
   });
 
-  test('useFactory and useValue → the same error at the first call', async () => {
+  test('throws the same error on the first call with useFactory and useValue', async () => {
     const app = await fixture.module({
       providers: [
         { provide: 'FACTORY', useFactory: () => new Orders('factory') },
@@ -52,14 +52,14 @@ describeWithRedis('Instances that Nest did not build', () => {
     }
   });
 
-  test('a method that lost its this → the same error', async () => {
+  test('is assumed, with the same error, if a method is called without its `this`', async () => {
     const app = await fixture.module({ providers: [{ provide: String, useValue: 'x' }, Orders] });
     const buy = Reflect.get<Orders, 'buy'>(app.get(Orders), 'buy');
     const error = await rejection(Promise.resolve().then(async () => buy(7)));
     expect((error as Error).message).toMatch(/^Orders\.buy is locked/);
   });
 
-  test('attachLocks with the client of an application → locked there', async () => {
+  test('uses the client of an application after attachLocks', async () => {
     const app = await fixture.module({ providers: [] });
     const orders = attachLocks(new Orders('attached'), locksOf(app));
     expect(await orders.buy(7)).toBe('attached 7 order:7');
@@ -67,7 +67,7 @@ describeWithRedis('Instances that Nest did not build', () => {
     expect(await rejection(orders.buy(7))).toBeInstanceOf(LockBusyError);
   });
 
-  test('attachLocks with a memory client, also to a subclass that overrides → locked without Redis', async () => {
+  test('locks without Redis after attachLocks with a memory client, also in an override', async () => {
     const locks = createLockClient({ store: 'memory' });
     fixture.closeLater(() => locks.close());
     const orders = attachLocks(new SpecialOrders('x'), locks);
@@ -77,14 +77,14 @@ describeWithRedis('Instances that Nest did not build', () => {
     await busy.release();
   });
 
-  test('attachLocks a second time → the last client counts', async () => {
+  test('uses the last client if attachLocks is called twice', async () => {
     const [first, second] = [fixture.client(), fixture.client({ prefix: `${fixture.prefix}-2` })];
     const orders = attachLocks(attachLocks(new Orders('x'), first), second);
     await fixture.lockElsewhere('order:7');
     expect(await orders.buy(7)).toBe('x 7 order:7');
   });
 
-  test('attachLocks to what has no locked method → an error that names the class', () => {
+  test('is rejected by attachLocks, with its class name, if it has no locked method', () => {
     const error = thrownBy(() => attachLocks(new WithoutLocks(), fixture.client()));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(

@@ -18,7 +18,7 @@ import { NestFixture, locksOf } from '../nest/support/nest-fixture.js';
 import { recordEvents, rejection } from '../support/outcomes.js';
 import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
 
-/** Options over those of the fixture, which has Redis. */
+/** Overrides the fixture's options, which use Redis. */
 const IN_MEMORY: Partial<RedisLockModuleOptions> = { connection: undefined, store: 'memory' };
 
 @Injectable()
@@ -35,7 +35,7 @@ class Orders {
     return `${id} under ${currentLock().key}`;
   }
 
-  /** Like work whose Redis fails over: it stops where it is told to. */
+  /** Loses its lock while it runs, as in a Redis failover, and reports whether the signal has aborted. */
   @Locked('order:<id>', { wait: 0 })
   async loses(id: number): Promise<string> {
     const { signal } = currentLock();
@@ -64,7 +64,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
   afterEach(() => locks.close());
 
   describe('makeBusy', () => {
-    test('who does not want to wait is refused, and the holder is somebody else', async () => {
+    test('rejects a caller that does not wait, and holds the lock as another client', async () => {
       const busy = await makeBusy(locks, 'order');
       const error = await rejection(locks.acquire('order', { wait: 0 }));
       expect(error).toBeInstanceOf(LockBusyError);
@@ -76,7 +76,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       await Promise.all([busy.release(), mine.release()]);
     });
 
-    test('who waits gets the lock after the release, not before', async () => {
+    test('gives a waiter the lock only after the release', async () => {
       const busy = await makeBusy(locks, lockKey`order:${7}`);
       const got: string[] = [];
       const waiting = locks.run('order:7', () => got.push('mine'));
@@ -86,7 +86,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(await waiting).toBe(1);
     });
 
-    test('await using frees the key', async () => {
+    test('frees the key at the end of an "await using" block', async () => {
       {
         await using busy = await makeBusy(locks, 'order');
         expect(busy.key).toBe('order');
@@ -95,7 +95,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(await locks.isLocked('order')).toBe(false);
     });
 
-    test('permits of a semaphore and the write lock can be busy as well', async () => {
+    test('can take the permits of a semaphore, or a write lock', async () => {
       const pool = locks.semaphore('pool', { permits: 3 });
       const busy = await makeBusy(locks, 'pool', { permits: 3, take: 2 });
       const last = await pool.acquire({ wait: 0 });
@@ -106,19 +106,19 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(await writer.release()).toBe('released');
     });
 
-    test('inside of the lock itself → it is busy: nobody else can have it', async () => {
+    test('throws LockBusyError when it is called inside the lock', async () => {
       await locks.run('order', async () => {
         expect(await rejection(makeBusy(locks, 'order'))).toBeInstanceOf(LockBusyError);
       });
     });
 
-    test('the defaults of the client do not keep the key closed', async () => {
+    test('ignores client defaults that would keep the key locked after the release', async () => {
       await using strict = client({ minHold: '1m', maxHold: '2m', renew: false, wait: '1m' });
       await (await makeBusy(strict, 'order')).release();
       expect(await strict.isLocked('order')).toBe(false);
     });
 
-    test('nothing of it is told to the listeners of the client', async () => {
+    test('emits no events or warnings on the client', async () => {
       const acquired = recordEvents(locks, 'acquired');
       await (await makeBusy(locks, 'order')).release();
       expect([acquired, warnings]).toEqual([[], []]);
@@ -126,7 +126,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
   });
 
   describe('makeLost', () => {
-    test('the signal aborts, run throws, and the key is free', async () => {
+    test('aborts the signal, makes run throw, and frees the key', async () => {
       const lost = recordEvents(locks, 'lost');
       const error = await rejection(
         locks.run('order', async (lock) => {
@@ -143,7 +143,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(lost).toMatchObject([{ key: 'order', reason: 'taken' }]);
     });
 
-    test('somebody else may have the lock while the work goes on, and keeps it', async () => {
+    test('lets another holder take and keep the lock while the work continues', async () => {
       const lock = await locks.acquire(lockKey`order:${7}`);
       await makeLost(locks, 'order:7');
       const busy = await makeBusy(locks, 'order:7');
@@ -153,7 +153,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(await busy.release()).toBe('released');
     });
 
-    test('who waits here gets the lock', async () => {
+    test('lets a local waiter take the lock', async () => {
       const lock = await locks.acquire('order');
       const waiting = locks.run('order', () => 'mine');
       await makeLost(locks, 'order');
@@ -161,7 +161,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(lock.lost).toMatchObject({ reason: 'taken' });
     });
 
-    test('a lock that was handed over in this process, and one with minHold', async () => {
+    test('works on a lock that was handed over locally, and on one with minHold', async () => {
       const first = await locks.acquire('order');
       const second = locks.acquire('order', { minHold: '1m', reentrant: false });
       const third = locks.acquire('order', { minHold: '1m', reentrant: false });
@@ -173,7 +173,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(await locks.isLocked('order')).toBe(false);
     });
 
-    test('a key that this client does not hold → an error that says so', async () => {
+    test('throws if this client does not hold the key', async () => {
       await using busy = await makeBusy(locks, 'order');
       for (const key of [busy.key, 'free']) {
         const error = await rejection(makeLost(locks, key));
@@ -186,7 +186,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
       expect(await rejection(makeLost(locks, 'released'))).toBeInstanceOf(LockArgumentError);
     });
 
-    test('a lock that is lost already → the same error', async () => {
+    test('throws if the lock is already lost', async () => {
       const lock = await locks.acquire('order');
       await makeLost(locks, 'order');
       expect(await rejection(makeLost(locks, 'order'))).toBeInstanceOf(LockArgumentError);
@@ -198,7 +198,7 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
 describe('In memory', () => {
   checks(() => ({ store: 'memory' }));
 
-  test('makeBusy where everybody is let through → an error', async () => {
+  test('makeBusy throws if locks are disabled', async () => {
     await using locks = createLockClient({ enabled: false });
     const error = await rejection(makeBusy(locks, 'order'));
     expect(error).toBeInstanceOf(LockArgumentError);

@@ -10,7 +10,7 @@ import {
 import { makeBusy, makeLost } from 'nestjs-redis-lock/testing';
 import { waitFor } from '../support/wait-for.js';
 
-// Everything that Jest fakes by default: Date, performance, timers, setImmediate, nextTick, queueMicrotask.
+// Uses everything that Jest fakes by default: Date, performance, timers, setImmediate, nextTick, queueMicrotask.
 describe("A client on the memory store, under Jest's fake timers", () => {
   let store: MemoryLockStore;
   let locks: LockClient;
@@ -37,7 +37,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     });
   }
 
-  /** How a promise ended, as soon as it has. */
+  /** Records the value or error of a promise as soon as it settles. */
   function outcomeOf(promise: Promise<unknown>): { settled: unknown } {
     const outcome = { settled: undefined as unknown };
     promise.then(
@@ -47,7 +47,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     return outcome;
   }
 
-  test('acquire and release need no clock', async () => {
+  test('acquires and releases without advancing the clock', async () => {
     const lock = await locks.acquire('order');
     expect(await locks.tryAcquire('order')).toBeNull();
     expect(await lock.release()).toBe('released');
@@ -55,7 +55,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     expect(await locks.isLocked('order')).toBe(false);
   });
 
-  test('a lease that nobody renews ends when the clock is advanced: the signal aborts, the lock is free', async () => {
+  test('aborts the signal and frees the lock when the clock passes the end of a fixed lease', async () => {
     const lock = await locks.acquire('order', { ttl: '10s', renew: false });
     const { signal } = lock;
     await jest.advanceTimersByTimeAsync(9_000);
@@ -67,13 +67,13 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     expect(await locks.isLocked('order')).toBe(false);
   });
 
-  test('advanceTimersByTime without Async notices it as well', async () => {
+  test('notices the end of a lease with the synchronous advanceTimersByTime too', async () => {
     const { signal } = await locks.acquire('order', { ttl: '10s', renew: false });
     jest.advanceTimersByTime(10_001);
     expect(signal.aborted).toBe(true);
   });
 
-  test('the watchdog renews, however far the clock is advanced', async () => {
+  test('renews a lease, however far the clock is advanced', async () => {
     const lock = await locks.acquire('order', { ttl: '10s' });
     await jest.advanceTimersByTimeAsync(3_600_000);
     expect(lock.held).toBe(true);
@@ -82,7 +82,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     expect(await lock.release()).toBe('released');
   });
 
-  test('maxHold ends a lock', async () => {
+  test('ends a lock at maxHold', async () => {
     const lock = await locks.acquire('order', { maxHold: '1m' });
     await jest.advanceTimersByTimeAsync(60_001);
     expect(lock.lost).toMatchObject({ reason: 'maxHold' });
@@ -92,7 +92,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     ['this process', 5_000],
     ['another one', 5_000],
     ['another one', 300],
-  ])('a waiter times out exactly at its wait when %s holds it: %i ms', async (who, wait) => {
+  ])('times out a waiter exactly at its wait when %s holds the lock: %i ms', async (who, wait) => {
     const holder = who === 'this process' ? locks : client();
     const lock = await holder.acquire('order');
     const waiting = outcomeOf(locks.acquire('order', { wait }));
@@ -103,14 +103,14 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     await lock.release();
   });
 
-  test('a waiter is granted the lock when a caller of its process releases it, without the clock', async () => {
+  test('hands a lock over to a local waiter without advancing the clock', async () => {
     const lock = await locks.acquire('order');
     const waiting = locks.run('order', () => 'mine');
     await lock.release();
     expect(await waiting).toBe('mine');
   });
 
-  test('a waiter is told when somebody else releases the lock', async () => {
+  test('notifies a waiter when another client releases the lock', async () => {
     const busy = await makeBusy(locks, 'order');
     const waiting = outcomeOf(locks.run('order', () => 'mine', { wait: '1m' }));
     await jest.advanceTimersByTimeAsync(100);
@@ -120,14 +120,14 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     expect(waiting.settled).toBe('mine');
   });
 
-  test('a waiter gets a lock whose lease has ended', async () => {
+  test('gives a waiter a lock whose lease has ended', async () => {
     await client().acquire('order', { ttl: '10s', renew: false });
     const waiting = outcomeOf(locks.run('order', () => 'mine', { wait: '1m' }));
     await jest.advanceTimersByTimeAsync(10_100);
     expect(waiting.settled).toBe('mine');
   });
 
-  test('what makeBusy holds stays busy as long as it is wanted, and nothing is warned of', async () => {
+  test('keeps a key from makeBusy busy until it is released, without warnings', async () => {
     const busy = await makeBusy(locks, 'order');
     await jest.advanceTimersByTimeAsync(300_000);
     expect(await locks.tryAcquire('order')).toBeNull();
@@ -135,21 +135,21 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     expect(warnings).toEqual([]);
   });
 
-  test('makeLost needs no clock', async () => {
+  test('supports makeLost without advancing the clock', async () => {
     const lock = await locks.acquire('order');
     const { signal } = lock;
     await makeLost(locks, 'order');
     expect(signal.reason).toMatchObject({ reason: 'taken' });
   });
 
-  test('makeLost finds nothing to lose where the lease has ended and no timer has noticed', async () => {
+  test('rejects makeLost if the lease has ended before a timer noticed', async () => {
     const lock = await locks.acquire('order', { ttl: '10s', renew: false });
     jest.setSystemTime(Date.now() + 11_000);
     await expect(makeLost(locks, 'order')).rejects.toBeInstanceOf(LockArgumentError);
     expect(lock.lost).toMatchObject({ reason: 'expired' });
   });
 
-  test('close settles: at once when nothing is held, and after the drain when something is', async () => {
+  test('closes at once if it holds no lock, and after the drain otherwise', async () => {
     await client().close();
     const lock = await locks.acquire('order');
     const closing = outcomeOf(locks.close().then(() => 'closed'));
@@ -160,7 +160,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     expect(lock.lost).toMatchObject({ reason: 'shutdown' });
   });
 
-  test('a closed client leaves no timer', async () => {
+  test('leaves no timer after it has closed', async () => {
     const lock = await locks.acquire('order');
     const waiting = outcomeOf(client().acquire('order', { wait: '1s' }));
     await jest.advanceTimersByTimeAsync(1_100);
@@ -171,13 +171,13 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     expect(jest.getTimerCount()).toBe(0);
   });
 
-  describe('that was made and used with another clock', () => {
+  describe('after it was used with another clock', () => {
     async function useAll(): Promise<void> {
       const lock = await locks.acquire('order', { ttl: '1s', wait: '1s' });
       await lock.release();
     }
 
-    test('the real one before → its waiters time out and its leases are renewed when the clock is advanced', async () => {
+    test('times out waiters and renews leases after a switch from real to fake timers', async () => {
       jest.useRealTimers();
       await useAll();
       jest.useFakeTimers();
@@ -190,14 +190,14 @@ describe("A client on the memory store, under Jest's fake timers", () => {
       await lock.release();
     });
 
-    test('the fake one before → the same when real time passes', async () => {
+    test('times out waiters and renews leases after a switch from fake to real timers', async () => {
       await useAll();
       jest.useRealTimers();
       const lock = await locks.acquire('order', { ttl: '2s' });
       const waiting = outcomeOf(locks.acquire('order', { wait: 100 }));
       await waitFor(() => waiting.settled);
       expect(waiting.settled).toBeInstanceOf(LockTimeoutError);
-      // It is renewed: what is left of it goes up.
+      // A renewal shows as an increase in the remaining time.
       let last = Infinity;
       await waitFor(() => {
         const before = last;
@@ -208,7 +208,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
       await lock.release();
     });
 
-    test('another fake one before → the same when this one is advanced', async () => {
+    test('times out waiters and renews leases after a switch to new fake timers', async () => {
       await useAll();
       jest.useFakeTimers();
       const lock = await locks.acquire('order', { ttl: '1s' });

@@ -5,7 +5,7 @@ import { Logs } from '../nest/support/nest-fixture.js';
 
 const WARNING = /within this process; other nodes are not excluded.*"connection"/;
 
-describe('The store in memory, where NODE_ENV is', () => {
+describe('The warning about the memory store in production', () => {
   const before = process.env['NODE_ENV'];
   let warnings: string[];
 
@@ -27,17 +27,17 @@ describe('The store in memory, where NODE_ENV is', () => {
   test.each<[string, () => LockClientOptions['store']]>([
     ["'memory'", () => 'memory'],
     ['a MemoryLockStore', () => new MemoryLockStore()],
-  ])('production: %s → one warning that says what to do', async (_what, store) => {
+  ])('is logged once, with a remedy, for %s', async (_what, store) => {
     expect(await use({ store: store() })).toEqual([expect.stringMatching(WARNING)]);
   });
 
-  test.each(['test', 'development', undefined])('%s → none', async (env) => {
+  test.each(['test', 'development', undefined])('is not logged if NODE_ENV is %s', async (env) => {
     if (env === undefined) delete process.env['NODE_ENV'];
     else process.env['NODE_ENV'] = env;
     expect(await use({ store: 'memory' })).toEqual([]);
   });
 
-  test('production: locks that are not enabled, and a store of the user → none', async () => {
+  test('is not logged if locks are disabled, or for a custom store', async () => {
     expect(await use({ enabled: false, store: 'memory' })).toEqual([]);
     const memory = new MemoryLockStore();
     const store = {
@@ -51,7 +51,7 @@ describe('The store in memory, where NODE_ENV is', () => {
     expect(await use({ store })).toEqual([]);
   });
 
-  test("production: a Nest application → in Nest's log, naming the module", async () => {
+  test("goes to Nest's logger in a Nest application, and names the module", async () => {
     const logs = new Logs();
     const module = await Test.createTestingModule({ imports: [RedisLockModule.forRoot({ store: 'memory' })] })
       .setLogger(logs)

@@ -38,7 +38,7 @@ describe('Under useMocker', () => {
     ['without methods', {}],
     ['with empty methods', empty],
     ['that inherits from the class', Object.assign(Object.create(LockService.prototype) as object, empty)],
-  ])('a mock %s → each decorator says what to do', async (_what, mock) => {
+  ])('a mock %s makes each decorator throw an error with a remedy', async (_what, mock) => {
     const orders = await ordersWith(mock);
     const remedy = /^Orders\.\w+ did not run, because its LockService is a mock.*store: 'memory'/;
     await expect(orders.pay(7)).rejects.toThrow(remedy);
@@ -47,7 +47,7 @@ describe('Under useMocker', () => {
     await expect(orders.report()).rejects.toThrow(remedy);
   });
 
-  test('a stubbed refusal reaches the caller', async () => {
+  test('a stubbed rejection reaches the caller', async () => {
     const busy = new LockBusyError('order:7', 'stubbed', undefined);
     const orders = await ordersWith({ acquire: async () => Promise.reject(busy) });
     await expect(orders.pay(7)).rejects.toBe(busy);

@@ -67,7 +67,7 @@ class Vouchers {
   }
 }
 
-// As the application has it: its Redis is nowhere, and nobody must ask it.
+// The application's real configuration. Its Redis doesn't exist, so the tests must never contact it.
 @Module({
   imports: [RedisLockModule.forRoot({ connection: 'redis://127.0.0.1:1', commandTimeout: 100 })],
   providers: [Orders],
@@ -93,7 +93,7 @@ async function withApp(work: (server: TestServer, locks: RecordingLockService) =
 }
 
 describe('RecordingLockService', () => {
-  test('in the place of LockService → every decorator asks it, and what it asked for is written down', async () => {
+  test('records the locks of every decorator when it replaces LockService', async () => {
     await withApp(async ({ app }, locks) => {
       const orders = app.get(Orders);
       expect(await orders.buy(7, 9)).toBe('7 9');
@@ -111,7 +111,7 @@ describe('RecordingLockService', () => {
     });
   });
 
-  test('a locked handler → recorded under the key of the request', async () => {
+  test('records a locked handler under the key from the request', async () => {
     await withApp(async (server, locks) => {
       expect(await server.post('/vouchers/9')).toMatchObject({ status: 201, json: { id: '9' } });
       expect(locks.calls).toMatchObject([
@@ -124,7 +124,7 @@ describe('RecordingLockService', () => {
     });
   });
 
-  test('it excludes: a second call is refused, and recorded all the same', async () => {
+  test('rejects a second concurrent call, and records it too', async () => {
     await withApp(async ({ app }, locks) => {
       const orders = app.get(Orders);
       const first = orders.slow();
@@ -136,20 +136,20 @@ describe('RecordingLockService', () => {
     });
   });
 
-  test('it closes with its application', async () => {
+  test('closes with its application', async () => {
     let closed: RecordingLockService | undefined;
     await withApp(async (_server, locks) => void (closed = locks));
     expect(await rejection((closed as RecordingLockService).acquire('order'))).toBeInstanceOf(LockShutdownError);
   });
 
-  test('attachLocks → records the methods of an instance that Nest did not build', async () => {
+  test('records the methods of an instance that received it through attachLocks', async () => {
     await using locks = new RecordingLockService();
     const orders = attachLocks(new Orders(locks), locks);
     await orders.buy(7, 9);
     expect(locks.keys).toEqual(['order:7:9']);
   });
 
-  test('each way to ask → one call each, with the options as they were given', async () => {
+  test('records one call for each way to acquire, with the options as they were passed', async () => {
     await using locks = new RecordingLockService({ ttl: '20s' });
     await locks.run('a', () => undefined, { wait: '1s' });
     await locks.tryRun(lockKey`b:${1}`, () => undefined);
@@ -164,7 +164,7 @@ describe('RecordingLockService', () => {
     ]);
   });
 
-  test('reset → forgets the calls, not the locks; a list that was read before stays as it was', async () => {
+  test('forgets the calls but not the locks on reset, and leaves earlier lists unchanged', async () => {
     await using locks = new RecordingLockService();
     const lock = await locks.acquire('a');
     const before = locks.calls;
@@ -175,13 +175,13 @@ describe('RecordingLockService', () => {
     await lock.release();
   });
 
-  test('a wrong key → the error of every client, and no call', async () => {
+  test('throws the usual error for an invalid key, and records no call', async () => {
     await using locks = new RecordingLockService();
     expect(await rejection(locks.acquire(''))).toBeInstanceOf(LockArgumentError);
     expect(locks.calls).toEqual([]);
   });
 
-  test('options → the defaults of its locks; one store for two → they exclude each other', async () => {
+  test('applies its options as defaults, and excludes another service on the same store', async () => {
     const store = new MemoryLockStore();
     await using first = new RecordingLockService({ store, wait: 0 });
     await using second = new RecordingLockService({ store, wait: 0 });
@@ -191,7 +191,7 @@ describe('RecordingLockService', () => {
     expect([first.keys, second.keys]).toEqual([['a'], ['a']]);
   });
 
-  test('its errors are those that HTTP answers are made of', async () => {
+  test('throws errors that can be turned into HTTP responses', async () => {
     await using locks = new RecordingLockService();
     await locks.run('a', async () => {
       const error = await rejection(locks.acquire('a', { wait: 0, reentrant: false }));

@@ -41,7 +41,7 @@ class Losing extends OrdersProcessor {
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 const SETTLED = { returnvalue: 'order 7 is settled', attemptsMade: 1 };
 
-describeWithRedis('The recipe for BullMQ, with a job that has one attempt', () => {
+describeWithRedis('The BullMQ recipe, with a job that has one attempt', () => {
   const fixture = NestFixture.use();
 
   const start = async (
@@ -59,14 +59,14 @@ describeWithRedis('The recipe for BullMQ, with a job that has one attempt', () =
     };
   };
 
-  test('is the one in the manual', () => {
+  test('matches the code in the manual', () => {
     expect(read('../../../docs/decorators.md')).toContain(read('bullmq-recipe.ts'));
   });
 
   test.each([
     ['is busy', OrdersProcessor],
     ['stays busy for the whole wait', Waiting],
-  ])('delays it if the lock %s', async (_, processor) => {
+  ])('delays the job if the lock %s', async (_, processor) => {
     const { add, job } = await start(processor);
     const elsewhere = await fixture.lockElsewhere('order:7');
     await add();
@@ -75,7 +75,7 @@ describeWithRedis('The recipe for BullMQ, with a job that has one attempt', () =
     expect(await job('completed')).toMatchObject(SETTLED);
   });
 
-  test('delays it while the Redis of the locks is down', async () => {
+  test("delays the job while the locks' Redis is down", async () => {
     const redis = await fixture.ownRedis();
     const { add, job } = await start(OrdersProcessor, { connection: redis.url, commandTimeout: '1s' });
     await redis.kill();
@@ -85,7 +85,7 @@ describeWithRedis('The recipe for BullMQ, with a job that has one attempt', () =
     expect(await job('completed')).toMatchObject(SETTLED);
   });
 
-  test('keeps its attempt if one Redis has the queue and the locks, and hangs', async () => {
+  test("keeps the job's attempt if a Redis that holds both the queue and the locks hangs", async () => {
     const redis = await fixture.ownRedis();
     let calls = 0;
     @Processor('orders')
@@ -103,7 +103,7 @@ describeWithRedis('The recipe for BullMQ, with a job that has one attempt', () =
     expect(calls).toBeGreaterThan(1);
   });
 
-  test('delays it on a node that was drained', async () => {
+  test('delays the job on a node that was drained', async () => {
     const { locks, add, job } = await start(OrdersProcessor);
     await locks.drain();
     await add();
@@ -120,7 +120,7 @@ describeWithRedis('The recipe for BullMQ, with a job that has one attempt', () =
   test.each([
     ['throws', Throwing, 'card declined'],
     ['loses its lock', Losing, 'maxHold'],
-  ])('fails it if the work %s', async (_, processor, reason) => {
+  ])('fails the job if the work %s', async (_, processor, reason) => {
     const { add, job } = await start(processor);
     await add();
     expect(await job('failed')).toMatchObject({ attemptsMade: 1, failedReason: expect.stringContaining(reason) });

@@ -18,11 +18,11 @@ class OrdersProcessor extends WorkerHost {
   }
 }
 
-describeWithRedis('Locked processors of BullMQ', () => {
+describeWithRedis('A locked BullMQ processor', () => {
   const fixture = NestFixture.use();
 
   const start = async (name: string, processor: typeof OrdersProcessor, ours = 'first') => {
-    // Not the prefix of the test: what BullMQ keeps is no lock that was left behind.
+    // BullMQ gets its own prefix, so that its keys aren't mistaken for leaked locks.
     const options = { connection: redisOptions(), prefix: uniquePrefix() };
     const bull = [BullModule.forRoot(options), BullModule.registerQueue({ name })];
     const locks = fixture.lockModule();
@@ -37,14 +37,14 @@ describeWithRedis('Locked processors of BullMQ', () => {
     return { queue, events };
   };
 
-  test.each(['first', 'last'])('our module imported %s → processed under the lock of the job', async (ours) => {
+  test.each(['first', 'last'])('runs a job under its lock when our module is imported %s', async (ours) => {
     const { queue, events } = await start('orders', OrdersProcessor, ours);
     const job = await queue.add('order', { id: 7 });
     expect(await job.waitUntilFinished(events)).toBe('7 under order:7');
     await fixture.expectNothingLocked();
   });
 
-  test('a job for what is locked elsewhere → it fails as BullMQ has it: tried again while it has attempts', async () => {
+  test('fails a job whose lock is busy, which BullMQ retries while it has attempts left', async () => {
     const { queue, events } = await start('orders', OrdersProcessor);
     const elsewhere = await fixture.lockElsewhere('order:7');
     const once = await queue.add('order', { id: 7 });

@@ -79,7 +79,7 @@ describeWithRedis('Locked handlers of @nestjs/cqrs', () => {
     };
   };
 
-  test.each(['first', 'last'])('our module imported %s → commands, queries and events are locked', async (ours) => {
+  test.each(['first', 'last'])('lock commands, queries and events when our module is imported %s', async (ours) => {
     const { commands, queries, events, seen } = await start(ours);
     expect(await commands.execute(new Buy(7))).toBe('7 under order:7');
     expect(await queries.execute(new Stock(7))).toBe('7 under order:7');
@@ -89,7 +89,7 @@ describeWithRedis('Locked handlers of @nestjs/cqrs', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('locked elsewhere → a command and a query throw LockBusyError', async () => {
+  test('throw LockBusyError for a command or query whose lock is busy', async () => {
     const { commands, queries } = await start();
     await fixture.lockElsewhere('order:7');
     await expect(commands.execute(new Buy(7))).rejects.toBeInstanceOf(LockBusyError);
@@ -97,7 +97,7 @@ describeWithRedis('Locked handlers of @nestjs/cqrs', () => {
     expect(await commands.execute(new Buy(8))).toBe('8 under order:8');
   });
 
-  test('locked elsewhere → an event is not handled; that is logged, and the next one is', async () => {
+  test('log and skip an event whose lock is busy, and handle the next one', async () => {
     const { events, seen, refused } = await start();
     await fixture.lockElsewhere('order:7');
     events.publish(new Bought(7));

@@ -46,7 +46,7 @@ class Listeners {
 
 const EVENTS = ['above', 'below', 'throwing', 'skipping'];
 
-describeWithRedis('Locked listeners of @OnEvent', () => {
+describeWithRedis('A locked @OnEvent listener', () => {
   const fixture = NestFixture.use();
 
   const start = async (ours: 'first' | 'last' = 'first') => {
@@ -61,7 +61,7 @@ describeWithRedis('Locked listeners of @OnEvent', () => {
   };
 
   test.each(['first', 'last'] as const)(
-    'our module imported %s → run under the lock of the event, whatever the order of the decorators',
+    'runs under the lock in either decorator order when our module is imported %s',
     async (ours) => {
       const { emit, seen } = await start(ours);
       for (const event of EVENTS) await emit(event, 7);
@@ -70,7 +70,7 @@ describeWithRedis('Locked listeners of @OnEvent', () => {
     },
   );
 
-  test.each(['above', 'below'])('%s @OnEvent, locked elsewhere → not run; logged, and not thrown', async (event) => {
+  test.each(['above', 'below'])('logs a busy lock instead of throwing, with @Locked %s @OnEvent', async (event) => {
     const { emit, seen } = await start();
     await fixture.lockElsewhere('order:7');
     await emit(event, 7);
@@ -80,14 +80,14 @@ describeWithRedis('Locked listeners of @OnEvent', () => {
     expect(seen).toEqual(['8 under order:8']);
   });
 
-  test('suppressErrors: false, locked elsewhere → who emits gets LockBusyError', async () => {
+  test('throws LockBusyError to the emitter with suppressErrors: false', async () => {
     const { emit } = await start();
     await fixture.lockElsewhere('order:7');
     await expect(emit('throwing', 7)).rejects.toBeInstanceOf(LockBusyError);
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test("onBusy: 'skip', locked elsewhere → not run, and no error", async () => {
+  test("skips the event without an error with onBusy: 'skip'", async () => {
     const { emit, seen } = await start();
     await fixture.lockElsewhere('order:7');
     await emit('skipping', 7);
@@ -95,7 +95,7 @@ describeWithRedis('Locked listeners of @OnEvent', () => {
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('@LockedHandler on a listener, as the docs warn → no lock, because Nest runs no interceptors there', async () => {
+  test('takes no lock with @LockedHandler, because Nest runs no interceptors there', async () => {
     const { emit, seen } = await start();
     await fixture.lockElsewhere('order:7');
     await emit('handler', 7);

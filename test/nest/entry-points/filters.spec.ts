@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 
-test('the filters of the docs are those that are tested', () => {
+test('the manual shows the exception filters that are tested', () => {
   const read = (path: string): string => readFileSync(join(import.meta.dirname, path), 'utf8');
   expect(read('../../../docs/decorators.md')).toContain(read('filters.ts'));
 });

@@ -30,7 +30,7 @@ class Order {
   id!: number;
 }
 
-/** As Passport does. */
+/** Sets the user, as Passport does. */
 class Authenticated implements CanActivate {
   canActivate(context: ExecutionContext): boolean {
     const { req } = context.getArgByIndex<{ req: { user?: object } }>(2);
@@ -114,7 +114,7 @@ function lockOrNone(): string {
   }
 }
 
-/** No generator: one that waits for an event cannot be left before the event comes. */
+/** Not a generator, because a generator can't be closed while it waits for the next event. */
 function textsOf(events: AsyncIterableIterator<unknown[]>): AsyncIterableIterator<string> {
   return {
     [Symbol.asyncIterator]() {
@@ -131,17 +131,17 @@ function textsOf(events: AsyncIterableIterator<unknown[]>): AsyncIterableIterato
   };
 }
 
-interface GraphqlAnswer {
+interface GraphqlResponse {
   data?: Record<string, unknown> | null;
   errors?: { message: string; extensions: Record<string, unknown> }[];
 }
 
-/** What the loser is told. */
+/** The error that a client receives if the lock is busy. */
 const BUSY = { message: 'System busy, please try later', extensions: { code: 'LOCK_BUSY', statusCode: 429 } };
 
 const QUERIES = ['query lockedAbove', 'query lockedBelow', 'mutation handlerAbove', 'mutation handlerBelow'];
 
-describeWithRedis('Locked resolvers of GraphQL', () => {
+describeWithRedis('A locked GraphQL resolver', () => {
   const fixture = NestFixture.use();
 
   const start = async (options: Partial<ApolloDriverConfig> = {}, lock: Partial<RedisLockModuleOptions> = {}) => {
@@ -158,11 +158,11 @@ describeWithRedis('Locked resolvers of GraphQL', () => {
       ],
       providers: [Orders],
     });
-    const ask = async (query: string): Promise<GraphqlAnswer> => {
+    const execute = async (query: string): Promise<GraphqlResponse> => {
       const { json } = await server.post('/graphql', { query });
-      return json as GraphqlAnswer;
+      return json as GraphqlResponse;
     };
-    return { server, ask, orders: server.app.get(Orders) };
+    return { server, execute, orders: server.app.get(Orders) };
   };
   const subscriber = (server: TestServer): Client => {
     const client = createClient({
@@ -174,48 +174,48 @@ describeWithRedis('Locked resolvers of GraphQL', () => {
     return client;
   };
 
-  test('a query and a mutation → answered under the lock of their arguments, whatever the order of the decorators', async () => {
-    const { ask } = await start();
+  test('runs queries and mutations under the lock of their arguments, in either decorator order', async () => {
+    const { execute } = await start();
     for (const query of QUERIES) {
       const [kind, name = ''] = query.split(' ');
-      expect(await ask(`${kind} { ${name}(id: 7) }`)).toEqual({ data: { [name]: '7 under order:7' } });
+      expect(await execute(`${kind} { ${name}(id: 7) }`)).toEqual({ data: { [name]: '7 under order:7' } });
     }
     await fixture.expectNothingLocked();
   });
 
-  test('what is locked elsewhere → the code and no key, and nothing in the log; other keys go on', async () => {
-    const { ask } = await start();
+  test('reports a busy lock by its code, without the key and without logging, and serves other keys', async () => {
+    const { execute } = await start();
     await fixture.lockElsewhere('order:7');
     for (const query of QUERIES) {
       const [kind, name = ''] = query.split(' ');
-      const { data, errors } = await ask(`${kind} { seven: ${name}(id: 7) }`);
+      const { data, errors } = await execute(`${kind} { seven: ${name}(id: 7) }`);
       expect(data).toBeNull();
       expect(errors).toEqual([expect.objectContaining(BUSY)]);
-      expect(await ask(`${kind} { ${name}(id: 8) }`)).toEqual({ data: { [name]: '8 under order:8' } });
+      expect(await execute(`${kind} { ${name}(id: 8) }`)).toEqual({ data: { [name]: '8 under order:8' } });
     }
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('the answer that the option http gives; http: false → the error itself, with the key in its message', async () => {
-    const told = await start({}, { http: { LOCK_BUSY: { status: 409, message: 'Your order is on its way' } } });
+  test('uses the response from the http option, and exposes the raw error with http: false', async () => {
+    const custom = await start({}, { http: { LOCK_BUSY: { status: 409, message: 'Your order is on its way' } } });
     const raw = await start({}, { http: false });
     await fixture.lockElsewhere('order:7');
     const [, , mutation = ''] = QUERIES;
     const query = `${mutation}(id: 7)`.replace(' ', ' { ').concat(' }');
-    expect((await told.ask(query)).errors).toEqual([
+    expect((await custom.execute(query)).errors).toEqual([
       expect.objectContaining({
         message: 'Your order is on its way',
         extensions: { code: 'LOCK_BUSY', statusCode: 409 },
       }),
     ]);
-    expect((await raw.ask(query)).errors).toEqual([
+    expect((await raw.execute(query)).errors).toEqual([
       expect.objectContaining({ message: expect.stringContaining('Lock "order:7" is busy: ') }),
     ]);
   });
 
-  test('a value that fits no key → 400, with the name of the argument', async () => {
-    const { ask } = await start();
-    expect((await ask('mutation { byText(id: "x") }')).errors).toEqual([
+  test('reports a 400 that names the argument if its value is invalid in a key', async () => {
+    const { execute } = await start();
+    expect((await execute('mutation { byText(id: "x") }')).errors).toEqual([
       expect.objectContaining({
         message: 'Invalid lock key: check args.id:int',
         extensions: { code: 'LOCK_ARGUMENT', statusCode: 400 },
@@ -223,26 +223,28 @@ describeWithRedis('Locked resolvers of GraphQL', () => {
     ]);
   });
 
-  test('the user and the context → may be named', async () => {
-    const { ask } = await start();
-    expect(await ask('mutation { cart }')).toEqual({ data: { cart: 'cart:3:POST' } });
+  test('can use the user and the context in its key', async () => {
+    const { execute } = await start();
+    expect(await execute('mutation { cart }')).toEqual({ data: { cart: 'cart:3:POST' } });
   });
 
-  test('a resolved field → @Locked always, @LockedHandler only where fields have interceptors', async () => {
-    const { ask } = await start();
-    const { ask: askEnhanced } = await start({ fieldResolverEnhancers: ['interceptors'] });
+  test('locks a field with @Locked always, and with @LockedHandler only if fields have interceptors', async () => {
+    const { execute } = await start();
+    const { execute: executeEnhanced } = await start({ fieldResolverEnhancers: ['interceptors'] });
     const query = '{ order(id: 7) { lockedField handlerField } }';
-    expect(await ask(query)).toEqual({ data: { order: { lockedField: '7 under field:7', handlerField: 'none' } } });
-    const enhanced = await askEnhanced('{ order(id: 7) { handlerField } }');
+    expect(await execute(query)).toEqual({ data: { order: { lockedField: '7 under field:7', handlerField: 'none' } } });
+    const enhanced = await executeEnhanced('{ order(id: 7) { handlerField } }');
     expect(enhanced).toEqual({ data: { order: { handlerField: 'field:7' } } });
 
     await fixture.lockElsewhere('field:8');
     const busy = '{ order(id: 8) { lockedField } }';
-    expect((await ask(busy)).errors).toMatchObject([{ message: expect.stringContaining('Lock "field:8" is busy') }]);
-    expect((await askEnhanced(busy)).errors).toMatchObject([BUSY]);
+    expect((await execute(busy)).errors).toMatchObject([
+      { message: expect.stringContaining('Lock "field:8" is busy') },
+    ]);
+    expect((await executeEnhanced(busy)).errors).toMatchObject([BUSY]);
   });
 
-  test('a subscription → locked until the client ends it, and its steps are under the lock', async () => {
+  test('holds the lock until the client ends a subscription, and runs each step under it', async () => {
     const { server, orders } = await start();
     const client = subscriber(server);
     const feed = client.iterate({ query: 'subscription { feed(id: 7) }' });
@@ -261,7 +263,7 @@ describeWithRedis('Locked resolvers of GraphQL', () => {
     expect(orders.emitter.listenerCount('feed 7')).toBe(0);
   });
 
-  test('a client that goes away in the middle of a subscription → its lock is free', async () => {
+  test('releases the lock if the client disconnects during a subscription', async () => {
     const { server, orders } = await start();
     const client = subscriber(server);
     const feed = client.iterate({ query: 'subscription { feed(id: 7) }' });

@@ -36,33 +36,36 @@ class Orders {
   }
 }
 
-describeWithRedis('An application of HTTP and a microservice', () => {
+describeWithRedis('A hybrid application', () => {
   const fixture = NestFixture.use();
 
-  test.each([false, true])('inheritAppConfig: %p → both lock the same orders', async (inheritAppConfig) => {
-    let service: INestMicroservice | undefined;
-    const server = await fixture.server({
-      controllers: [Orders],
-      configure: (app) => {
-        const options: MicroserviceOptions = { transport: Transport.TCP, options: { host: '127.0.0.1', port: 0 } };
-        service = app.connectMicroservice(options, { inheritAppConfig });
-      },
-    });
-    await server.app.startAllMicroservices();
-    const port = portOf((service as INestMicroservice).unwrap<Server>());
-    const client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
-    fixture.closeLater(() => client.close());
-    const send = async (pattern: string): Promise<unknown> => firstValueFrom(client.send(pattern, { id: 7 }));
+  test.each([false, true])(
+    'shares locks between HTTP and the microservice with inheritAppConfig: %p',
+    async (inheritAppConfig) => {
+      let service: INestMicroservice | undefined;
+      const server = await fixture.server({
+        controllers: [Orders],
+        configure: (app) => {
+          const options: MicroserviceOptions = { transport: Transport.TCP, options: { host: '127.0.0.1', port: 0 } };
+          service = app.connectMicroservice(options, { inheritAppConfig });
+        },
+      });
+      await server.app.startAllMicroservices();
+      const port = portOf((service as INestMicroservice).unwrap<Server>());
+      const client = ClientProxyFactory.create({ transport: Transport.TCP, options: { host: '127.0.0.1', port } });
+      fixture.closeLater(() => client.close());
+      const send = async (pattern: string): Promise<unknown> => firstValueFrom(client.send(pattern, { id: 7 }));
 
-    for (const pattern of ['handler', 'locked']) expect(await send(pattern)).toBe('7 under order:7');
-    expect((await server.post('/orders/7')).text).toBe('7 under order:7');
+      for (const pattern of ['handler', 'locked']) expect(await send(pattern)).toBe('7 under order:7');
+      expect((await server.post('/orders/7')).text).toBe('7 under order:7');
 
-    const elsewhere = await fixture.lockElsewhere('order:7');
-    for (const pattern of ['handler', 'locked']) {
-      expect(await rejection(send(pattern))).toEqual({ status: 'error', message: 'Internal server error' });
-    }
-    expect((await server.post('/orders/7')).json).toMatchObject({ statusCode: 429, error: 'LOCK_BUSY' });
-    await elsewhere.release();
-    await fixture.expectNothingLocked();
-  });
+      const elsewhere = await fixture.lockElsewhere('order:7');
+      for (const pattern of ['handler', 'locked']) {
+        expect(await rejection(send(pattern))).toEqual({ status: 'error', message: 'Internal server error' });
+      }
+      expect((await server.post('/orders/7')).json).toMatchObject({ statusCode: 429, error: 'LOCK_BUSY' });
+      await elsewhere.release();
+      await fixture.expectNothingLocked();
+    },
+  );
 });

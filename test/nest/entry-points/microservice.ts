@@ -8,7 +8,7 @@ import type { ModuleSetup, NestFixture } from '../support/nest-fixture.js';
 export type TransportName = 'TCP' | 'Redis';
 export const TRANSPORTS: readonly TransportName[] = ['TCP', 'Redis'];
 
-/** A microservice that listens, and a client of it that is connected. */
+/** Starts a microservice, and connects a client to it. */
 export async function microservice(
   fixture: NestFixture,
   name: TransportName,
@@ -36,7 +36,7 @@ export async function microservice(
   return { app, client };
 }
 
-/** The shared Redis, as options of Nest and BullMQ. */
+/** The shared Redis, as connection options for Nest and BullMQ. */
 export function redisOptions(): { host: string; port: number; username?: string; password?: string } {
   const { hostname, port, username, password } = new URL(sharedRedisUrl());
   return {
@@ -47,7 +47,7 @@ export function redisOptions(): { host: string; port: number; username?: string;
   };
 }
 
-/** Where a microservice listens. */
+/** The port on which a microservice listens. */
 export function portOf(server: Server): number {
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('The microservice does not listen on a port');

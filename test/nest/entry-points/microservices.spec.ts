@@ -11,7 +11,7 @@ import { waitFor } from '../../support/wait-for.js';
 import { LockRpcFilter } from './filters.js';
 import { microservice, TRANSPORTS } from './microservice.js';
 
-/** Channels of Redis are of all tests. */
+/** All tests share the channels of one Redis, so the patterns need a unique prefix. */
 const service = uniquePrefix();
 
 interface OrderDto {
@@ -104,7 +104,7 @@ class Orders {
 const MESSAGES = ['locked-above', 'locked-below', 'handler-above', 'handler-below'];
 const INTERNAL = { status: 'error', message: 'Internal server error' };
 
-describeWithRedis('Locked handlers of a microservice', () => {
+describeWithRedis('A locked microservice handler', () => {
   const fixture = NestFixture.use();
 
   describe.each(TRANSPORTS)('over %s', (transport) => {
@@ -115,13 +115,13 @@ describeWithRedis('Locked handlers of a microservice', () => {
       return { client, send, orders: app.get(Orders), locks: app.get(LockService) };
     };
 
-    test('a message → answered under the lock of its data, whatever the order of the decorators', async () => {
+    test('runs under the lock of the message data, in either decorator order', async () => {
       const { send } = await start();
       for (const pattern of MESSAGES) expect(await send(pattern, { id: 7 })).toBe('7 under order:7');
       await fixture.expectNothingLocked();
     });
 
-    test('a message for what is locked elsewhere → an error that says nothing, which is logged; others go on', async () => {
+    test('logs a busy lock, sends the client a generic error, and serves other keys', async () => {
       const { send } = await start();
       await fixture.lockElsewhere('order:7');
       for (const pattern of MESSAGES) {
@@ -131,7 +131,7 @@ describeWithRedis('Locked handlers of a microservice', () => {
       }
     });
 
-    test('with the filter of the docs → the client gets the code, and not the key', async () => {
+    test('sends the error code but not the key with the filter from the manual', async () => {
       const { send } = await start();
       await fixture.lockElsewhere('order:7');
       expect(await rejection(send('filtered', { id: 7 }))).toEqual({
@@ -147,21 +147,21 @@ describeWithRedis('Locked handlers of a microservice', () => {
       expect(fixture.logs.of('error')).toEqual([]);
     });
 
-    test('a lock that is lost while the handler runs → the client gets an error, and no answer', async () => {
+    test('sends an error instead of the result if the lock is lost while it runs', async () => {
       const { client } = await start();
-      const answers: unknown[] = [];
-      const all = client.send(`${service}:lost`, { id: 7 }).pipe(tap((answer) => answers.push(answer)));
+      const results: unknown[] = [];
+      const all = client.send(`${service}:lost`, { id: 7 }).pipe(tap((result) => results.push(result)));
       expect(await rejection(lastValueFrom(all))).toEqual(INTERNAL);
-      expect(answers).toEqual([]);
+      expect(results).toEqual([]);
       expect(fixture.logs.of('error').at(-1)).toMatch(/^Lock "order:7" .*was lost/);
     });
 
-    test('a plain answer → the lock is free when it arrives', async () => {
+    test('releases the lock before the client receives a plain result', async () => {
       const { send } = await start();
       for (let id = 0; id < 50; id++) expect(await send('handler-below', { id: 7 })).toBe('7 under order:7');
     });
 
-    test.each(['stream', 'locked-stream'])('an Observable (%s) → locked until it ends', async (pattern) => {
+    test.each(['stream', 'locked-stream'])('holds the lock until its Observable completes (%s)', async (pattern) => {
       const { client, orders } = await start();
       const items: unknown[] = [];
       const all = Promise.all(
@@ -182,19 +182,16 @@ describeWithRedis('Locked handlers of a microservice', () => {
       await fixture.expectNothingLocked();
     });
 
-    test.each(['event-locked', 'event-handler'])(
-      'an event (%s) → handled under the lock of its data',
-      async (event) => {
-        const { client, orders } = await start();
-        await lastValueFrom(client.emit(`${service}:${event}`, { id: 7 }), { defaultValue: undefined });
-        await waitFor(() => orders.seen.length === 1);
-        expect(orders.seen).toEqual(['7 under order:7']);
-        await fixture.expectNothingLocked();
-      },
-    );
+    test.each(['event-locked', 'event-handler'])('handles an event under the lock of its data (%s)', async (event) => {
+      const { client, orders } = await start();
+      await lastValueFrom(client.emit(`${service}:${event}`, { id: 7 }), { defaultValue: undefined });
+      await waitFor(() => orders.seen.length === 1);
+      expect(orders.seen).toEqual(['7 under order:7']);
+      await fixture.expectNothingLocked();
+    });
 
     test.each(['event-locked', 'event-handler'])(
-      'an event (%s) for what is locked elsewhere → it is lost, and nobody is told',
+      'drops an event whose lock is busy without notifying the sender (%s)',
       async (event) => {
         const { client, orders, locks } = await start();
         const refused = recordEvents(locks, 'refused');
@@ -212,7 +209,7 @@ describeWithRedis('Locked handlers of a microservice', () => {
     );
   });
 
-  test('the context of a message → may be named', async () => {
+  test('can use the message context in its key', async () => {
     const { client } = await microservice(fixture, 'Redis', { controllers: [Orders] });
     const pattern = `${service}:context`;
     expect(await firstValueFrom(client.send(pattern, {}))).toBe(`sent:${pattern.replace(':', '%3A')}`);

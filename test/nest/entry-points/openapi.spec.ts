@@ -17,7 +17,7 @@ class Receipt {
 
 const nothing: MethodDecorator = () => {};
 
-/** The same controller with other decorators above and below those of Nest and of Swagger. */
+/** Creates the same controller with the given decorators above and below those of Nest and Swagger. */
 function controllerWith(above: MethodDecorator, below: MethodDecorator): Type {
   @ApiTags('orders')
   @Controller('orders')
@@ -43,7 +43,7 @@ function controllerWith(above: MethodDecorator, below: MethodDecorator): Type {
   return OrdersController;
 }
 
-describeWithRedis('OpenAPI', () => {
+describeWithRedis('The OpenAPI document', () => {
   const fixture = NestFixture.use();
 
   const documentOf = async (controller: Type): Promise<unknown> => {
@@ -60,7 +60,7 @@ describeWithRedis('OpenAPI', () => {
     ['@LockedHandler above', handler, nothing],
     ['@LockedHandler below', nothing, handler],
     ['both', locked, handler],
-  ])('%s → the document is that of the controller without locks', async (_what, above, below) => {
+  ])('is the same as without locks: %s', async (_what, above, below) => {
     const document = await documentOf(controllerWith(above, below));
     expect(document).toEqual(await documentOf(controllerWith(nothing, nothing)));
     expect(JSON.stringify(document)).toContain('"summary":"Buys a voucher"');

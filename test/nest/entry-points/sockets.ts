@@ -10,21 +10,21 @@ import type { TestServer } from '../support/test-server.js';
 export type SocketLibrary = 'socket.io' | 'ws';
 export const SOCKET_LIBRARIES: readonly SocketLibrary[] = ['socket.io', 'ws'];
 
-/** A message of the server. */
+/** A message from the server. */
 export interface SocketMessage {
   event: string;
   data: unknown;
 }
 
-/** A client, whichever the library. */
+/** A client that works with either library. */
 export interface SocketClient {
   send(event: string, data: unknown): void;
-  /** The next message that nobody has taken yet. */
+  /** Waits for the next unread message. */
   next(): Promise<SocketMessage>;
   leave(): void;
 }
 
-/** An application with gateways. */
+/** Starts an application with gateways. */
 export async function gateway(
   fixture: NestFixture,
   library: SocketLibrary,

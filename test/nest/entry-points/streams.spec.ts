@@ -30,7 +30,7 @@ describeWithRedis('A StreamableFile under a lock', () => {
     test.each([
       ['locked', false],
       ['handler', true],
-    ])(`on ${platform}, %s → locked while its body is written: %s`, async (route, held) => {
+    ])(`on ${platform}, the route /%s holds the lock while the body is written: %s`, async (route, held) => {
       const server = await fixture.server({ controllers: [Files], platform });
       const { body } = server.app.get(Files);
       body.write('one');

@@ -22,7 +22,7 @@ class Item {
   stock!: number;
 }
 
-/** Lets a test stop a call between what is below this decorator and what is above it. */
+/** Lets a test pause a call after the decorators below this one have finished, and before those above it do. */
 const Stop: MethodDecorator = (_target, _name, descriptor: PropertyDescriptor) => {
   const method = descriptor.value as (...args: unknown[]) => Promise<unknown>;
   descriptor.value = async function (this: Stock, ...args: unknown[]): Promise<unknown> {
@@ -59,7 +59,7 @@ class Stock {
     throw new Error('the order is refused');
   }
 
-  /** Two statements on purpose: only what is outside of them keeps others out. */
+  /** Uses two statements on purpose, so that only the lock prevents a lost update. */
   private async readThenWrite(id: number): Promise<number> {
     const items = this.dataSource.getRepository(Item);
     const { stock } = await items.findOneByOrFail({ id });
@@ -69,7 +69,7 @@ class Stock {
   }
 }
 
-describeWithRedis('A lock and @Transactional of typeorm-transactional', () => {
+describeWithRedis('@Locked with @Transactional from typeorm-transactional', () => {
   describeWithMariadb('on MariaDB', () => {
     const fixture = NestFixture.use();
     let mariadb: MariadbServer;
@@ -105,7 +105,7 @@ describeWithRedis('A lock and @Transactional of typeorm-transactional', () => {
     const stockLeft = async (): Promise<number> =>
       (await dataSource.getRepository(Item).findOneByOrFail({ id: 1 })).stock;
 
-    test('the lock above, 100 calls at once on two nodes → each sees what the one before has left, down to 0', async () => {
+    test('loses no update among 100 concurrent calls on two nodes if the lock is outside', async () => {
       const nodes = [await node(), await node()];
       const seen = await Promise.all(Array.from({ length: 100 }, async (_, call) => nodes[call % 2]?.lockOutside(1)));
       expect(seen.sort((a = 0, b = 0) => b - a)).toEqual(Array.from({ length: 100 }, (_, sold) => 100 - sold));
@@ -113,14 +113,14 @@ describeWithRedis('A lock and @Transactional of typeorm-transactional', () => {
       await fixture.expectNothingLocked();
     });
 
-    test('the lock above, rolled back → the error reaches the caller, and the next one sees the old row', async () => {
+    test('passes on the error of a rollback, and the next caller sees the old row', async () => {
       const stock = await node();
       await expect(stock.failing(1)).rejects.toThrow('the order is refused');
       expect(await stock.lockOutside(1)).toBe(100);
       expect(await stockLeft()).toBe(99);
     });
 
-    test('the lock below, as the docs warn → it is free before the commit, and a decrement is lost', async () => {
+    test('releases before the commit and loses an update if the lock is inside, as the docs warn', async () => {
       const [first, second] = [await node(), await node()];
       const [released, commit] = [deferred(), deferred()];
       fixture.closeLater(() => commit.resolve());

@@ -25,7 +25,7 @@ interface Client {
   user?: { id: number };
 }
 
-const answer = (order: OrderDto): WsResponse<string> => ({
+const respond = (order: OrderDto): WsResponse<string> => ({
   event: 'done',
   data: `${order.id} under ${currentLock().key}`,
 });
@@ -38,7 +38,7 @@ class OrdersGateway implements OnGatewayConnection<Client>, OnGatewayDisconnect 
   readonly left = deferred();
   readonly held: boolean[] = [];
 
-  /** As a guard or a middleware does. */
+  /** Sets the user, as a guard or middleware would. */
   handleConnection(client: Client): void {
     client.user = { id: 3 };
   }
@@ -50,38 +50,38 @@ class OrdersGateway implements OnGatewayConnection<Client>, OnGatewayDisconnect 
   @Locked('order:<order.id>', { wait: 0 })
   @SubscribeMessage('locked-above')
   async lockedAbove(@MessageBody() order: OrderDto): Promise<WsResponse<string>> {
-    return answer(order);
+    return respond(order);
   }
 
   @SubscribeMessage('locked-below')
   @Locked('order:<order.id>', { wait: 0 })
   async lockedBelow(@MessageBody() order: OrderDto): Promise<WsResponse<string>> {
-    return answer(order);
+    return respond(order);
   }
 
   @LockedHandler('order:<data.id:int>', { wait: 0 })
   @SubscribeMessage('handler-above')
   handlerAbove(@MessageBody() order: OrderDto): WsResponse<string> {
-    return answer(order);
+    return respond(order);
   }
 
   @SubscribeMessage('handler-below')
   @LockedHandler('order:<data.id:int>', { wait: 0 })
   handlerBelow(@MessageBody() order: OrderDto): WsResponse<string> {
-    return answer(order);
+    return respond(order);
   }
 
   @UseFilters(LockWsFilter)
   @SubscribeMessage('filtered')
   @LockedHandler('order:<data.id:int>', { wait: 0 })
   filtered(@MessageBody() order: OrderDto): WsResponse<string> {
-    return answer(order);
+    return respond(order);
   }
 
   @SubscribeMessage('client')
   @LockedHandler('cart:<client.user.id>:<data.id>', { wait: 0 })
   ofClient(@MessageBody() order: OrderDto, @ConnectedSocket() client: Client): WsResponse<string> {
-    return { event: 'done', data: `${client.user?.id} and ${answer(order).data}` };
+    return { event: 'done', data: `${client.user?.id} and ${respond(order).data}` };
   }
 
   @SubscribeMessage('stream')
@@ -112,12 +112,12 @@ class OrdersGateway implements OnGatewayConnection<Client>, OnGatewayDisconnect 
     this.entered.resolve();
     await this.leave.promise;
     this.held.push(currentLock().held);
-    return answer(order);
+    return respond(order);
   }
 
   private streamOf(order: OrderDto): Observable<WsResponse<string>> {
     return new Observable((subscriber) => {
-      subscriber.next(answer(order));
+      subscriber.next(respond(order));
       subscriber.add(this.source.subscribe(subscriber));
     });
   }
@@ -126,7 +126,7 @@ class OrdersGateway implements OnGatewayConnection<Client>, OnGatewayDisconnect 
 const MESSAGES = ['locked-above', 'locked-below', 'handler-above', 'handler-below'];
 const STREAMS = ['stream', 'locked-stream'];
 
-describeWithRedis('Locked handlers of a gateway', () => {
+describeWithRedis('A locked gateway handler', () => {
   const fixture = NestFixture.use();
 
   describe.each(SOCKET_LIBRARIES)('over %s', (library) => {
@@ -135,7 +135,7 @@ describeWithRedis('Locked handlers of a gateway', () => {
       return { gateway: server.app.get(OrdersGateway), connect, client: await connect() };
     };
 
-    test('a message → answered under the lock of its data, whatever the order of the decorators', async () => {
+    test('runs under the lock of the message data, in either decorator order', async () => {
       const { client } = await start();
       for (const message of MESSAGES) {
         client.send(message, { id: 7 });
@@ -144,15 +144,15 @@ describeWithRedis('Locked handlers of a gateway', () => {
       await fixture.expectNothingLocked();
     });
 
-    test('a plain answer → the lock is free when it arrives', async () => {
+    test('releases the lock before the client receives a plain result', async () => {
       const { client } = await start();
-      for (let asked = 0; asked < 50; asked++) {
+      for (let round = 0; round < 50; round++) {
         client.send('handler-below', { id: 7 });
         expect(await client.next()).toEqual({ event: 'done', data: '7 under order:7' });
       }
     });
 
-    test('a message for what is locked elsewhere → an exception that says nothing, which is logged; others go on', async () => {
+    test('logs a busy lock, sends the client a generic exception, and serves other keys', async () => {
       const { client } = await start();
       await fixture.lockElsewhere('order:7');
       for (const message of MESSAGES) {
@@ -167,7 +167,7 @@ describeWithRedis('Locked handlers of a gateway', () => {
       }
     });
 
-    test('with the filter of the docs → the client gets the code, and not the key', async () => {
+    test('sends the error code but not the key with the filter from the manual', async () => {
       const { client } = await start();
       await fixture.lockElsewhere('order:7');
       client.send('filtered', { id: 7 });
@@ -180,7 +180,7 @@ describeWithRedis('Locked handlers of a gateway', () => {
       expect(fixture.logs.of('error')).toEqual([]);
     });
 
-    test('the client → may be named', async () => {
+    test('can use the client in its key', async () => {
       const { client } = await start();
       client.send('client', { id: 7 });
       expect(await client.next()).toEqual({ event: 'done', data: '3 and 7 under cart:3:7' });
@@ -188,7 +188,7 @@ describeWithRedis('Locked handlers of a gateway', () => {
     });
 
     test.each(['slow', 'locked-slow'])(
-      'a client that goes away while a promise runs (%s) → locked until that has ended',
+      'holds the lock until its promise settles, even if the client disconnects (%s)',
       async (message) => {
         const { client, gateway: orders } = await start();
         client.send(message, { id: 7 });
@@ -202,7 +202,7 @@ describeWithRedis('Locked handlers of a gateway', () => {
       },
     );
 
-    test.each(STREAMS)('an Observable (%s) → locked until it ends', async (stream) => {
+    test.each(STREAMS)('holds the lock until its Observable completes (%s)', async (stream) => {
       const { client, gateway: orders } = await start();
       client.send(stream, { id: 7 });
       expect(await client.next()).toEqual({ event: 'done', data: '7 under order:7' });
@@ -214,25 +214,22 @@ describeWithRedis('Locked handlers of a gateway', () => {
       await fixture.expectNothingLocked();
     });
 
-    test.each(STREAMS)(
-      'a client that goes away in the middle of an Observable (%s) → its lock is free',
-      async (stream) => {
-        const { client, gateway: orders } = await start();
-        client.send(stream, { id: 7 });
-        await client.next();
-        await waitFor(() => orders.source.observed);
-        client.leave();
-        await fixture.expectNothingLocked();
-        expect(orders.source.observed).toBe(false);
-      },
-    );
+    test.each(STREAMS)('releases the lock if the client disconnects during an Observable (%s)', async (stream) => {
+      const { client, gateway: orders } = await start();
+      client.send(stream, { id: 7 });
+      await client.next();
+      await waitFor(() => orders.source.observed);
+      client.leave();
+      await fixture.expectNothingLocked();
+      expect(orders.source.observed).toBe(false);
+    });
 
-    test.each(STREAMS)('a client that goes away while it waits (%s) → it leaves the queue', async (stream) => {
+    test.each(STREAMS)('leaves the queue if the client disconnects while waiting (%s)', async (stream) => {
       const { client, gateway: orders } = await start();
       const elsewhere = await fixture.lockElsewhere('order:7');
-      const { asked } = await fixture.watchAsking('order:7');
+      const { requested } = await fixture.watchRequests('order:7');
       client.send(stream, { id: 7 });
-      await asked();
+      await requested();
       await waitFor(async () => (await fixture.redis.exists(`${fixture.redisKey('order:7')}:queue`)) === 1);
       client.leave();
       await waitFor(async () => (await fixture.redis.exists(`${fixture.redisKey('order:7')}:queue`)) === 0);

@@ -29,14 +29,14 @@ class ReportController {
   }
 }
 
-describeWithRedis('A request with a fencing token', () => {
+describeWithRedis('Fencing a request', () => {
   const fixture = NestFixture.use();
   const parts = { controllers: [ReportController], providers: [Written] };
 
   for (const platform of PLATFORMS) {
     const start = async () => fixture.server({ ...parts, platform });
 
-    test(`a holder is stopped beyond its lease, another writes → ${platform} answers its late request with 409`, async () => {
+    test(`responds with 409 on ${platform} to a holder that was paused beyond its lease while another one wrote`, async () => {
       const server = await start();
       const { locks } = server;
       const late = ChildProcess.start(new URL('../../support/fenced-writer.mjs', import.meta.url), {
@@ -51,8 +51,8 @@ describeWithRedis('A request with a fencing token', () => {
       await locks.run(
         'order',
         async (lock) => {
-          const answer = await server.get('/reports/7', { method: 'PUT', headers: fencingHeaders(lock) });
-          expect(answer).toMatchObject({ status: 200, json: { token: String(lock.fencingToken) } });
+          const response = await server.get('/reports/7', { method: 'PUT', headers: fencingHeaders(lock) });
+          expect(response).toMatchObject({ status: 200, json: { token: String(lock.fencingToken) } });
         },
         { wait: '50s' },
       );
@@ -63,7 +63,7 @@ describeWithRedis('A request with a fencing token', () => {
       await late.exit();
     });
 
-    test(`${platform} keeps the highest token for each key, on all nodes`, async () => {
+    test(`keeps the highest token of each key across all nodes on ${platform}`, async () => {
       const nodes = [await start(), await start()] as const;
       const put = async (node: 0 | 1, id: number, token: string): Promise<number> =>
         (await nodes[node].get(`/reports/${id}`, { method: 'PUT', headers: { 'X-Fencing-Token': token } })).status;
@@ -73,7 +73,7 @@ describeWithRedis('A request with a fencing token', () => {
       expect(await put(0, 2, '8')).toBe(200);
     });
 
-    test(`${platform} answers 400 to a header that is missing or no token, unless it may be missing`, async () => {
+    test(`responds with 400 on ${platform} to an invalid token, and to a missing one unless it is optional`, async () => {
       const server = await start();
       for (const headers of [
         {},
@@ -81,9 +81,9 @@ describeWithRedis('A request with a fencing token', () => {
           [FENCING_TOKEN_HEADER]: token,
         })),
       ]) {
-        const answer = await server.get('/reports/7', { method: 'PUT', headers });
+        const response = await server.get('/reports/7', { method: 'PUT', headers });
         const message = 'The X-Fencing-Token header is missing or invalid';
-        expect(answer).toMatchObject({ status: 400, json: { error: 'LOCK_ARGUMENT', message } });
+        expect(response).toMatchObject({ status: 400, json: { error: 'LOCK_ARGUMENT', message } });
       }
       expect(await server.get('/reports/open/7', { method: 'PUT' })).toMatchObject({ status: 200 });
       expect((await server.get('/reports/open/7', { method: 'PUT', headers: { 'X-Fencing-Token': 'x' } })).status).toBe(
@@ -92,7 +92,7 @@ describeWithRedis('A request with a fencing token', () => {
     });
   }
 
-  test('locks.fence() is there without HTTP, with every store that has one place', async () => {
+  test('works without HTTP through locks.fence(), on every store except Redlock', async () => {
     const shared = new MemoryLockStore();
     for (const client of [fixture.client(), fixture.client({ connection: undefined, store: shared })]) {
       await client.fence('report', 7);
@@ -113,7 +113,7 @@ describeWithRedis('A request with a fencing token', () => {
     ['report', { keep: 0 }, 'option "keep"'],
     ['report', { required: 'no' }, 'option "required"'],
     ['report', { ttl: '1s' }, 'unknown option "ttl"'],
-  ])('@FencedHandler(%j, %j) is refused when the class is defined', (key, options, message) => {
+  ])('rejects @FencedHandler(%j, %j) when the class is defined', (key, options, message) => {
     const error = thrownBy(() => {
       class Wrong {
         @FencedHandler(key, options as never)

@@ -6,14 +6,14 @@ import { waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import { startReports } from './report-app.js';
 
-describeWithRedis('A client of a locked handler that goes away', () => {
+describeWithRedis('A locked handler whose client disconnects', () => {
   const fixture = NestFixture.use();
 
   for (const platform of PLATFORMS) {
     const start = async () => startReports(fixture, platform);
 
     test.each(['plain', 'locked'])(
-      `case 6: the client of %s on ${platform} disconnects in the handler → released when the handler ends`,
+      `case 6: holds the lock until the running handler ends: %s on ${platform}`,
       async (route) => {
         const { server, reports, released } = await start();
         const { client } = server.begin(`/${route}/7`, { method: 'POST' });
@@ -30,12 +30,12 @@ describeWithRedis('A client of a locked handler that goes away', () => {
       },
     );
 
-    test(`case 6: a client on ${platform} that disconnects while it waits → out of the queue, the lock is not taken`, async () => {
+    test(`case 6: leaves the queue without taking the lock on ${platform}`, async () => {
       const { server, reports, acquired, refused } = await start();
       const elsewhere = await fixture.lockElsewhere('report:7');
-      const { asked } = await fixture.watchAsking('report:7');
+      const { requested } = await fixture.watchRequests('report:7');
       const { client } = server.begin('/plain/7', { method: 'POST' });
-      await asked();
+      await requested();
       client.abort();
       await waitFor(() => refused.length > 0);
       expect(refused).toMatchObject([{ key: 'report:7', code: 'LOCK_ABORTED' }]);
@@ -47,12 +47,12 @@ describeWithRedis('A client of a locked handler that goes away', () => {
       await fixture.expectNothingLocked();
     });
 
-    test(`case 6: a client on ${platform} that disconnects in the queue behind another request → only it leaves`, async () => {
+    test(`case 6: leaves the local queue without affecting other requests on ${platform}`, async () => {
       const { server, reports, refused } = await start();
       const first = server.post('/plain/7');
       await reports.entered.promise;
       const { client } = server.begin('/plain/7', { method: 'POST' });
-      // A caller that gives up at once is told how many queue, itself included.
+      // The timeout error reports how many callers were waiting, including the one that timed out.
       await waitFor(async () => {
         const error = await rejection(server.locks.acquire('report:7', { wait: 1 }));
         return (error as LockTimeoutError).waiting === 2;

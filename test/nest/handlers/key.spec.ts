@@ -27,7 +27,7 @@ class AuthGuard implements CanActivate {
 @Injectable()
 class Vouchers {
   readonly held: string[] = [];
-  /** What happens under the lock. */
+  /** Runs under the lock. */
   during = async (): Promise<void> => {};
 
   async buy(): Promise<{ held: string }> {
@@ -93,14 +93,14 @@ describeWithRedis('The key of @LockedHandler', () => {
       return { server, vouchers: server.app.get(Vouchers), acquired: recordEvents(server.locks, 'acquired') };
     };
 
-    test(`case 53: <params.voucherId:int> on ${platform} → one lock for 9, 400 for what is no canonical integer`, async () => {
+    test(`case 53: accepts only canonical integers for <params.voucherId:int> on ${platform}, and responds with 400 otherwise`, async () => {
       const { server, vouchers, acquired } = await start();
-      const answer = await server.post('/vouchers/9');
-      expect([answer.status, answer.json]).toEqual([201, { held: 'voucher:9' }]);
+      const response = await server.post('/vouchers/9');
+      expect([response.status, response.json]).toEqual([201, { held: 'voucher:9' }]);
       expect((await server.post('/vouchers/-9')).json).toEqual({ held: 'voucher:-9' });
 
-      const answers = await Promise.all(RAW.map(async (raw) => server.post(`/vouchers/${encodeURIComponent(raw)}`)));
-      expect(answers.map(({ status }) => status)).toEqual(RAW.map(() => 400));
+      const responses = await Promise.all(RAW.map(async (raw) => server.post(`/vouchers/${encodeURIComponent(raw)}`)));
+      expect(responses.map(({ status }) => status)).toEqual(RAW.map(() => 400));
       expect(vouchers.held).toEqual(['voucher:9', 'voucher:-9']);
       expect(acquired).toHaveLength(2);
 
@@ -112,7 +112,7 @@ describeWithRedis('The key of @LockedHandler', () => {
       expect((await server.post('/vouchers/9')).status).toBe(201);
     });
 
-    test(`case 53: <query.voucherId:int> on ${platform} → one lock for 9, 400 for the rest`, async () => {
+    test(`case 53: accepts only canonical integers for <query.voucherId:int> on ${platform}, and responds with 400 otherwise`, async () => {
       const { server, vouchers } = await start();
       expect((await server.get('/vouchers?voucherId=9')).json).toEqual({ held: 'voucher:9' });
       const bad = [
@@ -124,12 +124,12 @@ describeWithRedis('The key of @LockedHandler', () => {
         '',
         'voucherId',
       ];
-      const answers = await Promise.all(bad.map(async (query) => server.get(`/vouchers?${query}`)));
-      expect(answers.map(({ status }) => status)).toEqual(bad.map(() => 400));
+      const responses = await Promise.all(bad.map(async (query) => server.get(`/vouchers?${query}`)));
+      expect(responses.map(({ status }) => status)).toEqual(bad.map(() => 400));
       expect(vouchers.held).toEqual(['voucher:9']);
     });
 
-    test(`case 53: <body.order.voucherId:int> on ${platform} → one lock for 9 and "9", 400 for the rest`, async () => {
+    test(`case 53: treats 9 and "9" alike for <body.order.voucherId:int> on ${platform}, and responds with 400 to other forms`, async () => {
       const { server, vouchers } = await start();
       for (const voucherId of [9, '9']) {
         expect((await server.post('/vouchers', { order: { voucherId } })).json).toEqual({ held: 'voucher:9' });
@@ -138,18 +138,18 @@ describeWithRedis('The key of @LockedHandler', () => {
         order: { voucherId },
       }));
       const bodies = [...bad, {}, [], { order: null }, { order: 9 }, { order: '9' }];
-      const answers = await Promise.all(bodies.map(async (body) => server.post('/vouchers', body)));
-      expect(answers.map(({ status }) => status)).toEqual(bodies.map(() => 400));
-      expect(answers.every(({ text }) => text.includes('body.order.voucherId:int'))).toBe(true);
+      const responses = await Promise.all(bodies.map(async (body) => server.post('/vouchers', body)));
+      expect(responses.map(({ status }) => status)).toEqual(bodies.map(() => 400));
+      expect(responses.every(({ text }) => text.includes('body.order.voucherId:int'))).toBe(true);
       expect(vouchers.held).toEqual(['voucher:9', 'voucher:9']);
     });
 
-    test(`case 53: no body at all on ${platform} → 400`, async () => {
+    test(`case 53: causes a 400 if the body is missing on ${platform}`, async () => {
       const { server } = await start();
       expect((await server.get('/vouchers', { method: 'POST' })).status).toBe(400);
     });
 
-    test(`user, params, query and headers on ${platform} → the raw values, each a key of its own`, async () => {
+    test(`uses the raw values of user, params, query and headers on ${platform}`, async () => {
       const { server } = await start();
       const mine = await server.get('/mine/a%3Ab?page=2', { headers: { 'x-user-id': '7' } });
       expect(mine.json).toEqual({ held: 'order:7:a%3Ab:2' });
@@ -157,14 +157,14 @@ describeWithRedis('The key of @LockedHandler', () => {
       expect((await server.get('/tenant')).status).toBe(400);
     });
 
-    test(`a user that no guard has set on ${platform} → 500, because the request is not to blame`, async () => {
+    test(`causes a 500 if no guard has set the user on ${platform}, because the client is not at fault`, async () => {
       const { server, vouchers } = await start();
       expect((await server.get('/mine/a?page=2')).status).toBe(500);
       expect(vouchers.held).toEqual([]);
       expect(fixture.logs.of('error').join()).toMatch(/VoucherController\.byUser.*<user\.id>.*undefined/);
     });
 
-    test(`without :int on ${platform} → 9 and 09 are two keys, as the docs say; the key comes before the pipes`, async () => {
+    test(`is built before the pipes run, so 9 and 09 differ without :int, on ${platform}`, async () => {
       const { server, acquired } = await start();
       expect((await server.post('/piped/09')).json).toEqual({ voucherId: 9, held: 'voucher:09' });
       expect((await server.post('/piped/nine')).status).toBe(400);
@@ -180,7 +180,7 @@ describeWithRedis('The key of @LockedHandler', () => {
     ['another type', 'order:<params.id:float>', /Use ":int", ":uuid" or ":lower"/],
     ['null', null as never, /a key template must be a string \(got null/],
     ['an empty list', [] as never, /the list of keys is empty/],
-  ])('%s → the class cannot be defined', (_what, key, message) => {
+  ])('is rejected when the class is defined: %s', (_what, key, message) => {
     const error = thrownBy(() => {
       class Bad {
         @Get()
@@ -193,7 +193,7 @@ describeWithRedis('The key of @LockedHandler', () => {
     expect((error as Error).message).toMatch(message);
   });
 
-  test('a bad option → the class cannot be defined, and the option is named', () => {
+  test('comes with options that are validated when the class is defined', () => {
     for (const options of [{ ttl: -1 }, { wait: '5 parsecs' as never }, { signal: AbortSignal.abort() } as never]) {
       const error = thrownBy(() => {
         class Bad {

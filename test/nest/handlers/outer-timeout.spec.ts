@@ -19,7 +19,7 @@ import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
-/** Steers the requests of a test. */
+/** Lets a test control the progress of its requests. */
 @Injectable()
 class Steps {
   readonly giveUp = new Subject<void>();
@@ -31,7 +31,7 @@ class Steps {
   calls = 0;
 }
 
-/** As an interceptor with a time limit. */
+/** Behaves like a timeout interceptor that the test triggers. */
 @Injectable()
 class GiveUp implements NestInterceptor {
   constructor(private readonly steps: Steps) {}
@@ -82,7 +82,7 @@ class Orders {
   }
 
   @Post('again/:id')
-  @UseInterceptors(Retry) // inside of the lock: Nest calls what stands below first
+  @UseInterceptors(Retry) // Runs inside the lock, because Nest calls the lower interceptor first.
   @LockedHandler('order:<params.id>', { wait: 0 })
   async again(): Promise<string> {
     if (this.steps.calls === 0) {
@@ -114,7 +114,7 @@ class Orders {
   }
 }
 
-describeWithRedis('An interceptor that does not wait for a locked handler any more', () => {
+describeWithRedis('A locked handler that an outer interceptor stops waiting for', () => {
   const fixture = NestFixture.use();
 
   for (const platform of PLATFORMS) {
@@ -132,12 +132,12 @@ describeWithRedis('An interceptor that does not wait for a locked handler any mo
       ['pay', ['order:7']],
       ['twice', ['customer', 'order:7']],
       ['again', ['order:7']],
-    ])(`%s on ${platform} → the lock is held until the handler has ended`, async (route, keys) => {
+    ])(`holds the lock until it has finished: %s on ${platform}`, async (route, keys) => {
       const { server, steps, released } = await start();
-      const answer = server.post(`/${route}/7`);
+      const response = server.post(`/${route}/7`);
       await steps.entered.promise;
       steps.giveUp.next();
-      expect((await answer).status).toBe(408);
+      expect((await response).status).toBe(408);
       expect((await fixture.lockedKeys()).sort()).toEqual(keys);
       expect((await server.post('/pay/7')).status).toBe(429);
 
@@ -147,28 +147,28 @@ describeWithRedis('An interceptor that does not wait for a locked handler any mo
       await fixture.expectNothingLocked();
     });
 
-    test(`before its pipes have ended on ${platform} → released, and the handler does not run without it`, async () => {
+    test(`releases the lock and never runs if its pipes were still running, on ${platform}`, async () => {
       const { server, steps, released } = await start();
-      const answer = server.post('/piped/7');
+      const response = server.post('/piped/7');
       await steps.pipeEntered.promise;
       steps.giveUp.next();
-      expect((await answer).status).toBe(408);
+      expect((await response).status).toBe(408);
       await waitFor(() => released.length === 1);
 
       steps.piped.resolve();
       steps.leave.resolve();
-      // Behind everything that the first request had still to do.
+      // By the time this request completes, the first one has nothing left to do.
       expect((await server.post('/piped/8')).status).toBe(201);
       expect(steps.calls).toBe(1);
       await fixture.expectNothingLocked();
     });
 
-    test(`an Observable on ${platform} → unsubscribed, and released`, async () => {
+    test(`is unsubscribed from and releases the lock if it returned an Observable, on ${platform}`, async () => {
       const { server, steps, released } = await start();
-      const answer = server.get('/stream/7');
+      const response = server.get('/stream/7');
       await steps.entered.promise;
       steps.giveUp.next();
-      expect((await answer).status).toBe(408);
+      expect((await response).status).toBe(408);
       await waitFor(() => released.length === 1);
       await fixture.expectNothingLocked();
     });

@@ -88,7 +88,7 @@ export class ReportController {
   }
 }
 
-/** The application above, and what its locks tell. */
+/** Starts the application above, and records its lock events. */
 export async function startReports(fixture: NestFixture, platform: Platform) {
   const server = await fixture.server({ controllers: [ReportController], providers: [Reports], platform });
   const reports = server.app.get(Reports);

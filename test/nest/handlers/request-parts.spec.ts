@@ -11,7 +11,7 @@ import { microservice } from '../entry-points/microservice.js';
 
 const service = uniquePrefix();
 
-/** What the handlers threw, before Nest answers it. */
+/** The errors that the handlers threw, before Nest turns them into responses. */
 const errors: unknown[] = [];
 class Recorder {
   intercept(_context: ExecutionContext, next: CallHandler): Observable<unknown> {
@@ -52,7 +52,7 @@ class Mixed {
   }
 }
 
-describeWithRedis('The parts of a request that @LockedHandler may name', () => {
+describeWithRedis('The request parts in a @LockedHandler key', () => {
   const fixture = NestFixture.use();
 
   const lastError = (): LockArgumentError => {
@@ -61,7 +61,7 @@ describeWithRedis('The parts of a request that @LockedHandler may name', () => {
     return error as LockArgumentError;
   };
 
-  test('a part of another kind of handler → LockArgumentError that names those of this kind', async () => {
+  test('must belong to this kind of handler, or the call throws an error that lists the available parts', async () => {
     const { client } = await microservice(fixture, 'TCP', { controllers: [Mixed] });
     await rejection(firstValueFrom(client.send(`${service}:params`, { id: 7 })));
     expect(lastError().message).toBe(
@@ -78,7 +78,7 @@ describeWithRedis('The parts of a request that @LockedHandler may name', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('a kind of handler that nobody knows → a key without placeholders, and an error for any other', async () => {
+  test('are unavailable in an unknown kind of handler, where only a key without placeholders works', async () => {
     const app = await fixture.module({ providers: [Mixed] });
     const mixed = app.get(Mixed);
     const call = async (name: 'static' | 'ofGraphql'): Promise<unknown> =>
@@ -104,7 +104,7 @@ describeWithRedis('The parts of a request that @LockedHandler may name', () => {
       'order:<params.id>:<data.id>',
       /no handler type provides everything .*params, data/,
     ],
-  ])('%s → the class cannot be defined', (_what, key, message) => {
+  ])('are validated when the class is defined: %s', (_what, key, message) => {
     const error = thrownBy(() => {
       class Bad {
         @LockedHandler(key)

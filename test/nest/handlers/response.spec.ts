@@ -4,13 +4,13 @@ import { waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 import { startReports } from './report-app.js';
 
-describeWithRedis('How long a locked handler holds its lock', () => {
+describeWithRedis('A locked handler', () => {
   const fixture = NestFixture.use();
 
   for (const platform of PLATFORMS) {
     const start = async () => startReports(fixture, platform);
 
-    test(`a plain answer on ${platform} → the lock is free when it arrives`, async () => {
+    test(`releases its lock before the client receives a plain response on ${platform}`, async () => {
       const { server, reports } = await start();
       reports.leave.resolve();
       for (let round = 0; round < 20; round++) {
@@ -22,7 +22,7 @@ describeWithRedis('How long a locked handler holds its lock', () => {
     });
 
     test.each(['file', 'res', 'next', 'generator', 'readable', 'web'])(
-      `a stream, %s, on ${platform} → held until it has ended`,
+      `holds its lock until a streamed response has ended: %s on ${platform}`,
       async (route) => {
         const { server, reports, released } = await start();
         reports.stream.write('first ');
@@ -38,16 +38,19 @@ describeWithRedis('How long a locked handler holds its lock', () => {
       },
     );
 
-    test.each(['file', 'res'])(`a stream, %s, on ${platform}, whose client leaves → released`, async (route) => {
-      const { server, reports, released } = await start();
-      reports.stream.write('first ');
-      const stream = await server.open(`/${route}/7`);
-      await stream.untilText('first ');
-      expect(await fixture.lockedKeys()).toEqual(['report:7']);
-      stream.leave();
-      await fixture.expectNothingLocked();
-      await waitFor(() => released.length > 0);
-      expect(released).toHaveLength(1);
-    });
+    test.each(['file', 'res'])(
+      `releases its lock if the client disconnects from a stream: %s on ${platform}`,
+      async (route) => {
+        const { server, reports, released } = await start();
+        reports.stream.write('first ');
+        const stream = await server.open(`/${route}/7`);
+        await stream.untilText('first ');
+        expect(await fixture.lockedKeys()).toEqual(['report:7']);
+        stream.leave();
+        await fixture.expectNothingLocked();
+        await waitFor(() => released.length > 0);
+        expect(released).toHaveLength(1);
+      },
+    );
   }
 });

@@ -84,18 +84,18 @@ const ROUTES = [
   'events',
 ];
 
-describeWithRedis('Handlers without a lock', () => {
+describeWithRedis('A handler without a lock', () => {
   const fixture = NestFixture.use();
 
   for (const platform of PLATFORMS) {
-    test.each(ROUTES)(`%s on ${platform} → answered as without the interceptor of this library`, async (route) => {
+    test.each(ROUTES)(`responds the same with and without our interceptor: %s on ${platform}`, async (route) => {
       const [withIt, without] = [
         await fixture.server({ controllers: [Unlocked], platform }),
         await fixture.server({ controllers: [Unlocked], platform, lock: { http: false } }),
       ];
-      const [answer, plain] = [await withIt.get(`/${route}`), await without.get(`/${route}`)];
-      expect(answer).toMatchObject({ status: plain.status, text: plain.text });
-      expect(answer.headers.get('content-type')).toBe(plain.headers.get('content-type'));
+      const [response, plain] = [await withIt.get(`/${route}`), await without.get(`/${route}`)];
+      expect(response).toMatchObject({ status: plain.status, text: plain.text });
+      expect(response.headers.get('content-type')).toBe(plain.headers.get('content-type'));
     });
   }
 });

@@ -77,7 +77,7 @@ class Called {
 describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
   const fixture = NestFixture.use();
 
-  test('a warning at the start that names the method, who calls it, and what to use', async () => {
+  test('causes a startup warning that names the method, its caller and the decorator to use', async () => {
     await fixture.module({ providers: [Jobs, JobProcessor, Command, Query, Event] });
     const does = 'does nothing:';
     const how = 'calls it without interceptors. Use @Locked.';
@@ -93,7 +93,7 @@ describeWithRedis('@LockedHandler where Nest runs no interceptors', () => {
     ]);
   });
 
-  test('none where it works', async () => {
+  test('causes no warning on handlers that do have interceptors', async () => {
     await fixture.module({ controllers: [Called] });
     expect(fixture.logs.of('warn').filter((line) => line.includes('interceptors'))).toEqual([]);
   });

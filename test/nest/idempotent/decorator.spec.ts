@@ -76,7 +76,7 @@ describeWithRedis('@Idempotent', () => {
     return app.get(Payments);
   }
 
-  test('a payment that two nodes are told of at once is charged once, and both give its receipt', async () => {
+  test('charges once for concurrent calls on two nodes, and returns the same receipt to all', async () => {
     const [one, other] = [await start(), await start()];
     const calls = [one, other, one, other].map(async (node) => node.pay(payment));
     expect(await Promise.all(calls)).toEqual(calls.map(() => ({ receipt: '7 100' })));
@@ -85,7 +85,7 @@ describeWithRedis('@Idempotent', () => {
     expect(await fixture.redis.pttl(`${fixture.redisKey('pay:7')}:answer`)).toBeLessThanOrEqual(3_600_000);
   });
 
-  test('one that was declined may be tried again', async () => {
+  test('runs again after a call has failed', async () => {
     const payments = await start();
     payments.fail = true;
     expect(await rejection(payments.pay(payment))).toMatchObject({ message: 'declined' });
@@ -95,20 +95,20 @@ describeWithRedis('@Idempotent', () => {
     expect(payments.charges).toHaveLength(2);
   });
 
-  test('a method with the same key inside is a part of the call, and shares its answer', async () => {
+  test('treats a nested method with the same key as part of the call, and shares its result', async () => {
     const payments = await start();
     expect(await payments.payByFunction(payment)).toEqual({ receipt: '7 100' });
     expect(await payments.pay(payment)).toEqual({ receipt: '7 100' });
     expect(payments.charges).toEqual(['pay:7']);
   });
 
-  test('an override inherits it, and the answer of the override is the one that is kept', async () => {
+  test('applies to an override, and stores the result of the override', async () => {
     const cards = await start(CardPayments);
     for (let times = 0; times < 2; times++) expect(await cards.pay(payment)).toEqual({ receipt: 'card 7 100' });
     expect(cards.charges).toEqual(['pay:7']);
   });
 
-  test('above and below @Locked', async () => {
+  test('works above and below @Locked', async () => {
     const payments = await start();
     for (let times = 0; times < 2; times++) expect(await payments.refund('a', 1)).toEqual(['refund:1', 'account:a']);
     expect(await payments.void(1)).toBe('much too long');
@@ -119,7 +119,7 @@ describeWithRedis('@Idempotent', () => {
     );
   });
 
-  test('a method that returns no promise is told so, and keeps nothing', async () => {
+  test('throws and stores nothing if the method returns no promise', async () => {
     const payments = await start();
     const error = await rejection(payments.plain(1));
     expect(error).toBeInstanceOf(LockArgumentError);
@@ -127,7 +127,7 @@ describeWithRedis('@Idempotent', () => {
     expect(await fixture.redis.exists(`${fixture.redisKey('plain:1')}:answer`)).toBe(0);
   });
 
-  test('locks.idempotent with the same key shares the answer, and events tell of one lock', async () => {
+  test('shares its result with locks.idempotent for the same key, and acquires the lock only once', async () => {
     const app = await fixture.module({ providers: [Payments] });
     const locks = locksOf(app);
     const acquired = recordEvents(locks, 'acquired');
@@ -157,13 +157,13 @@ describe('@Idempotent when the class is defined', () => {
     ['onBusy', 'pay:<id>', { onBusy: 'skip' }, /@Idempotent on Bad\.pay.*unknown option "onBusy"/],
     ['a signal', 'pay:<id>', { signal: AbortSignal.abort() }, /@Idempotent on Bad\.pay.*"signal"/],
     ['several keys', ['pay:<id>', 'b'] as never, undefined, /@Idempotent on Bad\.pay.*only one key is allowed/],
-  ])('%s is refused', (_, key, options, message) => {
+  ])('rejects an invalid argument: %s', (_, key, options, message) => {
     const error = define(key, options);
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(message);
   });
 
-  test('an Observable that only the call reveals gets advice that works', async () => {
+  test('suggests lastValueFrom if a call turns out to return an Observable', async () => {
     class Hidden {
       @Idempotent('pay')
       pay(): Promise<number> {
@@ -176,10 +176,10 @@ describe('@Idempotent when the class is defined', () => {
     expect((error as Error).message).toContain('lastValueFrom');
   });
 
-  test('a method that returns a stream, or stands on the class, is refused', () => {
+  test('rejects a static method, and one that returns a stream', () => {
     const stream = thrownBy(() => {
       class Bad {
-        // @ts-expect-error -- An Observable is no promise.
+        // @ts-expect-error -- An Observable is not a promise.
         @Idempotent('pay')
         pay(): Observable<number> {
           return of(1);
@@ -189,7 +189,7 @@ describe('@Idempotent when the class is defined', () => {
     });
     const generator = thrownBy(() => {
       class Bad {
-        // @ts-expect-error -- An async iterable is no promise.
+        // @ts-expect-error -- An async iterable is not a promise.
         @Idempotent('pay')
         async *pay(): AsyncGenerator<number> {
           yield 1;
@@ -212,19 +212,22 @@ describe('@Idempotent when the class is defined', () => {
   });
 });
 
-test.each([undefined, { required: true }])('@Idempotent(%j), as in @nestjs/idempotency, names our decorator', (key) => {
-  const error = thrownBy(() => {
-    class Payments {
-      @Idempotent(key as never)
-      async pay(): Promise<void> {}
-    }
-    return Payments;
-  });
-  expect((error as Error).message).toMatch(/it needs a key.*use @IdempotentHandler/);
-});
+test.each([undefined, { required: true }])(
+  '@Idempotent(%j), as written for @nestjs/idempotency, throws an error that points to @IdempotentHandler',
+  (key) => {
+    const error = thrownBy(() => {
+      class Payments {
+        @Idempotent(key as never)
+        async pay(): Promise<void> {}
+      }
+      return Payments;
+    });
+    expect((error as Error).message).toMatch(/it needs a key.*use @IdempotentHandler/);
+  },
+);
 
 describe('@Idempotent in unit tests', () => {
-  test('attachLocks gives it a client in memory', async () => {
+  test('works with an in-memory client from attachLocks', async () => {
     await using locks = createLockClient({ store: 'memory' });
     const payments = attachLocks(new Payments(), locks);
     for (let times = 0; times < 2; times++)
@@ -232,7 +235,7 @@ describe('@Idempotent in unit tests', () => {
     expect(payments.charges).toEqual(['pay:1']);
   });
 
-  test('RecordingLockService writes down who asks, also for an answer that is known', async () => {
+  test('is recorded by RecordingLockService, even if the result is already stored', async () => {
     const locks = new RecordingLockService();
     const payments = attachLocks(new Payments(), locks);
     for (let times = 0; times < 2; times++) await payments.pay({ id: 1, amount: 2 });

@@ -27,16 +27,16 @@ class Refunds {
 @LockDefaults({ namespace: 'refunds' })
 class SeparateRefunds extends Refunds {}
 
-describeWithRedis('@Idempotent methods with one key', () => {
+describeWithRedis('The warning about a shared @Idempotent key', () => {
   const fixture = NestFixture.use();
   const warnings = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('@Idempotent'));
 
-  test('get one warning that names both', async () => {
+  test('is logged once, and names both methods', async () => {
     await fixture.module({ providers: [Orders, Refunds] });
     expect(warnings()).toEqual([expect.stringContaining('Orders.charge and Refunds.refund share')]);
   });
 
-  test("don't include subclasses, other namespaces or plain locks", async () => {
+  test('ignores subclasses, other namespaces and plain locks', async () => {
     await fixture.module({ providers: [Orders, RushOrders, SeparateRefunds] });
     expect(warnings()).toEqual([]);
   });

@@ -1,4 +1,4 @@
-// Longer than other specs: one application answers each kind of repeated request.
+// Longer than other specs, because one application serves every kind of repeated request.
 import { describe, expect, test } from '@jest/globals';
 import { BadRequestException, HttpException, Res } from '@nestjs/common';
 import { IdempotentHandler, LockArgumentError } from 'nestjs-redis-lock';
@@ -7,7 +7,7 @@ import type { TestResponse, TestServer } from '../support/test-server.js';
 import { thrownBy } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
-import { Bank, PaymentController, KEY, seen } from './payments.js';
+import { Bank, PaymentController, KEY, replayedFields } from './payments.js';
 
 describeWithRedis('@IdempotentHandler', () => {
   const fixture = NestFixture.use();
@@ -22,7 +22,7 @@ describeWithRedis('@IdempotentHandler', () => {
   }
 
   for (const platform of PLATFORMS) {
-    test(`the same request on ${platform} → the same status, headers and body, and one charge`, async () => {
+    test(`replays the status, headers and body of a repeated request on ${platform}, and charges once`, async () => {
       const [{ server, bank }, other] = [await start(platform), await start(platform)];
       const first = await server.post('/payments', { amount: 5 }, KEY);
       expect([first.status, first.json]).toEqual([202, { charge: 1, amount: 5, key: 'payments:1:8e03978e' }]);
@@ -30,7 +30,7 @@ describeWithRedis('@IdempotentHandler', () => {
       expect(first.headers.get('set-cookie')).toBe('charge=1');
       for (const each of [server, other.server]) {
         const again = await each.post('/payments', { amount: 5 }, KEY);
-        expect(seen(again)).toEqual(seen(first));
+        expect(replayedFields(again)).toEqual(replayedFields(first));
         expect(again.headers.get('idempotency-replayed')).toBe('true');
         expect(again.headers.get('set-cookie')).toBeNull();
       }
@@ -41,7 +41,7 @@ describeWithRedis('@IdempotentHandler', () => {
     });
 
     test.each(['text', 'nothing', 'observable', 'redirect', 'enveloped', 'serialised-inside', 'stream'])(
-      `what /%s answers on ${platform} is answered again`,
+      `replays the response of /%s on ${platform}`,
       async (route) => {
         const { server, bank } = await start(platform);
         const send = async (): Promise<TestResponse> =>
@@ -49,13 +49,13 @@ describeWithRedis('@IdempotentHandler', () => {
         const first = await send();
         expect(first.status).toBeLessThan(400);
         const again = await send();
-        expect(seen(again)).toEqual(seen(first));
+        expect(replayedFields(again)).toEqual(replayedFields(first));
         expect(again.headers.get('idempotency-replayed')).toBe('true');
         expect(bank.charges).toBe(1);
       },
     );
 
-    test(`the same key with another request on ${platform} → 422, and nothing runs`, async () => {
+    test(`responds with 422 to a different request with the same key on ${platform}`, async () => {
       const { server, bank } = await start(platform);
       await server.post('/payments', { amount: 5, note: { a: 1, b: 2 } }, KEY);
       const others = [
@@ -73,7 +73,7 @@ describeWithRedis('@IdempotentHandler', () => {
       expect(bank.charges).toBe(1);
     });
 
-    test(`while the first one runs on ${platform} → 409 with Retry-After, and its answer afterwards`, async () => {
+    test(`responds with 409 and Retry-After while the first request runs on ${platform}, and replays afterwards`, async () => {
       const [{ server, bank }, other] = [await start(platform), await start(platform)];
       const gate = deferred();
       bank.gate = gate;
@@ -86,23 +86,23 @@ describeWithRedis('@IdempotentHandler', () => {
       }
       gate.resolve();
       expect((await first).status).toBe(202);
-      expect(seen(await other.server.post('/payments', {}, KEY))).toEqual(seen(await first));
+      expect(replayedFields(await other.server.post('/payments', {}, KEY))).toEqual(replayedFields(await first));
       expect(bank.charges + other.bank.charges).toBe(1);
     });
 
-    test(`with a wait on ${platform} → the second one gets the answer of the first`, async () => {
+    test(`lets a second request wait for the first one's response with "wait" on ${platform}`, async () => {
       const { server, bank } = await start(platform);
       const gate = deferred();
       bank.gate = gate;
       const both = [server.post('/waiting', {}, KEY), server.post('/waiting', {}, KEY)];
       await waitFor(() => bank.charges === 1);
       gate.resolve();
-      const answers = await Promise.all(both);
-      expect(answers.map(({ status, json }) => [status, json])).toEqual(both.map(() => [201, { charge: 1 }]));
-      expect(answers.filter(({ headers }) => headers.get('idempotency-replayed') === 'true')).toHaveLength(1);
+      const responses = await Promise.all(both);
+      expect(responses.map(({ status, json }) => [status, json])).toEqual(both.map(() => [201, { charge: 1 }]));
+      expect(responses.filter(({ headers }) => headers.get('idempotency-replayed') === 'true')).toHaveLength(1);
     });
 
-    test(`without a key on ${platform} → 400, unless it is not required`, async () => {
+    test(`responds with 400 to a request without a key on ${platform}, unless the key is optional`, async () => {
       const { server, bank } = await start(platform);
       const user = { 'x-user-id': '1' };
       const withKey = (key: string): Record<string, string> => ({ ...user, 'idempotency-key': key });
@@ -118,7 +118,7 @@ describeWithRedis('@IdempotentHandler', () => {
       expect((await server.post('/payments', {}, withKey('x'.repeat(255)))).status).toBe(202);
     });
 
-    test(`two accounts with the same key on ${platform} → each has an answer of its own`, async () => {
+    test(`keeps the responses of two accounts with the same key apart on ${platform}`, async () => {
       const { server } = await start(platform);
       const charge = async (user: string): Promise<unknown> =>
         (await server.post('/waiting', {}, { ...KEY, 'x-user-id': user })).json;
@@ -132,11 +132,11 @@ describeWithRedis('@IdempotentHandler', () => {
       expect(await tenant('acme')).toEqual({ charge: 3, key: 'tenant%3Aacme:8e03978e' });
       expect(await tenant('acme')).toEqual({ charge: 3, key: 'tenant%3Aacme:8e03978e' });
       expect(await tenant('acme:8e03978e')).toMatchObject({ charge: 4 });
-      // Without the user that the scope names nobody is answered.
+      // The request fails if the user that the scope needs is missing.
       expect((await server.post('/waiting', {}, { 'idempotency-key': 'a' })).status).toBe(500);
     });
 
-    test(`what fails on ${platform} is not kept: thrown, from a pipe, or a status from 400 on`, async () => {
+    test(`doesn't store a thrown error, a pipe's error or a status of 400 and above on ${platform}`, async () => {
       const { server, bank } = await start(platform);
       for (const [error, status] of [
         [new Error('a bug'), 500],
@@ -147,7 +147,7 @@ describeWithRedis('@IdempotentHandler', () => {
         expect((await server.post('/payments', { amount: -1 }, KEY)).status).toBe(status);
       }
       bank.fail = undefined;
-      // What was wrong may be put right under the same key.
+      // The client may correct its request and reuse the key.
       expect((await server.post('/payments', { amount: 1 }, KEY)).json).toMatchObject({ charge: 4 });
       const key = { ...KEY, 'idempotency-key': 'another' };
       expect((await server.post('/piped/x', {}, key)).status).toBe(400);
@@ -160,13 +160,13 @@ describeWithRedis('@IdempotentHandler', () => {
       expect(bank.charges).toBe(2);
     });
 
-    test(`a lock that is lost on ${platform} → 500, nothing is kept, and the next one runs`, async () => {
+    test(`responds with 500 and stores nothing if the lock is lost on ${platform}, so that a retry runs`, async () => {
       const { server } = await start(platform);
       expect((await server.post('/lost', {}, KEY)).status).toBe(500);
       for (let times = 0; times < 2; times++) expect((await server.post('/lost', {}, KEY)).json).toEqual({ charge: 2 });
     });
 
-    test(`another lock that the handler does not get, on ${platform} → 429 as ever, and it may be tried again`, async () => {
+    test(`responds with the usual 429 if another lock in the handler is busy on ${platform}, and allows a retry`, async () => {
       const { server } = await start(platform);
       const held = await fixture.lockElsewhere('stock');
       expect((await server.post('/busy', {}, KEY)).json).toMatchObject({ statusCode: 429, error: 'LOCK_BUSY' });
@@ -174,7 +174,7 @@ describeWithRedis('@IdempotentHandler', () => {
       expect((await server.post('/busy', {}, KEY)).json).toEqual({ charge: 1 });
     });
 
-    test(`an answer that is too large on ${platform} → sent once, 409 afterwards, and one charge`, async () => {
+    test(`sends an oversized response once on ${platform}, and then responds with 409 without running again`, async () => {
       const { server, bank } = await start(platform);
       const small = await server.post('/small', {}, KEY);
       expect([small.status, small.json]).toEqual([201, { charge: 1, text: 'x'.repeat(1_000) }]);
@@ -187,7 +187,7 @@ describeWithRedis('@IdempotentHandler', () => {
       expect(bank.charges).toBe(1);
     });
 
-    test(`a client that goes away while it runs on ${platform} → the work ends, and its answer is kept`, async () => {
+    test(`finishes the work and stores the response if the client disconnects on ${platform}`, async () => {
       const { server, bank } = await start(platform);
       const gate = deferred();
       bank.gate = gate;
@@ -222,14 +222,14 @@ describe('@IdempotentHandler when the class is defined', () => {
     ['keep', 'pay', { keep: 0 }, /"keep"/],
     ['an option that is none', 'pay', { header: 'X-Key' }, /unknown option "header"/],
     ['permits', 'pay', { permits: 2 }, /"permits"/],
-  ])('%s is refused', (_, scope, options, message) => {
+  ])('rejects an invalid argument: %s', (_, scope, options, message) => {
     const error = define(scope as never, options);
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(/@IdempotentHandler on Bad\.pay/);
     expect((error as Error).message).toMatch(message);
   });
 
-  test('a handler that writes the response itself is refused', () => {
+  test('rejects a handler that writes the response itself', () => {
     const error = thrownBy(() => {
       class Bad {
         @IdempotentHandler('pay')

@@ -57,7 +57,7 @@ describeWithRedis('Middleware and interceptors around an idempotent handler', ()
     expect([(await pay()).json, (await pay()).json]).toEqual([{ data: { id: 1 } }, { data: { id: 1 } }]);
   });
 
-  test('after a timeout from middleware, the work does not run again', async () => {
+  test('the handler does not run again after middleware has sent a timeout response', async () => {
     const [seen, done] = [deferred<ServerResponse>(), deferred<object>()];
     const { pay, runs } = await start(middleware(seen.resolve), async () => done.promise, { wait: '30s' });
     const first = pay();
@@ -110,7 +110,7 @@ describeWithRedis('Middleware and interceptors around an idempotent handler', ()
     expect([(await first).status, runs()]).toEqual([201, 1]);
   });
 
-  test('warns if responses are ended past its hooks', async () => {
+  test('a warning is logged if middleware ends a response without our hooks', async () => {
     const { pay } = await start(
       middleware((response) => {
         const end = response.end.bind(response);

@@ -4,7 +4,7 @@ import type { NestInterceptor, Type } from '@nestjs/common';
 import { IdempotentHandler } from 'nestjs-redis-lock';
 import type { OperatorFunction } from 'rxjs';
 
-/** What the tests use of either framework's response. */
+/** The members of an Express or Fastify response that the tests use. */
 export interface Reply {
   raw?: ServerResponse;
   status(code: number): Reply;
@@ -15,7 +15,7 @@ export interface Reply {
 
 export type Handler = (reply: Reply, request: Record<string, unknown>) => unknown;
 
-/** A controller with an idempotent `POST /`, which counts its runs. */
+/** Creates a controller with an idempotent `POST /` that counts its runs. */
 export function oneRoute(
   handler: Handler,
   below: MethodDecorator[] = [],
@@ -35,7 +35,7 @@ export function oneRoute(
   return Route;
 }
 
-/** An interceptor made of one operator. */
+/** Creates an interceptor from one RxJS operator. */
 export function piped<T>(operator: OperatorFunction<T, unknown>): MethodDecorator {
   const interceptor: NestInterceptor<T> = { intercept: (_, next) => next.handle().pipe(operator) };
   return UseInterceptors(interceptor);

@@ -24,7 +24,7 @@ import { map, of, type Observable } from 'rxjs';
 import type { TestResponse } from '../support/test-server.js';
 import type { Deferred } from '../../support/wait-for.js';
 
-/** What both frameworks have of a response. */
+/** The members that Express and Fastify responses have in common. */
 interface Reply {
   status(code: number): void;
   header(name: string, value: string): void;
@@ -38,14 +38,14 @@ class AuthGuard implements CanActivate {
   }
 }
 
-/** Puts every answer into an envelope, as a global interceptor of an application does. */
+/** Wraps every result in an envelope, as an application's global interceptor might. */
 class Envelope implements NestInterceptor {
   intercept(_: ExecutionContext, next: CallHandler): Observable<unknown> {
     return next.handle().pipe(map((data: unknown) => ({ data })));
   }
 }
 
-/** Hides what must not be seen of an entity, by its class, as ClassSerializerInterceptor does. */
+/** Hides the private fields of an entity based on its class, as ClassSerializerInterceptor does. */
 class Serializer implements NestInterceptor {
   intercept(_: ExecutionContext, next: CallHandler): Observable<unknown> {
     return next.handle().pipe(map((value: unknown) => (value instanceof Entity ? { id: value.id } : value)));
@@ -160,7 +160,7 @@ class PaymentController {
     return { url: `/payments/${await this.bank.charge()}`, statusCode: 303 };
   }
 
-  // Nest puts the interceptors that stand above inside.
+  // An interceptor above the decorator runs inside it.
   @Post('serialised-inside')
   @UseInterceptors(Serializer)
   @IdempotentHandler('payments:<user.id>')
@@ -204,8 +204,8 @@ class PaymentController {
 
 export const KEY = { 'idempotency-key': '8e03978e', 'x-user-id': '1' };
 
-/** The fields of an answer that must be the same when it is given again. */
-export function seen({ status, text, headers }: TestResponse): object {
+/** Picks the fields of a response that a replay must reproduce. */
+export function replayedFields({ status, text, headers }: TestResponse): object {
   const names = ['content-type', 'location', 'x-charge', 'etag', 'content-length'];
   return { status, text, headers: names.map((name) => headers.get(name)) };
 }

@@ -28,17 +28,17 @@ async function send(server: TestServer, body: Body): Promise<TestResponse> {
   return server.get('/', { method: 'POST', body, headers: { 'idempotency-key': 'k' } });
 }
 
-describeWithRedis('The requests of @IdempotentHandler', () => {
+describeWithRedis('@IdempotentHandler, when it identifies a request', () => {
   const fixture = NestFixture.use();
   const warnings = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('@IdempotentHandler'));
 
-  /** The same body is replayed, and another one is rejected. Returns the first response. */
+  /** Expects a replay for the same body and a 422 for a different one. Returns the text of the first response. */
   async function expectCompared(server: TestServer, bodyOf: (content: string) => Body): Promise<string> {
-    const answers: TestResponse[] = [];
-    for (const content of ['1', '1', '2']) answers.push(await send(server, bodyOf(content)));
-    expect(answers.map(({ status }) => status)).toEqual([201, 201, 422]);
-    expect([answers[1]?.headers.get('idempotency-replayed'), warnings()]).toEqual(['true', []]);
-    return answers[0]!.text;
+    const responses: TestResponse[] = [];
+    for (const content of ['1', '1', '2']) responses.push(await send(server, bodyOf(content)));
+    expect(responses.map(({ status }) => status)).toEqual([201, 201, 422]);
+    expect([responses[1]?.headers.get('idempotency-replayed'), warnings()]).toEqual(['true', []]);
+    return responses[0]!.text;
   }
 
   describe.each(PLATFORMS)('on %s', (platform) => {
@@ -101,7 +101,7 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
       expect((await post('""')).json).toMatchObject({ error: 'IDEMPOTENCY_KEY_MISSING' });
     });
 
-    test('takes a repeated key for that key, and refuses different ones', async () => {
+    test('accepts a header that repeats one key, and rejects one with different keys', async () => {
       const route = oneRoute(() => ({ run: route.runs }));
       const { url } = await fixture.server({ platform, controllers: [route] });
       const post = async (key: string | string[]): Promise<unknown> =>
@@ -134,7 +134,7 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
     },
   );
 
-  test('compares the value that onFile has made of an upload', async () => {
+  test('compares the value that onFile derived from an upload', async () => {
     const onFile = async (part: { file: Readable; value?: unknown }): Promise<void> => {
       part.value = (await text(part.file)).slice(-1);
     };
@@ -144,7 +144,7 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
     expect(await expectCompared(server, form)).toBe('done');
   });
 
-  /** An app whose middleware reads the body. */
+  /** Starts an app whose middleware reads the body. */
   async function parsing(parse: (body: string) => unknown, lock: ModuleSetup['lock'] = {}): Promise<TestServer> {
     const parser = async (request: Readable, _: unknown, next: () => void): Promise<void> => {
       Object.assign(request, { body: parse(await text(request)) });
@@ -161,13 +161,13 @@ describeWithRedis('The requests of @IdempotentHandler', () => {
     expect(await expectCompared(await parsing(parse), String)).toBe('done');
   });
 
-  test("warns when it replays for a body that it couldn't see", async () => {
+  test('warns when it replays without having seen the body', async () => {
     const server = await parsing(() => undefined);
     expect([(await send(server, '1')).status, (await send(server, '2')).status]).toEqual([201, 201]);
     expect(warnings()).toEqual([expect.stringMatching(/Route\.handle.*couldn't be fully compared/)]);
   });
 
-  test("doesn't replay then if BODY_NOT_COMPARED is set to 'throw'", async () => {
+  test("fails instead of replaying if BODY_NOT_COMPARED is set to 'throw'", async () => {
     const server = await parsing(() => undefined, { warnings: { BODY_NOT_COMPARED: 'throw' } });
     expect([(await send(server, '1')).status, (await send(server, '2')).status]).toEqual([201, 500]);
     expect(fixture.logs.of('error')).toEqual([expect.stringMatching(/^\[BODY_NOT_COMPARED\] /)]);

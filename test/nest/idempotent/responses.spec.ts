@@ -70,7 +70,7 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
     const start = async (route: Type, configure: (app: INestApplication) => void = () => {}): Promise<TestServer> =>
       fixture.server({ controllers: [route], platform, configure });
 
-    test.each(RESPONSES)('is the first response for %s', async (_, handler, around, contains) => {
+    test.each(RESPONSES)('equals the first response for %s', async (_, handler, around, contains) => {
       const route = oneRoute(handler, around);
       const { url } = await start(route);
       const first = await whole(await fetch(url, REQUEST));
@@ -82,7 +82,7 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
       expect([await fixture.isLocked('other'), fixture.logs.of('error')]).toEqual([false, []]);
     });
 
-    test("doesn't delay a handler that responds and then works on", async () => {
+    test("doesn't delay a handler that responds and then keeps working", async () => {
       const gate = deferred();
       const server = await start(
         oneRoute(async (reply) => {
@@ -146,7 +146,7 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
       ]);
     });
 
-    test('is the page that @Render made', async () => {
+    test('returns the page that @Render produced', async () => {
       let pages = 0;
       const server = await start(
         oneRoute(() => ({ user: new User() }), [Render(import.meta.filename)]),
@@ -185,7 +185,7 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
     test.each([
       [undefined, 201, 1],
       [402, 402, 2],
-    ])('follows the status %s of a handler that an interceptor gave up on', async (own, status, runs) => {
+    ])('follows the status %s of a handler that an interceptor stopped waiting for', async (own, status, runs) => {
       const [gate, timeout] = [deferred(), new Subject<void>()];
       const route = oneRoute(
         async (reply) => {
@@ -207,7 +207,7 @@ describeWithRedis('The replay of @IdempotentHandler', () => {
     test.each<[string, (gate: Promise<void>) => unknown]>([
       ['an entity', async (gate) => gate.then(() => new User())],
       ['an Observable', (gate) => from(gate.then(() => ({ id: 1 })))],
-    ])('has %s for a client that had left', async (_, handler) => {
+    ])('contains %s although the first client had disconnected', async (_, handler) => {
       const gate = deferred();
       const route = oneRoute(() => handler(gate.promise), [serialized]);
       const server = await start(route);

@@ -42,7 +42,7 @@ const CREDENTIALS = [
   'x-otp',
 ];
 
-describeWithRedis('What @IdempotentHandler stores', () => {
+describeWithRedis('A response stored by @IdempotentHandler', () => {
   const fixture = NestFixture.use();
   const stored = async (): Promise<string> => (await fixture.redis.get(`${fixture.redisKey('route:k')}:answer`)) ?? '';
   const released = async (): Promise<unknown> => waitFor(async () => !(await fixture.isLocked('route:k')));
@@ -61,7 +61,7 @@ describeWithRedis('What @IdempotentHandler stores', () => {
       ['quotes', Buffer.from('"')],
       ['control characters', Buffer.from([1])],
       ['binary data', Buffer.from([255])],
-    ])('a body of %s', (_, byte) => {
+    ])('with a body of %s', (_, byte) => {
       const file = (size: number): Type => oneRoute(() => new StreamableFile(Buffer.alloc(size, byte)));
 
       test('is replayed up to maxBytes, and takes about twice that at most', async () => {
@@ -80,7 +80,7 @@ describeWithRedis('What @IdempotentHandler stores', () => {
     test.each([
       [0, 201],
       [1, 409],
-    ])('an envelope of maxBytes + %i around a small result gets a %i', async (extra, status) => {
+    ])('with an envelope of maxBytes + %i around a small result gives a retry a %i', async (extra, status) => {
       const padding = MAX_BYTES + extra - JSON.stringify({ data: 1, receipt: '' }).length;
       const envelope = piped(map((data) => ({ data, receipt: randomUUID().padEnd(padding) })));
       const send = await start(oneRoute(() => 1, [envelope]));
@@ -88,14 +88,14 @@ describeWithRedis('What @IdempotentHandler stores', () => {
       expect([first.status, again.status, again.text === first.text]).toEqual([201, status, status === 201]);
     });
 
-    test('a small response to a result past maxBytes is replayed', async () => {
+    test("is replayed if it is small, even though the handler's result exceeds maxBytes", async () => {
       const summary = piped(map(() => ({ receipt: randomUUID() })));
       const send = await start(oneRoute(() => 'x'.repeat(10 * MAX_BYTES), [summary]));
       const { text } = await send();
       expect(await send()).toMatchObject({ status: 201, text });
     });
 
-    test('the fallback that an interceptor sent instead of waiting is replayed', async () => {
+    test('is the fallback that an interceptor sent instead of waiting', async () => {
       const [gate, timeout] = [deferred(), new Subject<void>()];
       const fallback = piped(pipe(takeUntil(timeout), defaultIfEmpty({ pending: true })));
       const slow = async (): Promise<object> => {
@@ -109,11 +109,11 @@ describeWithRedis('What @IdempotentHandler stores', () => {
       expect(await send()).toMatchObject({ status: 201, json: { pending: true } });
     });
 
-    test('so is a fallback that is ready only after the handler has returned', async () => {
+    test('is the fallback even if that is ready only after the handler has returned', async () => {
       const [returned, timeout] = [deferred(), new Subject<void>()];
       const late = async (): Promise<object> => {
         await returned.promise;
-        // Long enough for a record that doesn't wait for the response.
+        // Long enough that a record that didn't wait for the response would have been stored.
         for (let trip = 0; trip < 20; trip++) await stored();
         return { pending: true };
       };
@@ -127,7 +127,7 @@ describeWithRedis('What @IdempotentHandler stores', () => {
       expect([(await send()).json, (await send()).json]).toEqual([{ pending: true }, { pending: true }]);
     });
 
-    test('an interceptor that gives up and tries again gets the result of its first attempt', async () => {
+    test('has the result of the first attempt if an interceptor times out and retries', async () => {
       const timeout = new Subject<void>();
       const again = piped((attempt) => concat(attempt.pipe(takeUntil(timeout)), attempt));
       let runs = 0;
@@ -142,7 +142,7 @@ describeWithRedis('What @IdempotentHandler stores', () => {
     test.each([
       ['an empty body', 204, 'gzip', Buffer.alloc(0), ''],
       ['deflate without its wrapper', 201, 'deflate', deflateRawSync('abc'), 'abc'],
-    ])("a response that can't be decompressed is replayed as it was: %s", async (_, status, encoding, bytes, text) => {
+    ])("is replayed unchanged if it can't be decompressed: %s", async (_, status, encoding, bytes, text) => {
       const send = await start(
         oneRoute((reply) => {
           reply.status(status);
@@ -157,7 +157,7 @@ describeWithRedis('What @IdempotentHandler stores', () => {
       expect(fixture.logs.of('warn')).toEqual([]);
     });
 
-    test.each(BODIES)("the handler's headers are replayed, but not its credentials, with %s", async (_, body) => {
+    test.each(BODIES)("has the handler's headers but not its credentials, with %s", async (_, body) => {
       const send = await start(
         oneRoute((reply, request) => {
           for (const name of OWN) reply.header(name, 'own');

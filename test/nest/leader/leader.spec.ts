@@ -45,9 +45,9 @@ describeWithRedis('@Leader', () => {
     const first = app.get(Feed);
     const term = await elected(first);
     expect(term.remaining).toBeLessThanOrEqual(10_000);
-    const { asked } = await fixture.watchAsking('feed');
+    const { requested } = await fixture.watchRequests('feed');
     const second = (await fixture.module({ providers: [Feed] })).get(Feed);
-    await asked();
+    await requested();
     expect(second.calls).toEqual([]);
 
     await app.close();
@@ -68,7 +68,7 @@ describeWithRedis('@Leader', () => {
     expect(elect).toHaveBeenCalledTimes(1);
   });
 
-  test('uses the instance that it names', async () => {
+  test('uses the named instance', async () => {
     @Leader('other', { instance: 'local' })
     class Local extends Feed {}
     const imports = [RedisLockModule.forRoot({ name: 'local', store: 'memory' })];
@@ -111,11 +111,11 @@ describeWithRedis('@Leader', () => {
     ['feed', { ttl: 'soon' }, /@Leader on Bad.*"ttl"/],
     ['feed', { wait: 0 }, /"wait"/],
     ['feed', { instance: '' }, /instance/],
-  ])('refuses %j with %j when the class is defined', (key, options, message) => {
+  ])('rejects %j with %j when the class is defined', (key, options, message) => {
     expect(() => Leader(key, options as never)(class Bad extends Feed {})).toThrow(message);
   });
 
-  test('refuses a method, and a second election', () => {
+  test('rejects a method, and a second election on one class', () => {
     expect(() => Reflect.apply(Leader('feed'), undefined, [Feed.prototype, 'onElected'])).toThrow('class decorator');
     expect(() => Leader('second')(Feed)).toThrow('only one');
   });

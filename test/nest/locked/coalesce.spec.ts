@@ -17,13 +17,13 @@ import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { locksOf, NestFixture, shuttingDown } from '../support/nest-fixture.js';
 
-/** What all nodes share: a database with the token, and the provider that renews it. */
+/** The state that all nodes share: a database with the token, and the provider that renews it. */
 class Backend {
   token: object | undefined;
   failure: Error | undefined;
   providerCalls = 0;
   readonly entered: unknown[] = [];
-  /** No work ends before it opens. */
+  /** All work waits until this is resolved. */
   readonly gate = deferred();
 
   async work<T>(value: T): Promise<T> {
@@ -108,7 +108,7 @@ describeWithRedis('@Locked with coalesce', () => {
   const providersOf = (backend: Backend) => [Accounts, Overriding, Namespaced, { provide: Backend, useValue: backend }];
   const start = async (backend: Backend, lock = {}) => fixture.module({ providers: providersOf(backend), lock });
 
-  /** 20 callers on each of three nodes, half of which arrive while the first run is going. */
+  /** Starts 20 callers on each of three nodes. Half of them arrive during the first run. */
   async function sixtyCallers(backend: Backend): Promise<PromiseSettledResult<object>[]> {
     const nodes = await Promise.all([1, 2, 3].map(async () => (await start(backend)).get(Accounts)));
     const thirty = (): Promise<object>[] =>
@@ -120,7 +120,7 @@ describeWithRedis('@Locked with coalesce', () => {
     return outcomes;
   }
 
-  test('60 callers on three nodes call the provider once, and enter the method once per node', async () => {
+  test('enters the method once per node for 60 callers on three nodes, and calls the provider once', async () => {
     const backend = new Backend();
     const outcomes = await sixtyCallers(backend);
     expect(outcomes).toEqual(Array.from({ length: 60 }, () => ({ status: 'fulfilled', value: { secret: 'fresh' } })));
@@ -129,7 +129,7 @@ describeWithRedis('@Locked with coalesce', () => {
     expect(fixture.logs.of('warn')).toEqual([]);
   });
 
-  test('a failure reaches all 60 after one call per node', async () => {
+  test('passes a failure to all 60 callers after one call per node', async () => {
     const backend = Object.assign(new Backend(), { failure: new Error('The provider is down') });
     const outcomes = await sixtyCallers(backend);
     expect(outcomes).toEqual(Array.from({ length: 60 }, () => ({ status: 'rejected', reason: backend.failure })));
@@ -137,7 +137,7 @@ describeWithRedis('@Locked with coalesce', () => {
     await fixture.expectNothingLocked();
   });
 
-  test("'next' runs once more with the newest arguments, also when the application is closing", async () => {
+  test("runs once more with the newest arguments for 'next', even while the application is closing", async () => {
     const backend = new Backend();
     const app = await start(backend, { shutdown: { drain: '1m' } });
     const calls = [app.get(Accounts).sync(7, 1)];
@@ -151,7 +151,7 @@ describeWithRedis('@Locked with coalesce', () => {
     await closed;
   });
 
-  test('other methods, subclasses, overridden methods and run have runs of their own', async () => {
+  test('shares no run with other methods, subclasses, overridden methods or locks.run', async () => {
     const backend = new Backend();
     backend.gate.resolve();
     const app = await start(backend);
@@ -166,7 +166,7 @@ describeWithRedis('@Locked with coalesce', () => {
     expect(results).toEqual(['a', 1, 'b!', 'b!', 'd', 'e']);
   });
 
-  test('the instances of a request-scoped class share', async () => {
+  test('shares a run among the instances of a request-scoped class', async () => {
     const backend = new Backend();
     const { url } = await fixture.server({ controllers: [PerRequest], providers: providersOf(backend) });
     const responses = [1, 2, 3].map(async () => (await fetch(`${url}/account`)).text());
@@ -175,7 +175,7 @@ describeWithRedis('@Locked with coalesce', () => {
     expect(await Promise.all(responses)).toEqual(['request 1', 'request 1', 'request 1']);
   });
 
-  test('class defaults apply, and calls that "when" leaves out share nothing', async () => {
+  test('applies class defaults, and shares nothing among calls that "when" excludes', async () => {
     const backend = new Backend();
     const accounts = (await start(backend)).get(Namespaced);
     const calls = [accounts.load(7, 'a'), accounts.load(7, 'b'), accounts.load(0, 'c'), accounts.load(0, 'd')];
@@ -185,7 +185,7 @@ describeWithRedis('@Locked with coalesce', () => {
     expect(await Promise.all(calls)).toEqual(['a', 'a', 'c', 'd']);
   });
 
-  test("each caller gets its own onBusy, which doesn't see the errors of the work", async () => {
+  test('calls onBusy for each caller, but not for errors of the work', async () => {
     const accounts = (await start(new Backend())).get(Accounts);
     await fixture.lockElsewhere('account:7');
     expect(await Promise.all([accounts.peek(7, 'a'), accounts.peek(7, 'b')])).toEqual(['busy for a', 'busy for b']);
@@ -194,7 +194,7 @@ describeWithRedis('@Locked with coalesce', () => {
     for (const error of errors) expect(error).toMatchObject({ code: 'LOCK_BUSY', key: 'other' });
   });
 
-  test('joined calls are counted, and none is left waiting', async () => {
+  test('counts joined calls in the metrics, and leaves no waiter behind', async () => {
     const backend = new Backend();
     const accounts = (await start(backend, { telemetry: sdk.telemetry() })).get(Accounts);
     const calls = ['a', 'b', 'c'].map(async (label) => accounts.load(7, label));
@@ -207,7 +207,7 @@ describeWithRedis('@Locked with coalesce', () => {
     expect(values).toEqual([3, 1, 0, 0]);
   });
 
-  test('the test helpers record every call, and make the key busy', async () => {
+  test('works with RecordingLockService and makeBusy', async () => {
     await using locks = new RecordingLockService();
     const accounts = attachLocks(new Accounts(new Backend()), locks);
     expect(await Promise.all([accounts.peek(7, 'a'), accounts.peek(7, 'b')])).toEqual(['a', 'a']);
@@ -218,12 +218,12 @@ describeWithRedis('@Locked with coalesce', () => {
     await busy.release();
   });
 
-  test('a mocked service is reported', async () => {
+  test('reports a mocked service', async () => {
     const accounts = attachLocks(new Accounts(new Backend()), {} as LockService);
     expect(await rejection(accounts.peek(7, 'a'))).toMatchObject({ message: expect.stringContaining('is a mock') });
   });
 
-  test('a key function that returns several keys fails its call', async () => {
+  test('rejects a call whose key function returns several keys', async () => {
     class Transfers {
       @Locked(() => ['a', 'b'], { coalesce: 'next' })
       async transfer(): Promise<void> {}
@@ -246,7 +246,7 @@ describeWithRedis('@Locked with coalesce', () => {
     ['@LockedHandler', () => LockedHandler('a', next as never), ELSEWHERE],
     ['@Idempotent', () => Idempotent('a', next as never), ELSEWHERE],
     ['@CronLocked', () => CronLocked('a', next as never), ELSEWHERE],
-  ])('%s is refused when the class is defined', (...[, decorator, message, value = async () => {}]) => {
+  ])('rejects %s when the class is defined', (...[, decorator, message, value = async () => {}]) => {
     class Service {
       async work(): Promise<void> {}
     }
@@ -255,7 +255,7 @@ describeWithRedis('@Locked with coalesce', () => {
     expect(error).toMatchObject({ message: expect.stringContaining('on Service.work') });
   });
 
-  test('@LockDefaults refuses it', () => {
+  test('cannot be set in @LockDefaults', () => {
     const error = thrownBy(() => LockDefaults(next as never)(Backend));
     expect(error).toMatchObject({ message: `@LockDefaults on Backend: ${ELSEWHERE}.` });
   });

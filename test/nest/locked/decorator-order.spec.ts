@@ -31,7 +31,7 @@ class RoleGuard implements CanActivate {
   }
 }
 
-/** What a handler sees of the lock that it runs under. */
+/** Returns the key of the current lock, after asserting that it's held. */
 function heldKey(): string {
   const lock = currentLock();
   lock.assertHeld();
@@ -74,7 +74,7 @@ class Below {
   }
 }
 
-/** The same without locks: what the others are compared with. */
+/** The same controller without locks, as a baseline. */
 @Controller()
 class Plain {
   @Get('orders/:id')
@@ -91,7 +91,7 @@ class Plain {
   }
 }
 
-/** Everything that Nest or anybody else can find about a method. */
+/** Collects everything that Nest or another library can find out about a method. */
 function described(type: Type<Above>, name: 'get' | 'post'): unknown {
   const descriptor = Object.getOwnPropertyDescriptor(type.prototype, name);
   const method = type.prototype[name];
@@ -100,7 +100,7 @@ function described(type: Type<Above>, name: 'get' | 'post'): unknown {
   return {
     name: method.name,
     length: method.length,
-    // A function expression has a prototype and a method has none; nothing rests on that.
+    // A function expression has a prototype and a method doesn't, but nothing depends on that.
     ownKeys: Reflect.ownKeys(method).filter((key) => key !== 'prototype'),
     flags: { ...descriptor, value: undefined },
     onMethod: metadataOf(Reflect.getMetadataKeys(method), (key) => Reflect.getMetadata(key, method) as unknown),
@@ -120,7 +120,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
   ];
 
   test.each(orders)(
-    'case 27: @Locked $order the others → name, length, flags and every metadata key as without',
+    'case 27: preserves the name, length, flags and metadata of the method when it is $order the others',
     ({ type }) => {
       const plain = described(Plain, 'get');
       expect(plain).toMatchObject({ name: 'get', length: 1 });
@@ -133,7 +133,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
 
   for (const platform of PLATFORMS) {
     test.each(orders)(
-      `case 27: @Locked $order @Get and @Post on ${platform} → routed, guarded, piped, and locked`,
+      `case 27: keeps routes, guards and pipes working when it is $order them on ${platform}`,
       async ({ type }) => {
         const server = await fixture.server({ controllers: [type], platform });
         const buyer = { headers: { 'x-role': 'buyer' } };
@@ -151,14 +151,14 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
     );
 
     test.each(orders)(
-      `case 27: @Locked $order @UseGuards and pipes on ${platform} → who is refused takes no lock`,
+      `case 27: takes no lock for a request that a guard or pipe rejects when it is $order them on ${platform}`,
       async ({ type }) => {
         const server = await fixture.server({ controllers: [type], platform });
         const acquired = recordEvents(server.locks, 'acquired');
         expect((await server.get('/orders/7')).status).toBe(403);
         expect((await server.get('/orders/seven', { headers: { 'x-role': 'buyer' } })).status).toBe(400);
         expect(acquired).toEqual([]);
-        // The pipe made a number of it before the key was made.
+        // The pipe converts the value to a number before the key is built.
         expect((await server.get('/orders/007', { headers: { 'x-role': 'buyer' } })).json).toEqual({
           id: 7,
           held: 'order:7',
@@ -168,7 +168,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
     );
   }
 
-  test('case 27: two @Locked on one method, with others between → both locks are held', async () => {
+  test('case 27: holds both locks if it appears twice with other decorators in between', async () => {
     @Controller()
     class Stacked {
       @Locked('user:<userId>', { wait: 0 })
@@ -189,7 +189,7 @@ describeWithRedis('@Locked among other decorators of a controller', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 27: two applications in one process with the same controller → each has its own locks', async () => {
+  test('case 27: keeps the locks of two applications with the same controller apart in one process', async () => {
     const shop = await fixture.server({ controllers: [Above], lock: { prefix: `${fixture.prefix}-shop` } });
     const office = await fixture.server({ controllers: [Above], lock: { prefix: `${fixture.prefix}-office` } });
     const [inShop, inOffice] = [recordEvents(shop.locks, 'acquired'), recordEvents(office.locks, 'acquired')];

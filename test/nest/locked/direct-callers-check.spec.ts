@@ -23,8 +23,8 @@ function warningsOf(used: readonly object[], packages: Record<string, object>): 
   return warnings;
 }
 
-describe('The check of the metadata that other packages leave', () => {
-  test('finds it in the installed versions', () => {
+describe("The check of other packages' metadata", () => {
+  test('passes with the installed versions', () => {
     expect(warningsOf(ALL, INSTALLED)).toEqual([]);
   });
 
@@ -40,7 +40,7 @@ describe('The check of the metadata that other packages leave', () => {
     ]);
   });
 
-  test("says nothing of a package that the application doesn't use, or that can't be loaded", () => {
+  test("ignores a package that the application doesn't use, or that can't be loaded", () => {
     expect(warningsOf([cqrs.CqrsModule], { '@nestjs/schedule': {} })).toEqual([]);
   });
 });

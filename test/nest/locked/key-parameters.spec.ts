@@ -10,13 +10,13 @@ interface Order {
   user: { id: number };
 }
 
-/** The key that the caller runs under; the arguments are what a method has and does not need. */
+/** Returns the current key. The arguments only keep a method's parameters from being unused. */
 function heldKey(...unneeded: unknown[]): string {
   void unneeded;
   return currentLock().key;
 }
 
-/** A decorator as many have one: what it returns has no parameters of its own. */
+/** A typical decorator, whose wrapper declares none of the method's parameters. */
 const Traced: MethodDecorator = (_target, _name, descriptor: PropertyDescriptor) => {
   const method = descriptor.value as (...args: unknown[]) => unknown;
   descriptor.value = function (this: unknown, ...args: unknown[]): unknown {
@@ -101,7 +101,7 @@ class Orders extends BaseOrders {
   }
 }
 
-describeWithRedis('The names of parameters in the key of @Locked', () => {
+describeWithRedis('The key of @Locked', () => {
   const fixture = NestFixture.use();
   const order: Order = { id: 7, user: { id: 1 } };
 
@@ -122,13 +122,13 @@ describeWithRedis('The names of parameters in the key of @Locked', () => {
     ],
     ['not of ASCII', 'order:7', (orders) => orders.unicode(7)],
     ['of a method with private fields and super', 'order:7 secret super', (orders) => orders.privateAndSuper(7)],
-  ])('case 32: %s → %s', async (_what, key, call) => {
+  ])('case 32: reads a parameter (%s) into %s', async (_what, key, call) => {
     const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
     expect(await call(orders)).toBe(key);
     await fixture.expectNothingLocked();
   });
 
-  test('case 32: of a method with import.meta in its body → the name is read', async () => {
+  test('case 32: reads a parameter name although the method uses import.meta', async () => {
     @Injectable()
     class Templates {
       @Locked('template:<name>')
@@ -140,7 +140,7 @@ describeWithRedis('The names of parameters in the key of @Locked', () => {
     expect(await templates.render('mail')).toBe('template:mail string');
   });
 
-  test('case 32: a defaulted parameter that the caller leaves out → an error, because no value was given', async () => {
+  test('case 32: throws if the caller omits a parameter that has a default', async () => {
     const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
     const error = await rejection(orders.defaulted());
     expect(error).toBeInstanceOf(LockArgumentError);
@@ -202,7 +202,7 @@ describeWithRedis('The names of parameters in the key of @Locked', () => {
         return Native;
       },
     ],
-  ])('case 32: %s → the class cannot be defined, with the advice', (_what, key, define) => {
+  ])('case 32: throws with advice when the class is defined, for %s', (_what, key, define) => {
     const error = thrownBy(() => define(key));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(/@Locked on \w+\.buy/);
@@ -210,7 +210,7 @@ describeWithRedis('The names of parameters in the key of @Locked', () => {
     expect((error as LockArgumentError).code).toBe('LOCK_ARGUMENT');
   });
 
-  test('case 32: a position that does not exist → the class cannot be defined', () => {
+  test('case 32: throws when the class is defined if a position is out of range', () => {
     const error = thrownBy(() => {
       class TooFew {
         @Locked('order:<1>')
@@ -224,7 +224,7 @@ describeWithRedis('The names of parameters in the key of @Locked', () => {
     expect((error as Error).message).toMatch(/TooFew\.buy.*<1>.*1 parameter/);
   });
 
-  test('case 32: a key function that throws or gives no key → an error that names the method, with its cause', async () => {
+  test("case 32: throws an error with the method's name and the cause if a key function fails or returns no key", async () => {
     const cause = new TypeError('no user');
     class Failing {
       @Locked((id: number): string => {

@@ -28,8 +28,8 @@ class Orders {
     return `${id}: ${currentLock().keys.join()} ${currentLock().remaining > 300_000}`;
   }
 
-  @Locked('patient', { wait: 100 })
-  async patient(): Promise<void> {}
+  @Locked('waiting', { wait: 100 })
+  async waiting(): Promise<void> {}
 
   @Idempotent('receipt:<id>')
   async receipt(id: number): Promise<number> {
@@ -68,34 +68,34 @@ class OrdersController {
 describeWithRedis('@LockDefaults', () => {
   const fixture = NestFixture.use();
 
-  test('its options and its namespace count, and what a method says comes before them', async () => {
+  test('applies its options and namespace, and lets a method override them', async () => {
     const app = await fixture.module({ providers: [Orders] });
     const orders = app.get(Orders);
     expect(await orders.buy(7)).toBe('7: shop:order:7 true');
     expect(await orders.both(7)).toBe('7: shop:order:7,shop:stock false');
     const refused = recordEvents(locksOf(app), 'refused');
     await fixture.lockElsewhere('shop:order:7');
-    await fixture.lockElsewhere('shop:patient');
+    await fixture.lockElsewhere('shop:waiting');
     await fixture.lockElsewhere('shop:receipt:7');
     expect(await rejection(orders.buy(7))).toMatchObject({ code: 'LOCK_BUSY', key: 'shop:order:7' });
-    expect(await rejection(orders.patient())).toMatchObject({ code: 'LOCK_TIMEOUT' });
+    expect(await rejection(orders.waiting())).toMatchObject({ code: 'LOCK_TIMEOUT' });
     expect(await rejection(orders.receipt(7))).toMatchObject({ code: 'LOCK_BUSY' });
-    expect(refused.map(({ template }) => template)).toEqual(['shop:order:<>', 'shop:patient', 'shop:receipt:<>']);
+    expect(refused.map(({ template }) => template)).toEqual(['shop:order:<>', 'shop:waiting', 'shop:receipt:<>']);
   });
 
-  test('the name of a scheduled task is one for all', async () => {
+  test('does not add its namespace to the name of a scheduled task', async () => {
     const app = await fixture.module({ providers: [Orders] });
     expect(await app.get(Orders).report()).toBe('scheduler:report');
   });
 
-  test('a subclass has those of its parent, and may replace single ones', async () => {
+  test('is inherited by a subclass, which may override single options', async () => {
     const app = await fixture.module({ providers: [Orders, SpecialOrders, OutletOrders] });
     expect(await app.get(SpecialOrders).buy(7)).toBe('7: shop:order:7 true');
     expect(await app.get(OutletOrders).buy(7)).toBe('7: outlet:order:7 true');
     expect(await app.get(Orders).buy(7)).toBe('7: shop:order:7 true');
   });
 
-  test('they count for handlers', async () => {
+  test('applies to handlers', async () => {
     const server = await fixture.server({ controllers: [OrdersController] });
     await fixture.lockElsewhere('web:order:7');
     expect((await server.get('/handler/7')).status).toBe(429);
@@ -111,7 +111,7 @@ describeWithRedis('@LockDefaults', () => {
     ['an empty namespace', { namespace: '' }, /"namespace" must be .*\(got ''\)/],
     ['a namespace that is no string', { namespace: 7 }, /"namespace" must be .*\(got 7\)/],
     ['what does not fit to a method', { minHold: '1m' }, /@Locked on buy.*"minHold"/],
-  ])('%s is refused when the class is defined', (_, options, message) => {
+  ])('rejects %s when the class is defined', (_, options, message) => {
     const error = thrownBy(() => {
       @LockDefaults(options)
       class Wrong {
@@ -124,7 +124,7 @@ describeWithRedis('@LockDefaults', () => {
     expect((error as Error).message).toMatch(message);
   });
 
-  test('a key that gets too long with its namespace is refused at the call', async () => {
+  test('rejects a call whose key becomes too long with the namespace', async () => {
     const app = await fixture.module({ providers: [Orders] });
     expect(await rejection(app.get(Orders).buy('x'.repeat(1_015) as never))).toMatchObject({ code: 'LOCK_ARGUMENT' });
   });

@@ -22,8 +22,8 @@ import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
-/** A user whose id is an empty text. */
-class NobodyGuard implements CanActivate {
+/** Sets a user whose id is an empty string. */
+class EmptyUserGuard implements CanActivate {
   canActivate(context: ExecutionContext): boolean {
     context.switchToHttp().getRequest<{ user: object }>().user = { id: '' };
     return true;
@@ -45,7 +45,7 @@ class Requests {
   }
 
   @Get('mine')
-  @UseGuards(NobodyGuard)
+  @UseGuards(EmptyUserGuard)
   @LockedHandler('order:<user.id>')
   mine(): object {
     return {};
@@ -86,17 +86,17 @@ class Orders {
   }
 }
 
-describeWithRedis('A value that is missing', () => {
+describeWithRedis('A missing value in a key', () => {
   const fixture = NestFixture.use();
 
   for (const platform of PLATFORMS) {
-    test(`in a request, on ${platform} → 400 that names the part, unless the placeholder says "?"`, async () => {
+    test(`causes a 400 that names the request part on ${platform}, unless the placeholder has a "?"`, async () => {
       const server = await fixture.server({ controllers: [Requests], platform });
       const blank = ['', '%20', '%09%0A', '%C2%A0'];
       for (const id of blank) {
-        const answer = await server.get(`/locked?tenant=a&id=${id}`);
-        expect([answer.status, answer.json]).toEqual([400, expect.objectContaining({ error: 'LOCK_ARGUMENT' })]);
-        expect(answer.text).toContain('query.id');
+        const response = await server.get(`/locked?tenant=a&id=${id}`);
+        expect([response.status, response.json]).toEqual([400, expect.objectContaining({ error: 'LOCK_ARGUMENT' })]);
+        expect(response.text).toContain('query.id');
         expect((await server.get(`/locked?tenant=${id}&id=5`)).text).toContain('query.tenant');
       }
       expect((await server.get('/locked?tenant=a&id=5')).json).toEqual({ held: 'order:a:5' });
@@ -109,7 +109,7 @@ describeWithRedis('A value that is missing', () => {
       expect((await server.get('/optional?id=07')).status).toBe(400);
     });
 
-    test(`in the key of @FencedHandler and @IdempotentHandler, on ${platform} → 400`, async () => {
+    test(`causes a 400 in @FencedHandler and @IdempotentHandler on ${platform}`, async () => {
       const server = await fixture.server({ controllers: [Requests], platform });
       const headers = { ...fencingHeaders(5), 'idempotency-key': 'a' };
       for (const path of ['fenced', 'idempotent']) {
@@ -122,15 +122,15 @@ describeWithRedis('A value that is missing', () => {
     });
   }
 
-  test('in a request whose method is locked → 500, and the log names the decorator that answers 400', async () => {
+  test('causes a 500 on a route with @Locked, and the log suggests @LockedHandler', async () => {
     const server = await fixture.server({ controllers: [Requests] });
     for (const query of ['', '?id=']) expect((await server.get(`/piped${query}`)).status).toBe(500);
-    const says =
+    const message =
       /placeholder <id> of "order:<id>".* If the value comes from a request, use @LockedHandler.*which responds with 400\./;
-    expect(fixture.logs.of('error')).toEqual([expect.stringMatching(says), expect.stringMatching(says)]);
+    expect(fixture.logs.of('error')).toEqual([expect.stringMatching(message), expect.stringMatching(message)]);
   });
 
-  test('in a call → an error, unless the placeholder says "?"', async () => {
+  test('makes a direct call throw, unless the placeholder has a "?"', async () => {
     const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
     expect(await rejection(orders.once(' '))).toMatchObject({ code: 'LOCK_ARGUMENT', httpStatus: 500 });
     expect(await rejection(orders.locked('a', ''))).toMatchObject({

@@ -40,30 +40,30 @@ class Accounts {
   }
 }
 
-describeWithRedis('Work inside a lock that is not awaited', () => {
+describeWithRedis('Un-awaited work inside a lock', () => {
   const fixture = NestFixture.use();
   const start = async () => {
     const app = await fixture.module({ imports: [EventEmitterModule.forRoot()], providers: [Accounts] });
     return { accounts: app.get(Accounts), events: app.get(EventEmitter2), locks: locksOf(app) };
   };
 
-  test('a detached listener waits for the lock, and no update is lost', async () => {
+  test('waits for the lock if it is detached, so that no update is lost', async () => {
     const { accounts, events, locks } = await start();
     let balance = 0;
-    let heard: Promise<unknown> | undefined;
+    let emitted: Promise<unknown> | undefined;
     await accounts.deposit(7, async () => {
       const read = balance;
-      heard = locks.detached(async () => events.emitAsync('deposit', 7, () => balance++));
+      emitted = locks.detached(async () => events.emitAsync('deposit', 7, () => balance++));
       await fixture.redis.ping();
       balance = read + 100;
     });
-    await heard;
+    await emitted;
     expect(balance).toBe(101);
     expect(fixture.logs.of('warn')).toEqual([]);
-    expect(() => locks.detached(heard as never)).toThrow(LockArgumentError);
+    expect(() => locks.detached(emitted as never)).toThrow(LockArgumentError);
   });
 
-  test('a listener that re-enters gets one warning for all keys', async () => {
+  test('causes one warning for all keys if a listener re-enters', async () => {
     const { accounts, events } = await start();
     for (const id of [7, 8]) await accounts.deposit(id, async () => events.emitAsync('deposit', id, () => undefined));
     expect(fixture.logs.of('warn')).toEqual([
@@ -71,7 +71,7 @@ describeWithRedis('Work inside a lock that is not awaited', () => {
     ]);
   });
 
-  test('so does a nested call that outlives its parent', async () => {
+  test('causes one warning for all keys if a nested call outlives its parent', async () => {
     const { accounts } = await start();
     for (const id of [7, 8]) {
       const end = deferred();
@@ -88,7 +88,7 @@ describeWithRedis('Work inside a lock that is not awaited', () => {
     ]);
   });
 
-  test('awaited calls, explicit listeners and nested Observables get none', async () => {
+  test('is not reported for awaited calls, explicitly re-entrant listeners or nested Observables', async () => {
     const { accounts, events } = await start();
     await accounts.deposit(7, async () => Promise.all([accounts.bonus(7, () => 1), events.emitAsync('awaited', 7)]));
     await events.emitAsync('deposit', 7, () => undefined);

@@ -78,7 +78,7 @@ describeWithRedis('onBusy', () => {
   const fixture = NestFixture.use();
   const start = async (): Promise<Stock> => (await fixture.module({ providers: [Stock] })).get(Stock);
 
-  test('a function → what it gives is the result, and it knows the call and its error', async () => {
+  test('receives the call and its error, and provides the result', async () => {
     const stock = await start();
     const held = await fixture.lockElsewhere('stock:7');
     expect(await stock.count(7, 2)).toBe(41);
@@ -91,20 +91,20 @@ describeWithRedis('onBusy', () => {
     expect(seen).toHaveLength(1);
   });
 
-  test('what it throws reaches the caller as it is', async () => {
+  test('passes an error that it throws to the caller unchanged', async () => {
     const stock = await start();
     await fixture.lockElsewhere('stock:7');
     expect(await rejection(stock.fails(7))).toMatchObject({ status: 409, message: 'LOCK_TIMEOUT' });
   });
 
-  test('it is not asked about other errors', async () => {
+  test('is not called for other errors', async () => {
     seen.length = 0;
     const stock = await start();
     expect(await rejection(stock.count({} as never))).toBeInstanceOf(LockArgumentError);
     expect(seen).toEqual([]);
   });
 
-  test('in place of an Observable or an async iterable: another one, one item, or none', async () => {
+  test('can replace an Observable or async iterable with another one, a single item or nothing', async () => {
     const stock = await start();
     await fixture.lockElsewhere('stock:7');
     const items = async (source: Observable<unknown>): Promise<unknown[]> => lastValueFrom(source.pipe(toArray()));
@@ -117,7 +117,7 @@ describeWithRedis('onBusy', () => {
     expect(await all(stock.rows(8))).toEqual([8]);
   });
 
-  test('anything else is refused when the class is defined', () => {
+  test('is rejected when the class is defined if its value is invalid', () => {
     const error = thrownBy(() => {
       class Wrong {
         @Locked('stock', { onBusy: 'ignore' as 'skip' })

@@ -59,7 +59,7 @@ describeWithRedis('@Locked with permits and modes', () => {
     return app.get(Reports);
   }
 
-  /** Runs while two calls are inside; all end then. */
+  /** Runs `check` while the calls are inside their locks, and then lets them finish. */
   async function during(reports: Reports, calls: (() => Promise<string>)[], check: () => Promise<void>): Promise<void> {
     const gate = deferred();
     reports.gate = gate;
@@ -75,7 +75,7 @@ describeWithRedis('@Locked with permits and modes', () => {
     }
   }
 
-  test('a semaphore lets so many in, for each value of its placeholders', async () => {
+  test('admits as many callers per key as there are permits', async () => {
     const reports = await start();
     const writes = async (): Promise<string> => reports.write('acme');
     await during(reports, [writes, writes], async () => {
@@ -86,7 +86,7 @@ describeWithRedis('@Locked with permits and modes', () => {
     expect(await fixture.isLocked('report:acme')).toBe(false);
   });
 
-  test('the permits may come from a function, which is asked at each call', async () => {
+  test('calls a permits function for each call', async () => {
     const reports = await start();
     const uploads = async (): Promise<string> => reports.upload('a');
     await during(reports, [uploads], async () => {
@@ -98,7 +98,7 @@ describeWithRedis('@Locked with permits and modes', () => {
     expect(await rejection(uploads())).toMatchObject({ code: 'LOCK_ARGUMENT', key: 'upload' });
   });
 
-  test('readers are inside together, a writer alone, and it may read', async () => {
+  test('admits several readers or one writer, and lets the writer read', async () => {
     const reports = await start();
     const reads = async (): Promise<string> => reports.price('acme');
     await during(reports, [reads, reads], async () => {
@@ -114,7 +114,7 @@ describeWithRedis('@Locked with permits and modes', () => {
     expect(await fixture.isLocked('catalogue:acme')).toBe(false);
   });
 
-  test('an async generator holds its permit to its end', async () => {
+  test('holds the permit of an async generator until it ends', async () => {
     const reports = await start();
     const seen: string[] = [];
     for await (const page of reports.pages('acme')) {
@@ -131,7 +131,7 @@ describeWithRedis('@Locked with permits and modes', () => {
     [{ take: 2 }, 'take'],
     [{ mode: 'shared' }, 'mode'],
     [{ mode: 'read', permits: 2 }, 'permits'],
-  ])('%j is refused when the class is defined', (options, option) => {
+  ])('rejects %j when the class is defined', (options, option) => {
     const define = (): void => {
       class Wrong {
         async method(): Promise<void> {}

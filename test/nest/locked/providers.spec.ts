@@ -34,7 +34,7 @@ class SpecialOrders extends Orders {
 @Injectable({ scope: Scope.TRANSIENT })
 class TransientOrders extends Orders {}
 
-/** A Proxy that does something about each call, as tracing does. */
+/** Wraps an object in a Proxy that intercepts each call, as tracing libraries do. */
 function traced<T extends object>(target: T, calls: string[]): T {
   return new Proxy(target, {
     get: (object, name, receiver) => {
@@ -79,7 +79,7 @@ class Stacked {
   }
 }
 
-/** A controller of the application over one of a library. */
+/** A base class, as a library might provide for an application's controllers. */
 abstract class BaseController {
   @Get(':id')
   @LockedHandler('order:<params.id>', { wait: 0 })
@@ -117,51 +117,51 @@ class RequestScoped extends BaseController {
 const LOCKED = ['7 under order:7', '7 under order:7', 'LOCK_BUSY', 'LOCK_BUSY'];
 const SPECIAL = ['special 7 under order:7', 'special 7 under order:7', 'LOCK_BUSY', 'LOCK_BUSY'];
 
-describeWithRedis('Which instances of a provider are locked', () => {
+describeWithRedis('A lock decorator', () => {
   const fixture = NestFixture.use();
 
-  /** What calls answer, and then what they throw while somebody else has the lock. */
+  /** Returns the results of calls, followed by their error codes while another process holds the lock. */
   const tryOut = async (orders: Orders): Promise<unknown[]> => {
-    const answers = [await orders.buy(7), await orders.buyThroughThis(7)];
+    const results = [await orders.buy(7), await orders.buyThroughThis(7)];
     await fixture.expectNothingLocked();
     const elsewhere = await fixture.lockElsewhere('order:7');
     const errors = [await rejection(orders.buy(7)), await rejection(orders.buyThroughThis(7))];
     await elsewhere.release();
-    return [...answers, ...errors.map((error) => isLockError(error) && error.code)];
+    return [...results, ...errors.map((error) => isLockError(error) && error.code)];
   };
   const build = async (provider: NonNullable<ModuleMetadata['providers']>[number]): Promise<Orders> =>
     (await fixture.module({ providers: [Orders, provider] })).get<Orders>('ORDERS');
 
-  test('a Proxy around a provider → locked', async () => {
+  test('works through a Proxy around the provider', async () => {
     const useFactory = (orders: Orders): Orders => new Proxy(orders, {});
     expect(await tryOut(await build({ provide: 'ORDERS', inject: [Orders], useFactory }))).toEqual(LOCKED);
   });
 
-  test('a Proxy that wraps each call, and one around that → locked', async () => {
+  test('works through nested Proxies that wrap each call', async () => {
     const calls: string[] = [];
     const useFactory = (orders: Orders): Orders => traced(traced(orders, calls), calls);
     expect(await tryOut(await build({ provide: 'ORDERS', inject: [Orders], useFactory }))).toEqual(LOCKED);
     expect(calls).toContain('buy');
   });
 
-  test('a method that something has replaced on the instance, as tracing does at the start → locked', async () => {
+  test('works if the method is replaced on the instance, as tracing does at startup', async () => {
     const orders = (await fixture.module({ providers: [Orders] })).get(Orders);
     const buy = Reflect.get<Orders, 'buy'>(orders, 'buy');
     orders.buy = async (id) => Reflect.apply(buy, orders, [id]);
     expect(await tryOut(orders)).toEqual(LOCKED);
   });
 
-  test('useClass and useExisting → locked', async () => {
+  test('works with useClass and useExisting', async () => {
     expect(await tryOut(await build({ provide: 'ORDERS', useClass: SpecialOrders }))).toEqual(SPECIAL);
     expect(await tryOut(await build({ provide: 'ORDERS', useExisting: Orders }))).toEqual(LOCKED);
   });
 
-  test('useFactory that lets Nest build the class (ModuleRef.create) → locked', async () => {
+  test('works with a useFactory that calls ModuleRef.create', async () => {
     const useFactory = async (ref: ModuleRef): Promise<Orders> => ref.create(SpecialOrders);
     expect(await tryOut(await build({ provide: 'ORDERS', inject: [ModuleRef], useFactory }))).toEqual(SPECIAL);
   });
 
-  test('useFactory with new, and attachLocks → locked; also a Proxy around it', async () => {
+  test('works with a useFactory that calls new and attachLocks, also through a Proxy', async () => {
     const useFactory = (locks: LockService): Orders => attachLocks(new SpecialOrders(), locks);
     expect(await tryOut(await build({ provide: 'ORDERS', inject: [LockService], useFactory }))).toEqual(SPECIAL);
     const proxied = (locks: LockService): Orders => attachLocks(new Proxy(new Orders(), {}), locks);
@@ -170,7 +170,7 @@ describeWithRedis('Which instances of a provider are locked', () => {
     );
   });
 
-  test('two instances of a transient provider → each is locked, and they exclude each other', async () => {
+  test('makes two instances of a transient provider exclude each other', async () => {
     const app = await fixture.module({ providers: [TransientOrders] });
     const [one, other] = [await app.resolve(TransientOrders), await app.resolve(TransientOrders)];
     expect(one).not.toBe(other);
@@ -184,29 +184,29 @@ describeWithRedis('Which instances of a provider are locked', () => {
     test.each([
       ['above', ['user:3', 'order:7']],
       ['below', ['user:3', 'order:7']],
-      // Nest puts the interceptors of a method in the order in which its decorators are evaluated.
+      // Nest orders a method's interceptors as its decorators are evaluated, from the bottom up.
       ['twice', ['order:7', 'user:3']],
-    ])(`two locks over one handler on ${platform}, %s → both are held, taken as %j`, async (route, order) => {
+    ])(`stacks with another on ${platform}: the route "%s" acquires %j in that order`, async (route, order) => {
       const server = await fixture.server({ controllers: [Stacked], platform });
       const acquired = recordEvents(server.locks, 'acquired');
-      const ask = async () => server.get(`/stacked/${route}/7`, { headers: { 'x-user': '3' } });
-      expect((await ask()).text).toBe('user:3 and order:7');
+      const request = async () => server.get(`/stacked/${route}/7`, { headers: { 'x-user': '3' } });
+      expect((await request()).text).toBe('user:3 and order:7');
       expect(acquired.map(({ key }) => key)).toEqual(order);
       for (const key of ['user:3', 'order:7']) {
         const elsewhere = await fixture.lockElsewhere(key);
-        expect((await ask()).status).toBe(429);
+        expect((await request()).status).toBe(429);
         await elsewhere.release();
       }
       await fixture.expectNothingLocked();
     });
 
-    test(`the same key twice over one handler on ${platform} → the inner one enters the outer one`, async () => {
+    test(`re-enters an outer lock with the same key on ${platform}`, async () => {
       const server = await fixture.server({ controllers: [Stacked], platform });
       expect((await server.get('/stacked/same/7')).text).toBe('order:7');
       await fixture.expectNothingLocked();
     });
 
-    test(`@LockedHandler of a base class on ${platform} → inherited; an override loses it, as it loses @Get`, async () => {
+    test(`is inherited as @LockedHandler on ${platform}, but lost in an override, as @Get is`, async () => {
       const server = await fixture.server({ controllers: [Inherits, Overrides, RequestScoped], platform });
       expect((await server.get('/inherits/7')).status).toBe(200);
       expect((await server.get('/request-scoped/7')).status).toBe(200);
@@ -217,7 +217,7 @@ describeWithRedis('Which instances of a provider are locked', () => {
     });
   }
 
-  test.each(TRANSPORTS)('a request-scoped controller of a microservice over %s → locked', async (transport) => {
+  test.each(TRANSPORTS)('works in a request-scoped microservice controller over %s', async (transport) => {
     const { client } = await microservice(fixture, transport, { controllers: [RequestScoped] });
     const send = async (pattern: string, id: number): Promise<unknown> =>
       firstValueFrom(client.send(`${service}:${pattern}`, { id }));
@@ -228,7 +228,7 @@ describeWithRedis('Which instances of a provider are locked', () => {
     }
   });
 
-  test.each(['before', 'after'])('a feature module imported %s ours → locked', async (order) => {
+  test.each(['before', 'after'])('works in a feature module that is imported %s ours', async (order) => {
     @Module({ controllers: [Stacked], providers: [Orders], exports: [Orders] })
     class ShopModule {}
     const imports = order === 'before' ? [ShopModule, fixture.lockModule()] : [fixture.lockModule(), ShopModule];

@@ -67,12 +67,12 @@ class OrdersController {
 describeWithRedis('Re-entry through decorated methods', () => {
   const fixture = NestFixture.use();
 
-  test('case 23: a() calls b() on the same key → no deadlock, and after b the key is held by the same token', async () => {
+  test('case 23: lets a() call b() on the same key, and keeps the same token afterwards', async () => {
     const app = await fixture.module({ providers: [Orders] });
     const acquired = recordEvents(locksOf(app), 'acquired');
     const orders = app.get(Orders);
     orders.afterB = async () => {
-      // What others see between b and the end of a.
+      // Checks what other clients see after b has returned and before a ends.
       expect(await fixture.client().tryAcquire('order:7')).toBeNull();
       expect(await fixture.redis.hkeys(fixture.redisKey('order:7'))).toEqual([
         expect.stringMatching(new RegExp(`/${orders.tokens[0]}$`)),
@@ -87,25 +87,25 @@ describeWithRedis('Re-entry through decorated methods', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 23: with reentrant: false → the nested call waits like anybody else', async () => {
+  test('case 23: treats a nested call like any other caller with reentrant: false', async () => {
     const app = await fixture.module({ providers: [Orders] });
     expect(await rejection(app.get(Orders).callsNotReentrant(7))).toBeInstanceOf(LockBusyError);
     expect(await app.get(Orders).notReentrant(7)).toBe(7);
     await fixture.expectNothingLocked();
   });
 
-  test('case 24: ten requests on one service object → one at a time', async () => {
+  test('case 24: does not apply to ten separate requests on one service object, which run one at a time', async () => {
     const server = await fixture.server({ providers: [Orders], controllers: [OrdersController] });
     const { overlap } = server.app.get(Orders);
 
-    const answers = await Promise.all(Array.from({ length: 10 }, async () => server.get('/orders/7')));
+    const responses = await Promise.all(Array.from({ length: 10 }, async () => server.get('/orders/7')));
 
-    expect(answers.map(({ status, text }) => [status, text])).toEqual(Array(10).fill([200, 'b(7)']));
+    expect(responses.map(({ status, text }) => [status, text])).toEqual(Array(10).fill([200, 'b(7)']));
     expect(overlap).toMatchObject({ runs: 10, most: 1 });
     await fixture.expectNothingLocked();
   });
 
-  test('case 24: the counter of overlaps is able to count: other keys do run at the same time', async () => {
+  test('case 24: lets calls with different keys overlap, which proves that the overlap counter works', async () => {
     const server = await fixture.server({ providers: [Orders], controllers: [OrdersController] });
     const { overlap } = server.app.get(Orders);
     overlap.untilAtOnce = 3;
@@ -113,7 +113,7 @@ describeWithRedis('Re-entry through decorated methods', () => {
     expect(overlap).toMatchObject({ runs: 3, most: 3 });
   });
 
-  test('case 25: Promise.all([b(), b()]) inside a() → the two run one after the other, under the one token', async () => {
+  test('case 25: runs Promise.all([b(), b()]) inside a() sequentially, under one token', async () => {
     const app = await fixture.module({ providers: [Orders] });
     const acquired = recordEvents(locksOf(app), 'acquired');
     const orders = app.get(Orders);
@@ -126,18 +126,18 @@ describeWithRedis('Re-entry through decorated methods', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 26: a child that asks for the key after a() has ended → it acquires afresh', async () => {
+  test('case 26: acquires afresh for a child call that starts after a() has ended', async () => {
     const app = await fixture.module({ providers: [Orders] });
     const orders = app.get(Orders);
     const parentHasEnded = deferred();
 
     const { child, token } = await orders.leavesChildBehind(7, parentHasEnded.promise);
     expect(await fixture.isLocked('order:7')).toBe(false);
-    // Whoever has the key now keeps the child out: it is in no lock any more.
+    // The child is no longer inside a lock, so the new holder excludes it.
     const other = await fixture.lockElsewhere('order:7');
-    const { asked } = await fixture.watchAsking('order:7');
+    const { requested } = await fixture.watchRequests('order:7');
     parentHasEnded.resolve();
-    await asked();
+    await requested();
     expect(orders.overlap.runs).toBe(0);
     await other.release();
 

@@ -35,7 +35,7 @@ const NO_QUORUM =
   /^\[QUORUM_UNKNOWN\] Without INFO .*the quorum size is unknown, .*"ack: 'quorum'" will be refused\. .* a number\.$/;
 const NO_WAIT = /^\[WAIT_UNAVAILABLE\] This Redis has no WAIT .* every lock with "replicas" will be refused/;
 
-describeWithRedisServer('Methods whose locks wait for replicas, on a server that lacks WAIT and INFO', () => {
+describeWithRedisServer('Locks that wait for replicas, on a server without WAIT and INFO', () => {
   const fixture = NestFixture.use();
   let server: RedisServer;
 
@@ -48,7 +48,7 @@ describeWithRedisServer('Methods whose locks wait for replicas, on a server that
     ['@Locked with "replicas"', OfMethod, [NO_INFO, NO_WAIT]],
     ['@LockDefaults with a quorum', OfClass, [NO_INFO, NO_QUORUM, NO_WAIT]],
     ['none', Without, [NO_INFO]],
-  ])('%s → the log says at the start what will not work', async (_, type, says) => {
+  ])('cause startup warnings about what will not work: %s', async (_, type, warnings) => {
     const payments = RedisLockModule.forRoot({ name: 'payments', store: 'memory' });
     const module = await fixture.module({
       providers: [type],
@@ -57,10 +57,10 @@ describeWithRedisServer('Methods whose locks wait for replicas, on a server that
     });
     const locks = module.get(LockService);
     await connected(locks);
-    const expected = says.map((text) => expect.stringMatching(text));
+    const expected = warnings.map((text) => expect.stringMatching(text));
     expect(fixture.logs.of('warn')).toEqual(expected);
     if (type !== OfMethod) return;
-    // The log has it already.
+    // The warning has been logged already, and isn't repeated.
     await rejection(module.get(OfMethod).buy());
     expect(fixture.logs.of('warn')).toEqual(expected);
   });

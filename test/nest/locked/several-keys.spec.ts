@@ -46,10 +46,10 @@ class AccountController {
   }
 }
 
-describeWithRedis('Several keys of a method', () => {
+describeWithRedis('A method with several keys', () => {
   const fixture = NestFixture.use();
 
-  test('templates and ready keys in an array: all are held', async () => {
+  test('holds all templates and lockKey values in the array', async () => {
     const accounts = (await fixture.module({ providers: [Accounts] })).get(Accounts);
     expect(await accounts.transfer(1, 2)).toEqual(['account:1', 'account:2']);
     expect(await accounts.transfer(2, 2)).toEqual(['account:2']);
@@ -57,7 +57,7 @@ describeWithRedis('Several keys of a method', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('one of them is held elsewhere → the call is refused, and the others are free', async () => {
+  test('rejects the call and frees the other keys if one is held elsewhere', async () => {
     const accounts = (await fixture.module({ providers: [Accounts] })).get(Accounts);
     const held = await fixture.lockElsewhere('account:2');
     expect(await rejection(accounts.transfer(1, 2))).toMatchObject({ code: 'LOCK_BUSY', key: 'account:2' });
@@ -66,7 +66,7 @@ describeWithRedis('Several keys of a method', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('a key function may give several, but not none', async () => {
+  test('accepts a key function that returns several keys, but not an empty list', async () => {
     const accounts = (await fixture.module({ providers: [Accounts] })).get(Accounts);
     expect(await accounts.close([3, 4])).toBe('account:3, account:4 of 2');
     const error = await rejection(accounts.close([]));
@@ -75,7 +75,7 @@ describeWithRedis('Several keys of a method', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('streams hold them until their end', async () => {
+  test('holds the keys until its stream ends', async () => {
     const accounts = (await fixture.module({ providers: [Accounts] })).get(Accounts);
     expect(await lastValueFrom(accounts.changes(5))).toBe('account:5, stream');
     for await (const line of accounts.export(6)) {
@@ -85,10 +85,10 @@ describeWithRedis('Several keys of a method', () => {
     await fixture.expectNothingLocked();
   });
 
-  test.each(PLATFORMS)('a handler takes them from its request (%s)', async (platform) => {
+  test.each(PLATFORMS)('can be a handler that takes the keys from its request (%s)', async (platform) => {
     const server = await fixture.server({ controllers: [AccountController], platform });
-    const answer = await server.post('/accounts/1/to/2');
-    expect(answer).toMatchObject({ status: 201, json: { keys: ['account:1', 'account:2'] } });
+    const response = await server.post('/accounts/1/to/2');
+    expect(response).toMatchObject({ status: 201, json: { keys: ['account:1', 'account:2'] } });
     expect(await server.post('/accounts/1/to/x')).toMatchObject({ status: 400 });
     const held = await fixture.lockElsewhere('account:2');
     expect(await server.post('/accounts/1/to/2')).toMatchObject({ status: 429 });
@@ -104,7 +104,7 @@ describeWithRedis('Several keys of a method', () => {
     ['none in @LockedHandler', () => LockedHandler([]), 'Pass at least one key'],
     ['a root that no request has', () => LockedHandler(['a:<params.id>', 'b:<id>']), 'must start with one of'],
   ];
-  test.each(wrong)('%s → the class is not defined', (_, decorator, message) => {
+  test.each(wrong)('is rejected when the class is defined: %s', (_, decorator, message) => {
     const error = thrownBy(() => {
       class Wrong {
         async method(id: number): Promise<number> {
@@ -118,7 +118,7 @@ describeWithRedis('Several keys of a method', () => {
     expect(error).toMatchObject({ message: expect.stringContaining(message) });
   });
 
-  test('RecordingLockService writes them down', async () => {
+  test('is recorded by RecordingLockService with all of its keys', async () => {
     await using locks = new RecordingLockService();
     const accounts = attachLocks(new Accounts(), locks);
     await accounts.transfer(1, 2);

@@ -10,7 +10,10 @@ import { NestFixture } from '../support/nest-fixture.js';
 
 const transactions = new AsyncLocalStorage<PoolConnection>();
 
-/** What transaction decorators do: begin, call, commit or roll back; what is called finds the connection by itself. */
+/**
+ * A typical transaction decorator: it begins, calls the method, and commits or rolls back. The method finds the
+ * connection through the async context.
+ */
 const Transactional: MethodDecorator = (_target, _name, descriptor: PropertyDescriptor) => {
   const method = descriptor.value as (...args: unknown[]) => Promise<unknown>;
   descriptor.value = async function (this: Stock, ...args: unknown[]): Promise<unknown> {
@@ -56,7 +59,7 @@ class Stock {
     throw new Error('the order is refused');
   }
 
-  /** Two statements on purpose: only what is outside of them keeps others out. */
+  /** Uses two statements on purpose, so that only the lock prevents a lost update. */
   private async readThenWrite(id: number): Promise<number> {
     const connection = transactions.getStore();
     if (!connection) throw new Error('There is no transaction');
@@ -68,7 +71,7 @@ class Stock {
   }
 }
 
-describeWithRedis('A lock and a transaction on one method', () => {
+describeWithRedis('@Locked with a transaction decorator', () => {
   describeWithMariadb('on MariaDB', () => {
     const fixture = NestFixture.use();
     let mariadb: MariadbServer;
@@ -93,7 +96,7 @@ describeWithRedis('A lock and a transaction on one method', () => {
       const app = await fixture.module({ providers: [Stock, { provide: 'POOL', useValue: pool }] });
       return app.get(Stock);
     };
-    /** Its next transactions wait before their commit, to the end of the test at most. */
+    /** Makes the next transactions pause before their commit, until the end of the test at the latest. */
     const stopAtCommit = (stock: Stock): { atCommit: Deferred<void>; commit: Deferred<void> } => {
       const [atCommit, commit] = [deferred(), deferred()];
       fixture.closeLater(() => commit.resolve());
@@ -108,16 +111,16 @@ describeWithRedis('A lock and a transaction on one method', () => {
       return Number(rows[0]?.['stock']);
     };
 
-    test('case 35: the lock outside → the next caller is let in after the commit, and sees the committed row', async () => {
+    test('case 35: admits the next caller only after the commit if the lock is outside', async () => {
       const [first, second] = [await node(), await node()];
       const { atCommit, commit } = stopAtCommit(first);
 
       const firstSaw = first.lockOutside(1);
       await atCommit.promise;
-      const { asked } = await fixture.watchAsking('stock:1');
+      const { requested } = await fixture.watchRequests('stock:1');
       const secondSaw = second.lockOutside(1);
-      await asked();
-      // The work is done, the commit is not: the lock is still held.
+      await requested();
+      // The work is done but not committed, so the lock is still held.
       expect(await fixture.isLocked('stock:1')).toBe(true);
       expect(await stockLeft()).toBe(50);
       commit.resolve();
@@ -126,7 +129,7 @@ describeWithRedis('A lock and a transaction on one method', () => {
       expect(await stockLeft()).toBe(48);
     });
 
-    test('case 35: the lock outside, 50 calls at once on two nodes → no decrement is lost', async () => {
+    test('case 35: loses no update among 50 concurrent calls on two nodes if the lock is outside', async () => {
       const nodes = [await node(), await node()];
       const seen = await Promise.all(Array.from({ length: 50 }, async (_, call) => nodes[call % 2]?.lockOutside(1)));
       expect(seen.sort((a = 0, b = 0) => b - a)).toEqual(Array.from({ length: 50 }, (_, sold) => 50 - sold));
@@ -134,14 +137,14 @@ describeWithRedis('A lock and a transaction on one method', () => {
       await fixture.expectNothingLocked();
     });
 
-    test('case 35: the lock outside, rolled back → the error reaches the caller, and the next one sees the old row', async () => {
+    test('case 35: passes on the error of a rollback, and the next caller sees the old row', async () => {
       const stock = await node();
       await expect(stock.failing(1)).rejects.toThrow('the order is refused');
       expect(await stock.lockOutside(1)).toBe(50);
       expect(await stockLeft()).toBe(49);
     });
 
-    test('case 35: the lock inside, as the docs warn → it is free before the commit, and the next caller sees the old row', async () => {
+    test('case 35: releases before the commit if the lock is inside, as the docs warn, so the next caller sees the old row', async () => {
       const [first, second] = [await node(), await node()];
       const { atCommit, commit } = stopAtCommit(first);
 

@@ -8,7 +8,7 @@ import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 const cause = new TypeError('order is undefined');
 
-/** The keys around the caller. */
+/** The keys that the caller holds. */
 function around(): string {
   try {
     return currentLock().keys.join();
@@ -38,8 +38,8 @@ class Orders {
 
   @Locked('order:<id>', { when: (id: number) => id > 0 })
   async *iterable(id: number): AsyncGenerator<string, void, string> {
-    const heard = yield around();
-    yield `${heard} ${id}`;
+    const input = yield around();
+    yield `${input} ${id}`;
   }
 
   @Locked(['from:<from>', 'to:<to>'], { when: (from: string, to: string) => from !== to })
@@ -47,7 +47,7 @@ class Orders {
     return from + to + around();
   }
 
-  // Its key is not asked for where there is no lock.
+  // The key isn't built for a call that isn't locked.
   @Locked('order:<order.id>', { when: (order?: { id: number }) => order !== undefined })
   async optional(order?: { id: number }): Promise<string> {
     return around() + String(order?.id);
@@ -85,7 +85,7 @@ describeWithRedis('The option "when" of @Locked', () => {
     return { orders: app.get(Orders), acquired: recordEvents(locksOf(app), 'acquired') };
   };
 
-  test('a call is locked where it gives true, and runs without a lock where it gives false', async () => {
+  test('locks a call if it returns true, and runs it without a lock if it returns false', async () => {
     const { orders, acquired } = await start();
     await fixture.lockElsewhere('order:7');
     await fixture.lockElsewhere('order:-7');
@@ -98,7 +98,7 @@ describeWithRedis('The option "when" of @Locked', () => {
     expect(acquired.map(({ key }) => key)).toEqual(['order:8']);
   });
 
-  test('an Observable is asked for with each subscription, and an iterable with its first step', async () => {
+  test('is evaluated for each subscription of an Observable, and on the first step of an iterable', async () => {
     const { orders, acquired } = await start();
     const all = async (source: Observable<string>): Promise<string[]> => lastValueFrom(source.pipe(toArray()));
     const [locked, free] = [orders.observable(7), orders.observable(-7)];
@@ -107,26 +107,26 @@ describeWithRedis('The option "when" of @Locked', () => {
     expect(orders.subscribed).toEqual([7, -7, -7]);
     free.subscribe().unsubscribe();
     const items = orders.iterable(-7);
-    expect([await items.next(), await items.next('heard')].map(({ value }) => value)).toEqual(['none', 'heard -7']);
+    expect([await items.next(), await items.next('input')].map(({ value }) => value)).toEqual(['none', 'input -7']);
     expect(orders.subscribed).toEqual([7, -7, -7]);
     expect((await orders.iterable(7).next()).value).toBe('order:7');
     expect(acquired.map(({ key }) => key)).toEqual(['order:7', 'order:7']);
   });
 
-  test('several keys are taken all or none, and where there is no lock no key is made', async () => {
+  test('applies to all keys at once, and builds no key for an unlocked call', async () => {
     const { orders, acquired } = await start();
     expect([await orders.several('a', 'b'), await orders.several('a', 'a')]).toEqual(['abfrom:a,to:b', 'aanone']);
     expect([await orders.optional({ id: 7 }), await orders.optional()]).toEqual(['order:77', 'noneundefined']);
     expect(acquired.map(({ key }) => key)).toEqual(['from:a', 'to:b', 'order:7']);
   });
 
-  test('inside of another lock a call without one stays in that', async () => {
+  test('leaves an unlocked call inside the surrounding lock', async () => {
     const { orders, acquired } = await start();
     expect(await orders.outer(-7)).toEqual(['outer', 'outer']);
     expect(acquired.map(({ key }) => key)).toEqual(['outer']);
   });
 
-  test('what is neither true nor false is an error, and so is what it throws; the method does not run', async () => {
+  test('fails the call without running it if it throws or returns no boolean', async () => {
     const { orders } = await start();
     const thrown = await rejection(orders.throws());
     expect(thrown).toBeInstanceOf(LockArgumentError);
@@ -144,7 +144,7 @@ describeWithRedis('The option "when" of @Locked', () => {
     }
   });
 
-  test('a method that returns something else is found out with and without a lock', async () => {
+  test('does not disable the check of the return kind', async () => {
     const { orders } = await start();
     for (const name of ['wrongWith', 'wrongWithout'] as const) {
       const error = await rejection(lastValueFrom(orders[name]() as unknown as Observable<void>));
@@ -154,11 +154,11 @@ describeWithRedis('The option "when" of @Locked', () => {
     }
   });
 
-  test.each<[what: string, decorate: () => MethodDecorator | ReturnType<typeof Locked>, says: RegExp]>([
+  test.each<[what: string, decorate: () => MethodDecorator | ReturnType<typeof Locked>, expected: RegExp]>([
     ['no function', () => Locked('all', { when: true as never }), /option "when" must be a function.*\(got true\)/],
     ['@Idempotent', () => Idempotent('all', { when: () => true } as never) as never, /unknown option "when"/],
     ['@LockedHandler', () => LockedHandler('all', { when: () => true } as never), /unknown option "when"/],
-  ])('is refused when the class is defined: %s', (_, decorate, says) => {
+  ])('is rejected when the class is defined: %s', (_, decorate, expected) => {
     const error = thrownBy(() => {
       class Wrong {
         async work(): Promise<void> {}
@@ -167,6 +167,6 @@ describeWithRedis('The option "when" of @Locked', () => {
       (decorate() as MethodDecorator)(Wrong.prototype, 'work', descriptor);
     });
     expect(error).toBeInstanceOf(LockArgumentError);
-    expect((error as Error).message).toMatch(says);
+    expect((error as Error).message).toMatch(expected);
   });
 });

@@ -25,7 +25,7 @@ class Scheduler implements OnApplicationBootstrap {
 describeWithRedis('Leader election in an application', () => {
   const fixture = NestFixture.use();
 
-  test('the leader ends with its application, and the next one is elected at once', async () => {
+  test('ends the term when the application closes, and elects the next leader at once', async () => {
     const start = async () => {
       const app = await fixture.module({ providers: [Scheduler], lock: { shutdown: { drain: '30s' } } });
       return { app, scheduler: app.get(Scheduler) };

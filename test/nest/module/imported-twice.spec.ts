@@ -8,7 +8,7 @@ describe('forRoot in two modules', () => {
     [{}, 1],
     [{ name: 'other' }, 0],
     [{ prefix: 'other', isGlobal: false }, 0],
-  ])('the second with %j: %i warnings at startup', async (second, count) => {
+  ])('with %j in the second logs %i warnings at startup', async (second, count) => {
     const warn = jest.fn();
     const options = { store: 'memory', logger: { warn } } as const;
     @Module({ imports: [RedisLockModule.forRoot({ ...options, ...second })] })

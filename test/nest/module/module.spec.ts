@@ -60,7 +60,7 @@ describeWithRedis('RedisLockModule', () => {
       'forRootAsync with useExisting',
       () => [RedisLockModule.forRootAsync({ imports: [ConfigModule], useExisting: OptionsFactory })],
     ],
-  ])('%s → its options count, and it is global', async (_how, imports) => {
+  ])('applies its options and is global with %s', async (_how, imports) => {
     @Module({ providers: [Orders], exports: [Orders] })
     class OrdersModule {}
     const app = await fixture.compile({ imports: [OrdersModule, ...imports()] });
@@ -70,7 +70,7 @@ describeWithRedis('RedisLockModule', () => {
     expect(app.get(Orders).overlap).toMatchObject({ runs: 2, most: 1 });
   });
 
-  test('isGlobal: false → it is there where it is imported, and elsewhere the start fails and says what to import', async () => {
+  test('is available only where it is imported with isGlobal: false, and the startup error names the import', async () => {
     const lockModule = RedisLockModule.forRoot({ store: 'memory', isGlobal: false });
     @Module({ imports: [lockModule], providers: [Orders] })
     class WithLocks {}
@@ -83,7 +83,7 @@ describeWithRedis('RedisLockModule', () => {
     expect((error as Error).message).toMatch(/Orders.*LockService \(import RedisLockModule\.forRoot\)/s);
   });
 
-  test('enabled: false → two callers are in together, and Redis is neither needed nor asked', async () => {
+  test('admits concurrent callers and never uses Redis with enabled: false', async () => {
     for (const extra of [{}, { connection: 'redis://127.0.0.1:1' }]) {
       const app = await fixture.compile({
         imports: [RedisLockModule.forRoot({ enabled: false, ...extra })],
@@ -103,14 +103,14 @@ describeWithRedis('RedisLockModule', () => {
       'ioredis options',
       () => ({ host: new URL(sharedRedisUrl()).hostname, port: Number(new URL(sharedRedisUrl()).port) }),
     ],
-  ])('connection: %s → the locks are in that Redis', async (_what, connection) => {
+  ])('stores locks in the Redis given as %s', async (_what, connection) => {
     const app = await fixture.module({ providers: [Orders], lock: { connection: connection() as string } });
     await locksOf(app).run('order:7', async () => {
       expect(await fixture.lockedKeys()).toEqual(['order:7']);
     });
   });
 
-  test('connection: a client of the user → never used, changed or closed', async () => {
+  test("never uses, changes or closes the user's own ioredis client", async () => {
     const mine = newRedis(sharedRedisUrl(), { keyPrefix: 'mine:', lazyConnect: true });
     fixture.closeLater(() => mine.disconnect());
     const before = { ...mine.options };
@@ -131,7 +131,7 @@ describeWithRedis('RedisLockModule', () => {
     await mine.del(fixture.prefix);
   });
 
-  test('store: a store of the user → used, and not closed with the application', async () => {
+  test("uses the user's own store, and does not close it with the application", async () => {
     const store = new MemoryLockStore();
     let closed = 0;
     const close = store.close.bind(store);
@@ -163,7 +163,7 @@ describeWithRedis('RedisLockModule', () => {
     ['a URL of something else', { connection: 'http://localhost' }, /"connection"/],
     ['a number', { connection: 6379 }, /"connection"/],
     ['a store that is none', { connection: undefined, store: {} }, /"store"/],
-  ])('a bad option, %s → the application does not start, and the option is named', async (_what, bad, message) => {
+  ])('fails to start and names the invalid option: %s', async (_what, bad, message) => {
     const forRoot = async (): Promise<unknown> =>
       fixture.compile({ imports: [RedisLockModule.forRoot({ ...options(), ...bad })] });
     const forRootAsync = async (): Promise<unknown> =>
@@ -200,25 +200,25 @@ describeWithRedis('RedisLockModule', () => {
       () => RedisLockModule.forRoot({ ...options(), isGlobal: 'no' as never }),
       /"isGlobal" must be true or false \(got 'no'\)/,
     ],
-  ])('%s → an error when the module is defined', (_, define, message) => {
+  ])('throws when the module is defined: %s', (_, define, message) => {
     const error = thrownBy(define);
     expect(error).toBeInstanceOf(LockArgumentError);
     expect(error).toHaveProperty('message', expect.stringMatching(message));
   });
 
-  test('a factory that gives nothing → the application does not start, and says why', async () => {
+  test('fails to start if the factory returns nothing', async () => {
     const imports = [RedisLockModule.forRootAsync({ useFactory: () => undefined as never })];
     expect(await rejection(fixture.compile({ imports }))).toMatchObject({ code: 'LOCK_ARGUMENT' });
   });
 
-  test('LockService injected by hand → the same one that the decorators use', async () => {
+  test('injects the same LockService that the decorators use', async () => {
     @Injectable()
     class Service {
       constructor(@Inject(LockService) readonly locks: LockService) {}
     }
     const app = await fixture.module({ providers: [Service, Orders] });
     await app.get(Service).locks.run('order:7', async () => {
-      // The same client: its own caller enters the lock that is held.
+      // Only the same client can re-enter the lock.
       expect(await app.get(Orders).buy(7)).toBe(7);
     });
   });

@@ -77,9 +77,9 @@ class OrdersController {
   }
 }
 
-describeWithRedis('Instances with a name', () => {
+describeWithRedis('Named instances', () => {
   const fixture = NestFixture.use();
-  /** An instance with a prefix of its own. */
+  /** A named instance with its own prefix. */
   const payments = (): ReturnType<typeof RedisLockModule.forRoot> =>
     RedisLockModule.forRoot({
       name: 'payments',
@@ -92,7 +92,7 @@ describeWithRedis('Instances with a name', () => {
   const holdsPayment = async (key: string): Promise<unknown> =>
     fixture.lockElsewhere(key, { prefix: `${fixture.prefix}-payments` });
 
-  test('each has locks of its own, injected by its name', async () => {
+  test('have their own locks, and are injected by name', async () => {
     const orders = await app();
     expect(orders.payments).toBeInstanceOf(LockService);
     expect(orders.payments).not.toBe(orders.locks);
@@ -102,7 +102,7 @@ describeWithRedis('Instances with a name', () => {
     });
   });
 
-  test('decorators take the locks of the instance that they name', async () => {
+  test('are used by the decorators that name them', async () => {
     const orders = await app();
     await holdsPayment('order:7');
     expect(await orders.buy(7)).toBe(7);
@@ -114,7 +114,7 @@ describeWithRedis('Instances with a name', () => {
     expect(await rejection(orders.receipt(7))).toMatchObject({ code: 'LOCK_BUSY' });
   });
 
-  test('handlers, too, and the answers to their errors are those of the instance without a name', async () => {
+  test('work in handlers, and share the error responses of the unnamed instance', async () => {
     const server = await fixture.server({
       imports: [payments()],
       controllers: [OrdersController],
@@ -136,7 +136,7 @@ describeWithRedis('Instances with a name', () => {
     );
   });
 
-  test('errors become answers where there are only instances with a name', async () => {
+  test('turn errors into HTTP responses even without an unnamed instance', async () => {
     @Controller()
     class OnlyPayments {
       @Get()
@@ -155,8 +155,8 @@ describeWithRedis('Instances with a name', () => {
     expect((await fetch(await nest.getUrl())).status).toBe(429);
   });
 
-  test('an instance that no module makes → the application does not start, and says which one to import', async () => {
-    // Nest does not close what it has made before a start fails, so this is in memory.
+  test('fail the startup with the missing import if no module provides them', async () => {
+    // Nest doesn't close the providers that it created before a failed startup, so these stores are in memory.
     const lock = { connection: undefined, store: 'memory' } as const;
     const inMemory = RedisLockModule.forRoot({ name: 'payments', store: 'memory' });
     const error = await rejection(fixture.module({ lock, providers: [Orders] }));
@@ -171,7 +171,7 @@ describeWithRedis('Instances with a name', () => {
     expect((other as Error).message).toMatch(/OnlyMethods.*RedisLockModule\.forRoot\(\{ name: 'invoices' \}\)/s);
   });
 
-  test('forRootAsync, isGlobal: false, and a subclass that overrides a method of another instance', async () => {
+  test('work with forRootAsync, isGlobal: false and an overriding subclass', async () => {
     @Injectable()
     class SpecialOrders extends Orders {
       override async pay(id: number): Promise<number> {
@@ -191,7 +191,7 @@ describeWithRedis('Instances with a name', () => {
     expect(await nest.get(SpecialOrders).pay(8)).toBe(16);
   });
 
-  test('attachLocks and overrideProvider know the name', async () => {
+  test('work with attachLocks and overrideProvider', async () => {
     const locks = createLockClient({ store: 'memory' });
     const byHand = attachLocks(new Orders(undefined as never), locks, INSTANCE);
     expect(await byHand.pay(7)).toBe(7);
@@ -215,7 +215,7 @@ describeWithRedis('Instances with a name', () => {
     expect(recording.keys).toEqual(['order:7']);
   });
 
-  test('a name that is none, and http of an instance with a name, are refused', async () => {
+  test('reject an invalid name, and the http option', async () => {
     for (const name of ['', 7, null]) {
       expect(thrownBy(() => RedisLockModule.forRoot({ name: name as string, store: 'memory' }))).toBeInstanceOf(
         LockArgumentError,

@@ -38,7 +38,7 @@ describeWithRedis("A placeholder in another library's syntax", () => {
     ['LockedHandler', 'order:{tenant}:${dto.sku}', 'order:<headers.x-tenant>:<body.sku>'],
     ['IdempotentHandler', 'pay:{req.user.id}', 'pay:<user.id>'],
     ['FencedHandler', 'orders/:id', 'orders/<params.id>'],
-  ])('@%s(%p) gets one warning with %p', async (decorator, template, ours) => {
+  ])('in @%s(%p) causes one warning that suggests %p', async (decorator, template, ours) => {
     const parent = orders(decorator, template);
     @Controller('shops/:shopId')
     class Child extends parent {}
@@ -47,7 +47,7 @@ describeWithRedis("A placeholder in another library's syntax", () => {
     expect(fixture.logs.of('warn')[0]).toContain(`[PLACEHOLDER_SYNTAX] @${decorator} on Orders.pay: "${template}"`);
   });
 
-  test('a property of a destructured parameter gets one too', async () => {
+  test('causes a warning for a property of a destructured parameter too', async () => {
     class Stock {
       @Locked('stock:{sku}')
       async take({ sku }: { sku: string }): Promise<string> {
@@ -64,7 +64,7 @@ describeWithRedis("A placeholder in another library's syntax", () => {
     ['Locked', '{dto}:<1.sku>'],
     ['LockedHandler', '{user}:<params.id>'],
     ['LockedHandler', '{data}:{id}:<params.id>'],
-  ])('the hash tag in @%s(%p) gets none', async (decorator, template) => {
+  ])('is not confused with the hash tag in @%s(%p)', async (decorator, template) => {
     await fixture.module({ controllers: [orders(decorator, template)] });
     expect(fixture.logs.of('warn')).toEqual([]);
   });

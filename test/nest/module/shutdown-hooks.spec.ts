@@ -34,7 +34,7 @@ describeWithRedis('The warning about shutdown hooks', () => {
   }
 
   test.each(['production', 'development', undefined])(
-    'NODE_ENV %s and no hooks → one, with the remedy',
+    'is logged once with the remedy if hooks are off and NODE_ENV is %s',
     async (nodeEnv) => {
       const warnings = await warningsOfStart(nodeEnv, false);
       expect(warnings).toHaveLength(1);
@@ -42,11 +42,11 @@ describeWithRedis('The warning about shutdown hooks', () => {
     },
   );
 
-  test('hooks are on → none', async () => {
+  test('is not logged if hooks are on', async () => {
     expect(await warningsOfStart('production', true)).toEqual([]);
   });
 
-  test('hooks of an application without a server, which boots before it has any → none', async () => {
+  test('is not logged if an application without a server enables hooks right after its bootstrap', async () => {
     process.env['NODE_ENV'] = 'production';
     @Module({ imports: [fixture.lockModule()] })
     class AppModule {}
@@ -57,7 +57,7 @@ describeWithRedis('The warning about shutdown hooks', () => {
     expect(fixture.logs.of('warn').filter((line) => line.includes('SIGTERM'))).toEqual([]);
   });
 
-  test('in tests → none', async () => {
+  test('is not logged in tests', async () => {
     expect(await warningsOfStart('test', false)).toEqual([]);
   });
 });

@@ -62,7 +62,7 @@ class PayGateway {
   }
 }
 
-/** Lets the payment go on once the servers have closed. */
+/** Lets the payment continue once the servers have closed. */
 @Injectable()
 class Finisher {
   constructor(private readonly payments: Payments) {}
@@ -73,7 +73,7 @@ class Finisher {
   }
 }
 
-describeWithRedis('Work that would finish without a lock', () => {
+describeWithRedis('During the shutdown', () => {
   const fixture = NestFixture.use();
   const hooks = (useValue: object) => [{ provide: 'hooks', useValue }];
 
@@ -115,7 +115,7 @@ describeWithRedis('Work that would finish without a lock', () => {
     expect(await app.get(Payments).booked.promise).toBe('booked');
   });
 
-  test('so does the handler of a gateway', async () => {
+  test('the handler of a gateway gets its lock after the server has closed', async () => {
     const { server, connect } = await gateway(fixture, 'ws', { providers: [PayGateway, Payments, Finisher] });
     (await connect()).send('pay', {});
     await server.app.get(Payments).charged.promise;
@@ -170,7 +170,7 @@ describeWithRedis('Work that would finish without a lock', () => {
     );
   });
 
-  test('onModuleDestroy of the root module comes after running and queued work, but not after later work', async () => {
+  test('onModuleDestroy of the root module runs after running and queued work, but before later work', async () => {
     const steps: string[] = [];
     const [running, later] = [deferred(), deferred()];
     const providers = hooks({
@@ -205,7 +205,7 @@ describeWithRedis('Work that would finish without a lock', () => {
     expect(await handle.release()).toBe('released');
   });
 
-  test('nor does an endless wait that it aborts there', async () => {
+  test('an endless wait that a provider aborts in onModuleDestroy does not delay the shutdown', async () => {
     const stop = new AbortController();
     const app = await fixture.module({ providers: hooks({ onModuleDestroy: () => stop.abort() }), lock });
     await fixture.lockElsewhere('primary');

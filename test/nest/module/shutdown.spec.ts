@@ -53,7 +53,7 @@ describeWithRedis('Shutdown of an application with locks', () => {
     return { app, orders: app.get(Orders), locks: locksOf(app) };
   };
 
-  test('close() while a body runs → waits for it, and it is released', async () => {
+  test('waits in close() for running work, and releases its lock', async () => {
     const { app, orders, locks } = await start();
     const released = recordEvents(locks, 'released');
     const order: string[] = [];
@@ -73,7 +73,7 @@ describeWithRedis('Shutdown of an application with locks', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('drain() while a body runs → only its nested locks are still given, its own and others', async () => {
+  test('grants only the nested locks of running work during drain()', async () => {
     const { locks, orders } = await start();
     const buying = orders.buyWithNested('7');
     await orders.entered.promise;
@@ -85,15 +85,15 @@ describeWithRedis('Shutdown of an application with locks', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('drain() while callers queue → they are told at once, not at the end of the drain', async () => {
+  test('rejects waiting callers as soon as drain() begins', async () => {
     const { locks, orders } = await start();
     const buying = orders.buy('7');
     await orders.entered.promise;
     const inProcess = rejection(orders.buy('7'));
     await fixture.lockElsewhere('order:8');
-    const { asked } = await fixture.watchAsking('order:8');
+    const { requested } = await fixture.watchRequests('order:8');
     const atRedis = rejection(orders.buy('8'));
-    await asked();
+    await requested();
 
     const closing = locks.drain();
     expect(await inProcess).toBeInstanceOf(LockShutdownError);
@@ -103,14 +103,14 @@ describeWithRedis('Shutdown of an application with locks', () => {
     await closing;
   });
 
-  test('the drain is over and a body still runs → released in Redis, its signal aborts, it counts as lost', async () => {
+  test('releases the lock and reports it as lost if work outlasts the drain', async () => {
     const { app, orders, locks } = await start(100);
     const lost = recordEvents(locks, 'lost');
     const buying = rejection(orders.buyWithNested('7'));
     await orders.entered.promise;
 
     await app.close();
-    // Its lease would run for a minute.
+    // Without the release, the lease would last another minute.
     expect(await fixture.lockedKeys()).toEqual([]);
     expect(orders.signal.reason).toBeInstanceOf(LockLostError);
     expect(orders.signal.reason).toMatchObject({ reason: 'shutdown', key: 'order:7' });
@@ -120,7 +120,7 @@ describeWithRedis('Shutdown of an application with locks', () => {
     expect(await buying).toBeInstanceOf(LockLostError);
   });
 
-  test('after close(), and a second close() → LockShutdownError, and nothing happens', async () => {
+  test('rejects calls with LockShutdownError after close(), and ignores a second close()', async () => {
     const { app, orders, locks } = await start();
     await app.close();
     await locks.close();
@@ -130,7 +130,7 @@ describeWithRedis('Shutdown of an application with locks', () => {
   });
 
   for (const platform of PLATFORMS) {
-    test(`app.close() on ${platform} while a handler runs → its client gets its answer, with all nested locks`, async () => {
+    test(`lets a running handler take its nested locks and respond on ${platform}`, async () => {
       const server = await fixture.server({
         providers: [Orders],
         controllers: [OrderController],
@@ -138,22 +138,22 @@ describeWithRedis('Shutdown of an application with locks', () => {
         lock: { shutdown: { drain: '30s' } },
       });
       const orders = server.app.get(Orders);
-      const answer = server.get('/orders/7');
+      const response = server.get('/orders/7');
       await orders.entered.promise;
       const closing = server.app.close();
       await shuttingDown(server.locks);
       orders.leave.resolve();
-      expect(await answer).toMatchObject({ status: 200, text: '7 paid 7 shipped' });
+      expect(await response).toMatchObject({ status: 200, text: '7 paid 7 shipped' });
       await closing;
       await fixture.expectNothingLocked();
     });
   }
 });
 
-describeWithRedisServer('Connections of an application with locks', () => {
+describeWithRedisServer('Closing an application with locks', () => {
   const fixture = NestFixture.use();
 
-  test('close() → ours are closed after the last lock is released, and nobody else is', async () => {
+  test('closes only our own connections, after the last lock is released', async () => {
     await using redis = await startRedis();
     const inspector = newRedis(redis.url);
     fixture.closeLater(() => inspector.disconnect());

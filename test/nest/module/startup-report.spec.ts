@@ -53,10 +53,10 @@ class Unlocked {
   async buy(): Promise<void> {}
 }
 
-describeWithRedis('The report at the start', () => {
+describeWithRedis('The startup report', () => {
   const fixture = NestFixture.use();
 
-  test('says at the level of debug which methods are locked, and how', async () => {
+  test('logs the locked methods with their keys and options at debug level', async () => {
     await fixture.module({
       imports: [RedisLockModule.forRoot({ name: 'payments', store: 'memory' })],
       controllers: [OrdersController],

@@ -49,7 +49,7 @@ class Payments {
 describe('The telemetry of an application', () => {
   const fixture = NestFixture.use();
 
-  test('knows the locked methods from the start, under the names of their locks', async () => {
+  test('learns the templates of the locked methods at startup', async () => {
     const telemetry = new RecordedTelemetry();
     const app = await fixture.module({ providers: [Orders], controllers: [Payments], lock: { telemetry } });
     expect(telemetry.heard.toSorted()).toEqual([
@@ -67,7 +67,7 @@ describe('The telemetry of an application', () => {
     expect(telemetry.client.name).toBe('default');
   });
 
-  test('hears of a skipped call that this is no error, and what became of scheduled tasks', async () => {
+  test('records a skipped call as expected, and the outcomes of scheduled tasks', async () => {
     const telemetry = new RecordedTelemetry();
     const orders = (await fixture.module({ providers: [Orders], lock: { telemetry } })).get(Orders);
     telemetry.heard.length = 0;
@@ -87,7 +87,7 @@ describe('The telemetry of an application', () => {
     ]);
   });
 
-  test('"debug" writes to the logger of the application', async () => {
+  test('writes to the application\'s logger with "debug"', async () => {
     const app = await fixture.module({ providers: [Orders], lock: { debug: true } });
     await app.get(Orders).refund(7);
     expect(fixture.logs.of('debug')).toContainEqual(expect.stringMatching(/^Lock "shop:refund:7" was released after/));

@@ -120,7 +120,7 @@ describeWithRedis('Warnings in a Nest application', () => {
   const fixture = NestFixture.use();
   const lock = { warnings: 'throw' } as const;
 
-  /** Nobody closes this application, so a connection or timer that stayed open would fail the spec. */
+  /** This application is never closed, so a connection or timer that stayed open would fail the spec. */
   async function failedStartup(metadata: ModuleMetadata): Promise<unknown> {
     const builder = Test.createTestingModule(metadata).setLogger(fixture.logs);
     return rejection(builder.compile().then(async (module) => module.init()));
@@ -164,7 +164,7 @@ describeWithRedis('Warnings in a Nest application', () => {
     expect(await failedStartup({ imports })).toMatchObject({ warning: 'DURATION_TOO_SHORT' });
   });
 
-  test("a provider that listens in its constructor or onModuleInit hears the startup's warnings", async () => {
+  test("a provider that listens in its constructor or onModuleInit receives the startup's warnings", async () => {
     const [early, late]: [string[], string[]] = [[], []];
     @Injectable()
     class Listener implements OnModuleInit {
@@ -190,7 +190,7 @@ describeWithRedis('Warnings in a Nest application', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('nested Observables that end together pass', async () => {
+  test('nested Observables that end together cause no warning', async () => {
     const accounts = (await fixture.module({ lock, providers: [Accounts] })).get(Accounts);
     expect([await lastValueFrom(accounts.watch(2)), await firstValueFrom(accounts.watch(2))]).toEqual([1, 1]);
     await fixture.expectNothingLocked();

@@ -35,10 +35,10 @@ class Importer implements OnModuleInit, OnApplicationBootstrap {
   }
 }
 
-describeWithRedis('Locks without any request', () => {
+describeWithRedis('Locks outside a request', () => {
   const fixture = NestFixture.use();
 
-  test('case 36: from onModuleInit and onApplicationBootstrap → @Locked and LockService work', async () => {
+  test('case 36: work in onModuleInit and onApplicationBootstrap', async () => {
     const app = await fixture.module({ providers: [Importer] });
     expect(app.get(Importer).held).toEqual({
       '@Locked in onModuleInit': 'import:init',
@@ -48,14 +48,14 @@ describeWithRedis('Locks without any request', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 36: from onModuleInit of a module imported before ours → they work', async () => {
+  test('case 36: work in onModuleInit of a module that is imported before ours', async () => {
     @Module({ providers: [Importer], exports: [Importer] })
     class ImporterModule {}
     const app = await fixture.compile({ imports: [ImporterModule, fixture.lockModule()] });
     expect(app.get(Importer).held).toMatchObject({ '@Locked in onModuleInit': 'import:init' });
   });
 
-  test('case 36: in setTimeout → they work, and wait for their turn', async () => {
+  test('case 36: work in setTimeout, and wait for their turn', async () => {
     const app = await fixture.module({ providers: [Importer] });
     const inTimer = deferred<string[]>();
     setTimeout(() => {
@@ -64,15 +64,15 @@ describeWithRedis('Locks without any request', () => {
     expect(await inTimer.promise).toEqual(['import:timer', 'run:timer']);
 
     const elsewhere = await fixture.lockElsewhere('import:later');
-    const { asked } = await fixture.watchAsking('import:later');
+    const { requested } = await fixture.watchRequests('import:later');
     const later = deferred<string>();
     setTimeout(() => later.resolve(app.get(Importer).import('later')), 1);
-    await asked();
+    await requested();
     await elsewhere.release();
     expect(await later.promise).toBe('import:later');
   });
 
-  test('case 36: from a context without HTTP (a CLI) → they work, others are excluded, and there are none after close()', async () => {
+  test('case 36: work in an application context without HTTP until close(), and exclude other processes', async () => {
     @Module({ imports: [fixture.lockModule({ wait: 0 })], providers: [Importer] })
     class CliModule {}
     const context = await NestFactory.createApplicationContext(CliModule, { logger: fixture.logs });

@@ -31,7 +31,7 @@ afterEach(async () => {
 });
 
 test.each(['guard', '@CronLocked'])(
-  '%s knows its ticks from the job that the application registers under its name, through a wrapper',
+  '%s takes its ticks from the job registered under its name, even through a wrapper',
   async (way) => {
     @Injectable()
     class Reports {
@@ -61,26 +61,23 @@ test.each(['guard', '@CronLocked'])(
 test.each([
   ['@Cron', Cron('0 2 * * *', { timeZone: 'UTC' })],
   ['@Interval', Interval(60_000)],
-])(
-  'a direct call of a %s method that is dropped gets a warning, and the calls of the scheduler get none',
-  async (_, On) => {
-    @Injectable()
-    class Cache {
-      @On
-      @CronLocked('refresh')
-      async refresh(): Promise<void> {
-        ticks.push(currentTask().tick);
-      }
+])('a skipped direct call of a %s method logs a warning, and a skipped scheduler call does not', async (_, On) => {
+  @Injectable()
+  class Cache {
+    @On
+    @CronLocked('refresh')
+    async refresh(): Promise<void> {
+      ticks.push(currentTask().tick);
     }
-    const [app] = [await start(Cache), await start(Cache)];
-    await jest.advanceTimersByTimeAsync(70_000);
-    expect(warnings).toEqual([]);
-    await app.get(Cache).refresh();
-    expect([ticks.length, warnings]).toEqual([1, ['TASK_CALL_DROPPED']]);
-  },
-);
+  }
+  const [app] = [await start(Cache), await start(Cache)];
+  await jest.advanceTimersByTimeAsync(70_000);
+  expect(warnings).toEqual([]);
+  await app.get(Cache).refresh();
+  expect([ticks.length, warnings]).toEqual([1, ['TASK_CALL_DROPPED']]);
+});
 
-test('two applications with one task name and two schedules are warned within a few ticks', async () => {
+test('two applications with one task name and different schedules log a warning within a few ticks', async () => {
   @Injectable()
   class Carts {
     @Cron('*/2 * * * * *')
@@ -99,7 +96,7 @@ test('two applications with one task name and two schedules are warned within a 
   expect(warnings).toContain('TASK_SCHEDULES_DIFFER');
 });
 
-test('a scheduler that no longer shows the jobs of its methods is warned of, and ticks still run once', async () => {
+test('a scheduler that no longer exposes its jobs causes a warning, and each tick still runs once', async () => {
   @Injectable()
   class Reports {
     constructor(@Inject(SchedulerRegistry) readonly registry: SchedulerRegistry) {}

@@ -11,7 +11,7 @@ import { NestFixture } from '../support/nest-fixture.js';
 
 const MIN_HOLD = 500;
 
-/** What a node did at a tick: timers are late, never early, so the second tells which tick it was. */
+/** What a node did at a tick. Timers fire late but never early, so the current second identifies the tick. */
 interface Fired {
   tick: number;
   lateMs: number;
@@ -64,7 +64,7 @@ class ByHand {
 describeWithRedis('@CronLocked', () => {
   const fixture = NestFixture.use();
 
-  /** A node of its own: a context with its own client, as a replica has. */
+  /** Starts a separate node: an application context with its own client, like a replica. */
   async function node(lock: Parameters<typeof fixture.lockModule>[0] = {}): Promise<INestApplicationContext> {
     @Module({ imports: [ScheduleModule.forRoot(), fixture.lockModule(lock)], providers: [EverySecond, ByHand] })
     class NodeModule {}
@@ -73,12 +73,12 @@ describeWithRedis('@CronLocked', () => {
     return context;
   }
 
-  test('case 39: three nodes, every second → one run a tick, the others skip with an event and without an error line', async () => {
+  test('case 39: runs each tick on one of three nodes, and the others emit "skipped" without logging an error', async () => {
     const nodes = [await node(), await node(), await node()];
     const fired = (): Fired[] => nodes.flatMap((each) => each.get(EverySecond).fired);
     const at = (tick: number): Fired[] => fired().filter((each) => each.tick === tick);
-    // Where the machine was so slow that a node asked when minHold was nearly over, held into the next tick, or fired a
-    // second late, the tick says nothing.
+    // A tick doesn't count if the machine was so slow that a node sent its request near the end of minHold, held the
+    // lock into the next tick, or fired a second late.
     const inTime = (tick: number): boolean => at(tick).every(({ lateMs }) => lateMs < MIN_HOLD - 100);
     const counts = (tick: number): boolean => at(tick).length === 3 && inTime(tick) && inTime(tick - 1);
     const ticks = await waitFor(
@@ -100,7 +100,7 @@ describeWithRedis('@CronLocked', () => {
     );
   });
 
-  test('while one node runs → another skips at once, with the reason; its lock stays for minHold', async () => {
+  test('skips at once while another node runs the task, and keeps the lock for minHold', async () => {
     const [first, second] = [await node(), await node()];
     const skipped = recordEvents(second.get(LockService), 'skipped');
     const job = first.get(ByHand);
@@ -113,20 +113,20 @@ describeWithRedis('@CronLocked', () => {
 
     job.leave.resolve();
     expect(await reporting).toBe('scheduler:report');
-    // The work is over, and a node whose clock is late still skips.
+    // The work has finished, and a node with a slow clock still skips.
     expect(await second.get(ByHand).report()).toBeUndefined();
     expect(second.get(ByHand).runs).toBe(0);
     expect(await fixture.redis.pttl(fixture.redisKey('scheduler:report'))).toBeGreaterThan(30_000);
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('case 39: Redis out of reach at a tick → skipped, not run, and said in a warning that names the method', async () => {
+  test('case 39: skips the tick and logs a warning that names the method if Redis is unreachable', async () => {
     const app = await node({ connection: `redis://127.0.0.1:${await freePort()}`, commandTimeout: 100 });
     const skipped = recordEvents(app.get(LockService), 'skipped');
     await app.get(SchedulerRegistry).getCronJob('report').fireOnTick();
     await waitFor(() => skipped.some(isReport));
     expect(skipped.find(isReport)).toMatchObject({ key: 'scheduler:report', code: 'LOCK_UNAVAILABLE' });
-    // The one that fires by itself does the same.
+    // A job that the scheduler fires is skipped too.
     await waitFor(() => skipped.some(({ key }) => key === 'scheduler:every-second'));
 
     expect([app.get(ByHand).runs, app.get(EverySecond).fired.length]).toEqual([0, 0]);
@@ -134,7 +134,7 @@ describeWithRedis('@CronLocked', () => {
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('shutting down at a tick → skipped, without an error line', async () => {
+  test('skips a tick during the shutdown without logging an error', async () => {
     const app = await node();
     const skipped = recordEvents(app.get(LockService), 'skipped');
     await app.close();
@@ -143,7 +143,7 @@ describeWithRedis('@CronLocked', () => {
     expect(fixture.logs.of('error')).toEqual([]);
   });
 
-  test('what the job itself throws → passes, so that the scheduler logs it, and the lock is released', async () => {
+  test("rethrows the job's error for the scheduler to log, and releases the lock", async () => {
     const app = await node();
     await expect(app.get(ByHand).failing()).rejects.toThrow('the report broke');
     expect(await fixture.isLocked('scheduler:failing')).toBe(false);
@@ -154,7 +154,7 @@ describeWithRedis('@CronLocked', () => {
     ['a bad duration', 'x', { minHold: '5 parsecs' }, /"minHold"/],
     ['minHold above maxHold', 'x', { minHold: '2m', maxHold: '1m' }, /"minHold".*"maxHold"/],
     ['an unknown option', 'x', { lockAtMostFor: '1m' }, /"lockAtMostFor"/],
-  ])('a bad option, %s → the class cannot be defined', (_what, name, options, message) => {
+  ])('throws when the class is defined, for %s', (_what, name, options, message) => {
     const error = thrownBy(() => CronLocked(name, options)({}, 'x', { value: async () => undefined }));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(message);

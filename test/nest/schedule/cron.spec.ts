@@ -8,12 +8,12 @@ import { describeWithRedis } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
-/** Never by itself while a test runs: the jobs are fired by hand. */
+/** A schedule that doesn't fire during a test. The tests fire the jobs manually. */
 const NEVER = '0 0 29 2 1';
 
 @Injectable()
 class Jobs {
-  /** The keys that the runs were under. */
+  /** The key that each run held. */
   readonly runs: string[] = [];
 
   @Locked('nightly', { wait: 0, onBusy: 'skip' })
@@ -48,7 +48,7 @@ const JOBS = [
   { job: 'cron-locked-below', key: 'scheduler:nightly' },
 ];
 
-describeWithRedis('Locked jobs of @nestjs/schedule', () => {
+describeWithRedis('A locked job of @nestjs/schedule', () => {
   const fixture = NestFixture.use();
 
   const importOrders: { order: string; imports: () => NonNullable<ModuleMetadata['imports']> }[] = [
@@ -56,10 +56,10 @@ describeWithRedis('Locked jobs of @nestjs/schedule', () => {
     { order: 'after', imports: () => [fixture.lockModule(), ScheduleModule.forRoot()] },
   ];
 
-  test.each(JOBS)('case 27: the job $job → registered under its name', async ({ job }) => {
+  test.each(JOBS)('case 27: is registered under its name: $job', async ({ job }) => {
     const app = await fixture.module({ imports: [ScheduleModule.forRoot()], providers: [Jobs] });
     expect([...app.get(SchedulerRegistry).getCronJobs().keys()].sort()).toEqual(JOBS.map((each) => each.job).sort());
-    // A job that does not wait is skipped where Redis cannot be asked yet.
+    // A job that doesn't wait is skipped while the connection to Redis isn't ready.
     await connected(locksOf(app));
     await app.get(SchedulerRegistry).getCronJob(job).fireOnTick();
     await waitFor(() => app.get(Jobs).runs.length === 1);
@@ -67,29 +67,32 @@ describeWithRedis('Locked jobs of @nestjs/schedule', () => {
   });
 
   for (const { order, imports } of importOrders) {
-    test.each(JOBS)(`case 28: ScheduleModule imported ${order} ours, the job $job → locked`, async ({ job, key }) => {
-      const app = await fixture.compile({ imports: imports(), providers: [Jobs] });
-      const { runs } = app.get(Jobs);
-      const cron = app.get(SchedulerRegistry).getCronJob(job);
-      const [acquired, refused] = [recordEvents(locksOf(app), 'acquired'), recordEvents(locksOf(app), 'refused')];
+    test.each(JOBS)(
+      `case 28: takes its lock if ScheduleModule is imported ${order} ours: $job`,
+      async ({ job, key }) => {
+        const app = await fixture.compile({ imports: imports(), providers: [Jobs] });
+        const { runs } = app.get(Jobs);
+        const cron = app.get(SchedulerRegistry).getCronJob(job);
+        const [acquired, refused] = [recordEvents(locksOf(app), 'acquired'), recordEvents(locksOf(app), 'refused')];
 
-      const elsewhere = await fixture.lockElsewhere(key);
-      await cron.fireOnTick();
-      await waitFor(() => refused.length === 1);
-      expect(refused[0]).toMatchObject({ key, code: 'LOCK_BUSY' });
-      expect(runs).toEqual([]);
+        const elsewhere = await fixture.lockElsewhere(key);
+        await cron.fireOnTick();
+        await waitFor(() => refused.length === 1);
+        expect(refused[0]).toMatchObject({ key, code: 'LOCK_BUSY' });
+        expect(runs).toEqual([]);
 
-      await elsewhere.release();
-      await cron.fireOnTick();
-      await waitFor(() => runs.length === 1);
-      expect(runs).toEqual([key]);
-      expect(acquired).toHaveLength(1);
-      await fixture.expectNothingLocked();
-      expect(fixture.logs.of('error')).toEqual([]);
-    });
+        await elsewhere.release();
+        await cron.fireOnTick();
+        await waitFor(() => runs.length === 1);
+        expect(runs).toEqual([key]);
+        expect(acquired).toHaveLength(1);
+        await fixture.expectNothingLocked();
+        expect(fixture.logs.of('error')).toEqual([]);
+      },
+    );
   }
 
-  test('case 27: @Interval and @Timeout jobs → registered and locked', async () => {
+  test('case 27: is registered and locked with @Interval and @Timeout', async () => {
     const [interval, timeout] = [deferred<string>(), deferred<string>()];
     @Injectable()
     class Timers {

@@ -9,10 +9,10 @@ import { deferred, waitFor } from '../../support/wait-for.js';
 describeWithRedis('guard', () => {
   const fixture = LockFixture.use();
 
-  /** What a job of `cron` is to its onTick: one whose tick was a moment ago. */
+  /** The `this` that a `cron` job passes to its onTick, for a tick that was due a moment ago. */
   const justNow = (): { cronTime: CronTime } => ({ cronTime: new CronTime(new Date(Date.now() - 1_000)) });
 
-  test('case 41: closures of jobs on two nodes, every second → one run a tick', async () => {
+  test('case 41: runs each tick once when jobs on two nodes call it from closures', async () => {
     const runs: number[] = [];
     const fired: number[] = [];
     const second = (): number => Math.floor(Date.now() / 1000);
@@ -33,7 +33,7 @@ describeWithRedis('guard', () => {
     for (const tick of ofBoth().slice(0, 3)) expect(runs.filter((run) => run === tick)).toHaveLength(1);
   });
 
-  test('what it gives: the value of the work with its arguments and its this, or undefined where it was skipped', async () => {
+  test('passes on the arguments, `this` and the result, and returns undefined for a skipped call', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     async function work(this: object, left: number, right: number): Promise<[number, object]> {
       return [left + right, this];
@@ -46,7 +46,7 @@ describeWithRedis('guard', () => {
     expect(skipped).toEqual([{ key: 'scheduler:sum', template: 'scheduler:sum', code: 'LOCK_BUSY', tick }]);
   });
 
-  test('what the work throws → passes, and the tick stays taken', async () => {
+  test("rethrows the work's error, and keeps the tick taken", async () => {
     const locks = fixture.client();
     const failing = locks.guard('failing', async () => Promise.reject(new Error('the report broke')));
     const job = justNow();
@@ -55,7 +55,7 @@ describeWithRedis('guard', () => {
     expect(await locks.isLocked('scheduler:failing')).toBe(false);
   });
 
-  test('case 40: a job that outlives maxHold → its signal aborts, with an event, and the next tick runs elsewhere', async () => {
+  test('case 40: aborts the signal and emits an event if a job outlives maxHold, so that the next tick runs elsewhere', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const lost = recordEvents(one, 'lost');
     const hangs = async (): Promise<unknown> => (await aborted(currentLock())).reason;
@@ -65,7 +65,7 @@ describeWithRedis('guard', () => {
     expect(await other.guard('report', () => 'ran').call(justNow())).toBe('ran');
   });
 
-  test('the task still runs from before → skipped, and the tick is left to whoever comes when it has ended', async () => {
+  test('skips while an earlier run is active, and leaves the tick to a later caller', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const [begun, gate] = [deferred(), deferred()];
     const running = one.guard('slow', async () => {
@@ -82,34 +82,34 @@ describeWithRedis('guard', () => {
     gate.resolve();
     await running;
     expect(await next.call(job)).toBe('ran');
-    // The lock of the tick is not the user's, and not told of.
+    // The tick's lock is internal, so it emits no events.
     expect(acquired.map(({ key }) => key)).toEqual(['scheduler:slow']);
   });
 
-  test('every → one run in that time over all nodes, as often as their timers call', async () => {
+  test('runs once per period across all nodes with "every", however often their timers fire', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const poll = (locks: LockClient): (() => Promise<string | undefined>) =>
       locks.guard('poll', async () => 'ran', { every: '1h' });
     expect(await poll(one)()).toBe('ran');
     expect(await poll(other)()).toBeUndefined();
-    const rests = await fixture.redis.pttl(fixture.redisKey('scheduler:poll'));
-    expect(rests).toBeLessThanOrEqual(54 * 60_000);
-    expect(rests).toBeGreaterThan(50 * 60_000);
+    const cooldownMs = await fixture.redis.pttl(fixture.redisKey('scheduler:poll'));
+    expect(cooldownMs).toBeLessThanOrEqual(54 * 60_000);
+    expect(cooldownMs).toBeGreaterThan(50 * 60_000);
   });
 
-  test('called by nobody who has times → the lock of the task alone', async () => {
+  test("takes only the task's lock if the caller has no schedule", async () => {
     const guarded = fixture.client().guard('plain', async () => 'ran');
     expect([await guarded(), await guarded()]).toEqual(['ran', 'ran']);
     await fixture.expectNothingLeft();
   });
 
-  test('without locks → every node runs', async () => {
+  test('runs on every node if locks are disabled', async () => {
     const guarded = fixture.client({ enabled: false }).guard('x', async () => 'ran');
     const job = justNow();
     expect([await guarded.call(job), await guarded.call(job)]).toEqual(['ran', 'ran']);
   });
 
-  test('a recreated task → no warning; two that run under one name, and a rest beyond the period → warnings', async () => {
+  test('warns about two active tasks with one name and about a minHold beyond the period, but not about a recreated task', async () => {
     const warnings: string[] = [];
     const locks = fixture.client({ logger: { warn: (message) => warnings.push(message) } });
     const first = locks.guard('a', () => 1, { minHold: 0 });
@@ -146,7 +146,7 @@ describeWithRedis('guard', () => {
       (locks) => locks.guard('x', () => 1, { reentrant: false } as object),
       /"reentrant" does not apply to/,
     ],
-  ])('%s → refused before anything is sent', (_what, make, message) => {
+  ])('throws before sending any command, for %s', (_what, make, message) => {
     expect(() => make(fixture.client())).toThrow(message);
   });
 });

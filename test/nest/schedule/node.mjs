@@ -1,5 +1,5 @@
-// A node of an application with scheduled tasks. It says at each tick whether it ran a task or skipped it, and of which
-// second by its own clock that was.
+// A node of an application with scheduled tasks. At each tick, it prints whether it ran or skipped the task, and which
+// second that was by its own clock.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
@@ -27,7 +27,7 @@ function everySecond(name, options) {
   Object.defineProperty(Tasks.prototype, name, run);
 }
 everySecond('short');
-everySecond('resting', { minHold: '1s' });
+everySecond('cooldown', { minHold: '1s' });
 
 class NodeModule {}
 const app = await NestFactory.createApplicationContext(

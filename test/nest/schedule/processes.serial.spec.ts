@@ -6,10 +6,10 @@ import { describeWithFaketime } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
 const NODE = new URL('./node.mjs', import.meta.url);
-/** Of each of two tasks in each of two groups of nodes. */
+/** The number of ticks to observe for each of the two tasks, in each of the two groups of nodes. */
 const TICKS = 8;
-const TASKS = ['short', 'resting'];
-/** What a schedule says on a busy machine, when it came to a tick some milliseconds late and runs it at once. */
+const TASKS = ['short', 'cooldown'];
+/** What the scheduler logs on a busy machine when it reaches a tick a few milliseconds late. */
 const LATE = /^\[Cron\] Missed execution deadline by \d+ms .* (Executing immediately|Skipping execution)/;
 
 /** What a node did at a tick. */
@@ -38,7 +38,7 @@ class Nodes {
     return events.filter((event) => event.task === task);
   }
 
-  /** The ticks from when all nodes had started, except the last ones, which may not have come to every node yet. */
+  /** The ticks since all nodes started, except the latest ones, which may not have reached every node yet. */
   ticks(task: string): number[] {
     const first = Math.max(
       ...this.all.map((node) => (node.events[1] as unknown as Fired | undefined)?.tick ?? Infinity),
@@ -55,12 +55,12 @@ class Nodes {
   }
 }
 
-describeWithFaketime('Scheduled tasks of processes', () => {
+describeWithFaketime('A scheduled task in several processes', () => {
   const fixture = LockFixture.use();
 
   /**
-   * Waits until so many ticks have come after the given one. Returns all ticks that didn't have exactly one run, and
-   * what the nodes said of errors.
+   * Waits for `count` ticks after the given one. Returns the ticks that didn't have exactly one run, and the errors
+   * that the nodes printed.
    */
   async function faults(nodes: Nodes, count = TICKS, after = 0): Promise<unknown[]> {
     await waitFor(() => TASKS.every((task) => nodes.ticks(task).filter((tick) => tick > after).length >= count), {
@@ -77,11 +77,11 @@ describeWithFaketime('Scheduled tasks of processes', () => {
     return [...wrong, ...errors];
   }
 
-  test('case 37, 38: every second, 5 ms of work, clocks 700 ms apart, also with minHold: 1s → runs = ticks; also when a node is killed', async () => {
+  test('case 37, 38: runs once per tick with 5 ms of work and clocks 700 ms apart, also with minHold: 1s and after a node is killed', async () => {
     const [whole, killed] = [new Nodes(fixture, 'whole'), new Nodes(fixture, 'killed')];
     try {
       await Promise.all([whole.started(), killed.started()]);
-      // The node whose clock is ahead is first at every tick, until it is killed between two of them.
+      // The node whose clock is ahead wins every tick, until it's killed between two ticks.
       const [, second, ahead] = killed.all as [ChildProcess, ChildProcess, ChildProcess];
       const lastOfKilled = async (): Promise<number> => {
         await waitFor(() => killed.ticks('short').length >= TICKS / 2, {

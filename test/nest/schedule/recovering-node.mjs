@@ -1,4 +1,4 @@
-// A node with one task that has `catchUp` and `attempts`. It says when a run begins, and what the library reports.
+// A node with one task that has `catchUp` and `attempts`. It prints when a run begins, and what the library reports.
 import { NestFactory } from '@nestjs/core';
 import { Cron, ScheduleModule } from '@nestjs/schedule';
 import { CronLocked, currentLock, currentTask, LockService, RedisLockModule } from 'nestjs-redis-lock';

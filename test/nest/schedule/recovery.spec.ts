@@ -86,7 +86,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     expect(await app.get(LockService).runTask('invoices')).toEqual({ ran: true, value: 'exported' });
   });
 
-  test.each(['stopped', 'deleted', 'never created'])('a job that is %s catches up nothing', async (how) => {
+  test.each(['stopped', 'deleted', 'never created'])('a job that is %s catches up no ticks', async (how) => {
     await start();
     await stopAcrossTheTick();
     const registry = (await start(Invoices, { cronJobs: how !== 'never created' })).get(SchedulerRegistry);
@@ -150,7 +150,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     expect(runs).toEqual([{ name: 'export', tick: TICK, attempt: 1 }]);
   });
 
-  test('a call that an outer decorator drops is no success', async () => {
+  test('a call that an outer decorator drops does not count as a success', async () => {
     @Injectable()
     class Gated {
       @Cron('0 2 * * *', { timeZone: 'UTC' })
@@ -245,7 +245,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     });
   });
 
-  test('a task that returns an Observable gets advice that works', async () => {
+  test('a task that returns an Observable gets an error that suggests lastValueFrom', async () => {
     @Injectable()
     class Streaming {
       @CronLocked('export')
@@ -299,7 +299,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     expect(runs).toHaveLength(1);
   });
 
-  test('an interval, and a store without records, are refused at startup', async () => {
+  test('an interval, and a store without records, are rejected at startup', async () => {
     @Injectable()
     class Mail {
       @Interval(1_000)
@@ -311,7 +311,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     await expect(start()).rejects.toThrow(/Invoices.export: .* need a store/);
   });
 
-  test('a bad value is refused when the class is defined', () => {
+  test('an invalid value is rejected when the class is defined', () => {
     expect(() => {
       class Mail {
         @CronLocked('poll', { attempts: 0 })

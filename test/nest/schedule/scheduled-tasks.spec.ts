@@ -9,7 +9,7 @@ import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
-describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
+describeWithRedis('A scheduled task', () => {
   const fixture = NestFixture.use();
 
   const app = async (type: Type, imports?: NonNullable<ModuleMetadata['imports']>): Promise<TestingModule> =>
@@ -18,7 +18,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
   const warnings = (): string[] => fixture.logs.of('warn').map(String);
 
   test.each(['before', 'after'])(
-    'case 38: minHold beyond the period, ScheduleModule %s ours → a warning at the start',
+    'case 38: causes a startup warning if minHold exceeds the period, with ScheduleModule %s ours',
     async (order) => {
       @Injectable()
       class Jobs {
@@ -53,7 +53,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
     },
   );
 
-  test('two tasks with one name → a warning at the start; not where they are of two instances', async () => {
+  test('causes a startup warning if another task of the same instance has its name', async () => {
     @Injectable()
     class Jobs {
       @Cron('0 0 1 1 *')
@@ -79,7 +79,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
     ]);
   });
 
-  test('a subclass that is a provider beside its base → the task is there twice, and warned of', async () => {
+  test('causes a duplicate warning if both its class and a subclass are providers', async () => {
     @Injectable()
     class Base {
       @Cron('0 0 1 1 *')
@@ -92,7 +92,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
     expect(warnings()).toEqual([expect.stringContaining('Base.report and Derived.report')]);
   });
 
-  test('@Interval on two nodes, each from its own start → one run in nine tenths of the period', async () => {
+  test('runs at most once in nine tenths of the period with @Interval on two nodes', async () => {
     const PERIOD_MS = 400;
     const tokens: number[] = [];
     @Injectable()
@@ -105,12 +105,12 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
     }
     await Promise.all([app(Jobs), app(Jobs)]);
     await waitFor(() => tokens.length >= 6, { timeoutMs: 40_000 });
-    // A token is the time of Redis in µs.
+    // A token is Redis's time in µs.
     const gaps = tokens.slice(1).map((token, index) => (token - Number(tokens[index])) / 1_000);
     expect(Math.min(...gaps)).toBeGreaterThanOrEqual(PERIOD_MS * 0.9 - 1);
   });
 
-  test('a call by hand: within a minute after a tick it is one of that tick, else it runs', async () => {
+  test('counts a direct call as a tick that was due within the last minute, and runs it otherwise', async () => {
     let runs = 0;
     @Injectable()
     class Jobs {
@@ -127,7 +127,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
     await nodes[1]?.get(Jobs).rare();
     expect(runs).toBe(2);
 
-    // The times that the job has now count, and not those that it began with.
+    // The job's current schedule applies, not the one that it started with.
     const tick = Date.now() - 1_000;
     for (const node of nodes) {
       const job = node.get(SchedulerRegistry).getCronJob('rare');
@@ -140,7 +140,7 @@ describeWithRedis('Scheduled tasks, at the start and at their ticks', () => {
     expect(await fixture.lockedKeys()).toEqual([`scheduler:rare:${new Date(tick).toISOString()}`]);
   });
 
-  test('the options of other locks → the class cannot be defined', () => {
+  test('rejects the options of other lock types when the class is defined', () => {
     const define = (options: object): unknown => CronLocked('x', options)({}, 'x', { value: async () => undefined });
     expect(() => define({ permits: 2 })).toThrow(
       /@CronLocked on Object\.x: option "permits" does not apply to scheduled tasks/,

@@ -20,22 +20,24 @@ import { TestServer } from './test-server.js';
 export type Platform = 'express' | 'fastify';
 export const PLATFORMS: readonly Platform[] = ['express', 'fastify'];
 
-/** A module of the test, and the options of the locks in it. */
+/** The metadata of a test module, and its lock options. */
 export interface ModuleSetup extends ModuleMetadata {
   lock?: Partial<RedisLockModuleOptions>;
 }
 
 export interface ServerSetup extends ModuleSetup {
   platform?: Platform;
-  /** What `main.ts` does between the creation of the application and `listen`. */
+  /** What `main.ts` would do between creating the application and `listen`. */
   configure?: (app: INestApplication) => void;
-  /** @default any that is free */
+  /** @default any free port */
   port?: number;
 }
 
-/** Nest applications over the shared Redis, which end with their test, and clients of other processes. */
+/**
+ * Creates Nest applications on the shared Redis, and clients that stand for other processes. All close with their test.
+ */
 export class NestFixture extends ClientFixture {
-  /** A plain client, to look at what is in Redis and to meddle with it. */
+  /** A plain client, to inspect and modify the data in Redis. */
   redis!: Redis;
   /** What the applications of this test logged. */
   readonly logs = new Logs();
@@ -65,19 +67,19 @@ export class NestFixture extends ClientFixture {
     });
   }
 
-  /** An initialised Nest context. */
+  /** Creates and initializes a Nest context with `RedisLockModule`. */
   async module({ lock, imports = [], ...parts }: ModuleSetup): Promise<TestingModule> {
     return this.compile({ ...parts, imports: [this.lockModule(lock), ...imports] });
   }
 
-  /** Like {@link module}, with nothing in it but what the test gives. */
+  /** Like {@link module}, but without adding `RedisLockModule`. */
   async compile(metadata: ModuleMetadata): Promise<TestingModule> {
     const module = await Test.createTestingModule(metadata).setLogger(this.logs).compile();
     this.closeLater(() => module.close());
     return module.init();
   }
 
-  /** An HTTP application that listens. */
+  /** Starts an HTTP application. */
   async server(given: ServerSetup): Promise<TestServer> {
     const { lock, imports = [], platform = 'express', configure, port = 0, ...parts } = given;
     const module = await Test.createTestingModule({ ...parts, imports: [this.lockModule(lock), ...imports] })
@@ -92,7 +94,7 @@ export class NestFixture extends ClientFixture {
     return server;
   }
 
-  /** A lock that another process holds, to the end of the test if nobody releases it. */
+  /** Acquires a lock as another process. It's held until it's released or the test ends. */
   async lockElsewhere(key: string, options: Partial<LockClientOptions> = {}): Promise<LockHandle> {
     return this.client(options).acquire(key, { wait: 0 });
   }
@@ -107,23 +109,25 @@ export class NestFixture extends ClientFixture {
     return names.map((name) => name.slice(this.prefix.length + 2, -1)).sort();
   }
 
-  /** Contract 5: nothing of this test is in Redis any more but the fence counter and the records of tasks. */
+  /** Expects that Redis has no keys of this test, except the fence counter and task records. */
   async expectNothingLocked(): Promise<void> {
     const left = async (): Promise<string[]> =>
       (await this.redis.keys(`${this.prefix}*`)).filter(
         (name) => name !== `${this.prefix}:fence` && !isTaskRecord(name),
       );
-    // What does not become free is named by the expectation below.
+    // After a timeout, the expectation below names the remaining keys.
     await waitFor(async () => (await left()).length === 0).catch(() => undefined);
     expect(await left()).toEqual([]);
   }
 
-  /** Waits until somebody has asked Redis for a key of this test; make it before they do. */
-  async watchAsking(key: string): Promise<{ asked: () => Promise<void> }> {
+  /** Starts watching for commands on a key. Call it before the command is sent, and then await `requested`. */
+  async watchRequests(key: string): Promise<{ requested: () => Promise<void> }> {
     const log = await CommandLog.start(this.redis);
     this.closeLater(() => log.stop());
-    const isAsked = async (): Promise<boolean> => (await log.ofKey(this.redisKey(key))).length > 0;
-    return { asked: async () => void (await waitFor(isAsked, { what: `Redis is asked for ${key}` })) };
+    const isRequested = async (): Promise<boolean> => (await log.ofKey(this.redisKey(key))).length > 0;
+    return {
+      requested: async () => void (await waitFor(isRequested, { what: `Redis has received a command for ${key}` })),
+    };
   }
 
   override async clear(): Promise<void> {
@@ -132,7 +136,7 @@ export class NestFixture extends ClientFixture {
   }
 }
 
-/** A logger that keeps what it is told. */
+/** A logger that records its messages. */
 export class Logs implements LoggerService {
   readonly lines: { level: string; message: string }[] = [];
 
@@ -170,7 +174,7 @@ export async function shuttingDown(locks: LockService): Promise<void> {
   await waitFor(async () => (await locks.health()).problems.some(({ reason }) => reason === 'shutdown'));
 }
 
-/** Few specs need it, and it takes time to load. */
+/** Loaded lazily, because few specs need Fastify and it's slow to load. */
 async function fastify(): Promise<AbstractHttpAdapter> {
   const { FastifyAdapter } = await import('@nestjs/platform-fastify');
   return new FastifyAdapter({ forceCloseConnections: true });

@@ -1,15 +1,15 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { waitFor } from '../../support/wait-for.js';
 
-/** Counts how many are inside of something at the same time. */
+/** Counts how many callers are inside a section at the same time. */
 export class Overlap {
   now = 0;
   most = 0;
   runs = 0;
-  /** Everybody stays inside until so many are; 1 for nobody waits. */
+  /** Callers stay inside until this many have entered. With 1, they don't wait. */
   untilAtOnce = 1;
 
-  /** The work takes some turns of the event loop, so that everybody comes in who can. */
+  /** Delays the work by several turns of the event loop, so that every caller that can enter does. */
   async during<T>(work: () => Promise<T>): Promise<T> {
     this.runs++;
     this.most = Math.max(this.most, ++this.now);

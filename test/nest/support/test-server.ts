@@ -4,16 +4,16 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { waitFor } from '../../support/wait-for.js';
 
-/** What a route answered, read to its end. */
+/** A response whose body has been read completely. */
 export interface TestResponse {
   status: number;
   headers: Headers;
   text: string;
-  /** The parsed body; undefined when it is no JSON. */
+  /** The parsed body; undefined if it isn't JSON. */
   json: unknown;
 }
 
-/** A Nest application that listens, and its clients. */
+/** A running Nest application, and its HTTP clients. */
 export class TestServer {
   readonly locks: LockService;
   private readonly sockets = new Set<Socket>();
@@ -46,15 +46,15 @@ export class TestServer {
     });
   }
 
-  /** Opens a stream: the answer has begun when this returns. */
+  /** Opens a stream. Resolves once the response has begun. */
   async open(path: string): Promise<OpenStream> {
     const { client, response } = this.begin(path);
     const { status, body } = await response;
-    if (!body) throw new Error(`${path} answered ${status} without a body`);
+    if (!body) throw new Error(`${path} responded with ${status} without a body`);
     return new OpenStream(status, body, client);
   }
 
-  /** Sends a request whose answer nobody reads, because the client may go away. */
+  /** Sends a request without reading the response, so that the client can disconnect. */
   begin(path: string, init: RequestInit = {}): { client: AbortController; response: Promise<Response> } {
     const client = new AbortController();
     this.clients.push(client);
@@ -63,21 +63,21 @@ export class TestServer {
     return { client, response };
   }
 
-  /** Lets a client go away, and waits until the server has noticed. */
+  /** Disconnects a client, and waits until the server has noticed. */
   async abandon(client: AbortController): Promise<void> {
     const before = this.gone;
     client.abort();
     await waitFor(() => this.gone > before, { what: 'the server has noticed that its client is gone' });
   }
 
-  /** Every client goes away. */
+  /** Disconnects all clients. */
   hangUp(): void {
     for (const client of this.clients) client.abort();
     for (const socket of this.sockets) socket.destroy();
   }
 }
 
-/** The body of an answer that comes in pieces. */
+/** The body of a streamed response. */
 export class OpenStream {
   private readonly reader: ReadableStreamDefaultReader<Uint8Array>;
   private text = '';
@@ -90,7 +90,7 @@ export class OpenStream {
     this.reader = body.getReader();
   }
 
-  /** Reads on until the text is there. */
+  /** Reads until the body contains the text. */
   async untilText(text: string): Promise<void> {
     while (!this.text.includes(text)) {
       const { done, value } = await this.reader.read();
@@ -108,7 +108,7 @@ export class OpenStream {
     }
   }
 
-  /** The client goes away. */
+  /** Disconnects the client. */
   leave(): void {
     this.client.abort();
   }

@@ -35,7 +35,7 @@ class Exports {
   }
 
   @Locked('export:<id>', { wait: '20s' })
-  async *patient(id: string): AsyncGenerator<string> {
+  async *waiting(id: string): AsyncGenerator<string> {
     this.started++;
     yield id;
   }
@@ -67,7 +67,7 @@ async function all(rows: AsyncIterable<string>): Promise<string[]> {
   return seen;
 }
 
-describeWithRedis('Async generators under a lock', () => {
+describeWithRedis('A locked async generator', () => {
   const fixture = NestFixture.use();
 
   async function start() {
@@ -76,7 +76,7 @@ describeWithRedis('Async generators under a lock', () => {
     return { exports: app.get(Exports), acquired, released };
   }
 
-  test('case 34: an async generator → held from its first step to its end, released exactly once', async () => {
+  test('case 34: holds the lock from its first step to its end, and releases it exactly once', async () => {
     const { exports, acquired, released } = await start();
     const rows = exports.rows('7');
     expect(acquired).toEqual([]);
@@ -91,7 +91,7 @@ describeWithRedis('Async generators under a lock', () => {
     expect(exports.heldInFinally).toEqual([true]);
   });
 
-  test('case 34: left in the middle → its finally runs under the lock, then it is released exactly once', async () => {
+  test('case 34: runs its finally block under the lock if the consumer exits early, and releases exactly once', async () => {
     const { exports, released } = await start();
     for await (const row of exports.rows('7', 1_000)) {
       if (row.includes('/2')) break;
@@ -101,7 +101,7 @@ describeWithRedis('Async generators under a lock', () => {
     expect(released).toHaveLength(1);
   });
 
-  test('case 34: it fails, or its reader throws into it → released, and the error is passed on', async () => {
+  test('case 34: releases the lock and passes on the error if it fails or its consumer throws into it', async () => {
     const { exports, released } = await start();
     exports.failAt = 2;
     await expect(all(exports.rows('7'))).rejects.toThrow('the rows broke');
@@ -116,22 +116,22 @@ describeWithRedis('Async generators under a lock', () => {
     expect(released).toHaveLength(2);
   });
 
-  test('case 34: never read → never locked; left while it waits → nothing is left behind', async () => {
+  test('case 34: takes no lock if it is never read, and leaks none if it is closed while waiting', async () => {
     const { exports, acquired } = await start();
-    await exports.patient('7').return(undefined);
+    await exports.waiting('7').return(undefined);
     expect([exports.started, acquired.length]).toEqual([0, 0]);
 
     const elsewhere = await fixture.lockElsewhere('export:7');
-    const { asked } = await fixture.watchAsking('export:7');
-    const rows = exports.patient('7');
+    const { requested } = await fixture.watchRequests('export:7');
+    const rows = exports.waiting('7');
     const settled = Promise.all([rows.next(), rows.return('left')]);
-    await asked();
+    await requested();
     await elsewhere.release();
     await settled;
     await fixture.expectNothingLocked();
   });
 
-  test('case 34: lost while it runs → LockLostError after its last row', async () => {
+  test('case 34: throws LockLostError after its last item if the lock was lost', async () => {
     const { exports } = await start();
     const rows = exports.rows('7', 1);
     await rows.next();
@@ -139,7 +139,7 @@ describeWithRedis('Async generators under a lock', () => {
     expect(await rejection(rows.next())).toBeInstanceOf(LockLostError);
   });
 
-  test("case 34: an async iterable with returns: 'iterable' → held while it is read", async () => {
+  test("case 34: can be any async iterable with returns: 'iterable'", async () => {
     const { exports, released } = await start();
     expect(await all(exports.iterable('7'))).toEqual(['7 export:7', '7 export:7']);
     expect(released).toHaveLength(1);
@@ -151,7 +151,7 @@ describeWithRedis('Async generators under a lock', () => {
     test.each<['read' | 'left', string]>([
       ['read', 'export:7/1;export:7/2;export:7/3;'],
       ['left', 'nobody reads it'],
-    ])(`case 34: a handler streams a locked generator on ${platform}, %s → held until then`, async (end, text) => {
+    ])(`case 34: holds the lock while a handler streams it on ${platform}, until it is %s`, async (end, text) => {
       const server = await startServer();
       const released = recordEvents(server.locks, 'released');
       const service = server.app.get(Exports);
@@ -171,7 +171,7 @@ describeWithRedis('Async generators under a lock', () => {
       expect(service.heldInFinally).toEqual([true]);
     });
 
-    test(`a handler streams a locked generator on ${platform}, busy → 429, because nothing has been sent yet`, async () => {
+    test(`causes a 429 on ${platform} if the lock is busy, because nothing has been sent yet`, async () => {
       const server = await startServer();
       await fixture.lockElsewhere('export:7');
       const { status, text } = await server.get('/rows/7');

@@ -27,12 +27,12 @@ class Feeds {
   }
 
   @Locked('feed:<id>', { wait: '20s' })
-  patient(id: number): Observable<number> {
+  waiting(id: number): Observable<number> {
     this.calls++;
     return of(id);
   }
 
-  /** Never ends by itself, and never lets anybody else run: only who unsubscribes within a value ends it. */
+  /** Emits synchronously and at length, so only unsubscribing from within `next` stops it early. */
   @Locked('feed:<id>', { wait: 0 })
   endless(id: number): Observable<number> {
     return from(this.manyValues(id));
@@ -56,7 +56,7 @@ class Feeds {
   }
 }
 
-describeWithRedis('Observables under a lock', () => {
+describeWithRedis('A locked Observable', () => {
   const fixture = NestFixture.use();
 
   async function start() {
@@ -65,7 +65,7 @@ describeWithRedis('Observables under a lock', () => {
     return { feeds: app.get(Feeds), locks: locksOf(app), acquired, released };
   }
 
-  test('case 34: an Observable is cold → called and locked at each subscription, not before', async () => {
+  test('case 34: is cold: each subscription acquires the lock and calls the method', async () => {
     const { feeds, acquired, released } = await start();
     const feed = feeds.feed(7);
     expect([feeds.calls, acquired.length]).toEqual([0, 0]);
@@ -81,7 +81,7 @@ describeWithRedis('Observables under a lock', () => {
     expect(feeds.heldInSource).toEqual(['feed:7', 'feed:7']);
   });
 
-  test('case 34: until it completes → held through every value, then released exactly once', async () => {
+  test('case 34: holds the lock until it completes, and releases it exactly once', async () => {
     const { feeds, released } = await start();
     const seen: string[] = [];
     const done = new Promise<void>((resolve, reject) =>
@@ -95,14 +95,14 @@ describeWithRedis('Observables under a lock', () => {
     }
     feeds.source.complete();
     await done;
-    // It is free when the subscriber hears of the end, not some time later.
+    // The lock is already free when the subscriber is notified of the completion.
     expect(released).toHaveLength(1);
     expect(await fixture.isLocked('feed:7')).toBe(false);
     expect(seen).toEqual(['a', 'b']);
     expect(released).toMatchObject([{ key: 'feed:7', outcome: 'released' }]);
   });
 
-  test('case 34: until it fails → released exactly once, and the error is the same object', async () => {
+  test('case 34: releases the lock exactly once if it fails, and passes on the same error', async () => {
     const { feeds, released } = await start();
     const failing = rejection(lastValueFrom(feeds.feed(7)));
     await waitFor(() => feeds.source.observed);
@@ -114,7 +114,7 @@ describeWithRedis('Observables under a lock', () => {
     expect(released).toMatchObject([{ outcome: 'released' }]);
   });
 
-  test('case 34: until it is unsubscribed → released exactly once, and the source is left', async () => {
+  test('case 34: releases the lock exactly once and unsubscribes from the source if it is unsubscribed from', async () => {
     const { feeds, released } = await start();
     const subscription = feeds.feed(7).subscribe();
     await waitFor(() => feeds.source.observed);
@@ -126,7 +126,7 @@ describeWithRedis('Observables under a lock', () => {
     expect(released).toMatchObject([{ outcome: 'released' }]);
   });
 
-  test('case 34: unsubscribed by the first value of a source that does not pause → the source is left at once', async () => {
+  test('case 34: stops a synchronous source as soon as the subscriber unsubscribes', async () => {
     const { feeds, released } = await start();
     expect(await lastValueFrom(feeds.endless(7).pipe(take(2), toArray()))).toEqual([7, 8]);
     expect(feeds.calls).toBeLessThan(10);
@@ -134,13 +134,13 @@ describeWithRedis('Observables under a lock', () => {
     expect(released).toHaveLength(1);
   });
 
-  test('case 34: unsubscribed while it waits for the lock → out of the queue, and no lock is left behind', async () => {
+  test('case 34: leaves the queue and leaks no lock if it is unsubscribed from while waiting', async () => {
     const { feeds, locks, acquired } = await start();
     const refused = recordEvents(locks, 'refused');
     const elsewhere = await fixture.lockElsewhere('feed:7');
-    const { asked } = await fixture.watchAsking('feed:7');
-    const subscription = feeds.patient(7).subscribe({ error: () => refused.push(undefined as never) });
-    await asked();
+    const { requested } = await fixture.watchRequests('feed:7');
+    const subscription = feeds.waiting(7).subscribe({ error: () => refused.push(undefined as never) });
+    await requested();
     subscription.unsubscribe();
     await waitFor(() => refused.length > 0);
     expect(refused).toMatchObject([{ key: 'feed:7', code: 'LOCK_ABORTED' }]);
@@ -151,15 +151,15 @@ describeWithRedis('Observables under a lock', () => {
     await fixture.expectNothingLocked();
   });
 
-  test('case 34: unsubscribed in the tick in which it subscribed → the lock is given back, the method not called', async () => {
+  test('case 34: releases the lock without calling the method if it is unsubscribed from immediately', async () => {
     const { feeds } = await start();
-    for (let times = 0; times < 50; times++) feeds.patient(7).subscribe().unsubscribe();
+    for (let times = 0; times < 50; times++) feeds.waiting(7).subscribe().unsubscribe();
     await fixture.expectNothingLocked();
-    expect(await lastValueFrom(feeds.patient(7))).toBe(7);
+    expect(await lastValueFrom(feeds.waiting(7))).toBe(7);
     expect(feeds.calls).toBe(1);
   });
 
-  test('case 34: lost while it runs → the error at its end is LockLostError with the last value', async () => {
+  test('case 34: ends with a LockLostError that has the last value if the lock was lost', async () => {
     const { feeds } = await start();
     const failing = rejection(lastValueFrom(feeds.feed(7)));
     await waitFor(() => feeds.source.observed);
@@ -171,7 +171,7 @@ describeWithRedis('Observables under a lock', () => {
     expect(error).toMatchObject({ reason: 'taken', result: 'last' });
   });
 
-  test('case 34: busy with onBusy skip → completes without a value; returns: observable where the type is not declared', async () => {
+  test("case 34: completes empty with onBusy: 'skip', and needs no declared type with returns: 'observable'", async () => {
     const { feeds } = await start();
     expect(await lastValueFrom(feeds.undeclared(7).pipe(toArray()))).toEqual([7, 'feed:7']);
     await fixture.lockElsewhere('feed:7');

@@ -7,7 +7,7 @@ import { describeWithRedis } from '../../../support/redis.js';
 import { deferred } from '../../../support/wait-for.js';
 import { NestFixture } from '../../support/nest-fixture.js';
 
-/** A thenable that is no Promise, as query builders are. */
+/** Creates a thenable that isn't a Promise, like a query builder. */
 function thenable(value: string): PromiseLike<string> {
   const promise = Promise.resolve(value);
   return Object.fromEntries(new Map([['then', promise.then.bind(promise)]])) as unknown as PromiseLike<string>;
@@ -39,7 +39,7 @@ class Service {
     return thenable('value');
   }
 
-  /** Its type says nothing, as in JavaScript or behind a generic. */
+  /** Its declared type doesn't reveal what it returns, as in JavaScript or with a generic. */
   @Locked('untyped')
   untyped(): Promise<unknown> {
     return this.result as Promise<unknown>;
@@ -75,11 +75,11 @@ class Service {
   }
 }
 
-describeWithRedis('What comes out of a locked method', () => {
+describeWithRedis('A locked method', () => {
   const fixture = NestFixture.use();
   const start = async (): Promise<Service> => (await fixture.module({ providers: [Service] })).get(Service);
 
-  test("onBusy: 'skip' → undefined instead of an error, and the method does not run", async () => {
+  test("returns undefined without running if the lock is busy, with onBusy: 'skip'", async () => {
     const service = await start();
     expect(await service.skips()).toBe('ran');
     await fixture.lockElsewhere('skip');
@@ -87,7 +87,7 @@ describeWithRedis('What comes out of a locked method', () => {
     expect(await service.skipsAfterWaiting()).toBeUndefined();
   });
 
-  test("onBusy: 'skip' → only a lock that is held is skipped, every other error stays one", async () => {
+  test("still throws errors other than a busy lock, with onBusy: 'skip'", async () => {
     const app = await fixture.module({
       providers: [Service],
       lock: { connection: 'redis://127.0.0.1:1', commandTimeout: 50 },
@@ -97,12 +97,12 @@ describeWithRedis('What comes out of a locked method', () => {
     expect(await rejection(app.get(Service).skips())).toMatchObject({ code: 'LOCK_SHUTDOWN' });
   });
 
-  test('a thenable that is no Promise → its value', async () => {
+  test('resolves a thenable that is not a Promise', async () => {
     expect(await (await start()).thenable()).toBe('value');
     await fixture.expectNothingLocked();
   });
 
-  test('a method that throws before it returns → a rejection, and the lock is released', async () => {
+  test('rejects and releases the lock if it throws synchronously', async () => {
     const service = await start();
     const calling = service.throwsAtOnce();
     expect(await rejection(calling)).toEqual(new TypeError('at once'));
@@ -114,7 +114,7 @@ describeWithRedis('What comes out of a locked method', () => {
     ['an async iterable', rows(), /an async iterable; set the option returns: 'iterable'/],
     ['a plain value', 7, /a plain value.*make the method async/],
     ['nothing', undefined, /a plain value.*make the method async/],
-  ])('%s out of a method taken for a promise → an error that says what to do', async (_what, result, message) => {
+  ])('throws an error with a remedy if it returns %s instead of a promise', async (_what, result, message) => {
     const service = await start();
     service.result = result;
     const error = await rejection(service.untyped());
@@ -127,7 +127,7 @@ describeWithRedis('What comes out of a locked method', () => {
   test.each<[string, unknown]>([
     ['a promise', Promise.resolve(1)],
     ['a plain value', 7],
-  ])('%s out of a method that was said to return something else → the same', async (what, result) => {
+  ])('throws if it returns %s instead of the declared stream', async (what, result) => {
     const service = await start();
     service.result = result;
     const errors = [
@@ -145,7 +145,7 @@ describeWithRedis('What comes out of a locked method', () => {
     ['loses', rejection, expect.any(LockLostError)],
     ['warns', async (outcome) => ({ result: await outcome }), expect.any(Object)],
   ])(
-    'lost while the method ran, %s → the error carries its result, or onLost: warn returns it',
+    "delivers its result after a lost lock, in the error or with onLost: 'warn': %s",
     async (method, settled, kind) => {
       const service = await start();
       const outcome = settled(service[method]());
@@ -165,14 +165,14 @@ describeWithRedis('What comes out of a locked method', () => {
     ['returns', { returns: 'stream' }, /"returns" must be .*\(got 'stream'\)/],
     ['a signal', { signal: AbortSignal.abort() }, /"signal".*use LockService/],
     ['no object', 5 as never, /must be an object/],
-  ])('a bad option: %s → the class cannot be defined, and the message names it', (_what, options, message) => {
+  ])('rejects an invalid option by name when the class is defined: %s', (_what, options, message) => {
     const error = thrownBy(() => Locked('x', options)({}, 'x', { value: async () => undefined }));
     expect(error).toBeInstanceOf(LockArgumentError);
     expect((error as Error).message).toMatch(message);
     expect((error as Error).message).toMatch(/@Locked on Object\.x/);
   });
 
-  test('over a static method, the constructor, a getter or a property → an error that names the member', () => {
+  test('cannot be a static method, the constructor, a getter or a property', () => {
     const decorate = Locked('x') as (target: object, name: string, descriptor?: PropertyDescriptor) => void;
     for (const wrong of [
       () => decorate(Service, 'build', { value: () => undefined }),

@@ -47,22 +47,22 @@ class FeedController {
     return this.feed.events(id);
   }
 
-  @Sse('impatient/:id')
+  @Sse('no-wait/:id')
   @Locked('feed:<id>', { wait: 0 })
-  impatient(@Param('id') id: string): Observable<MessageEvent> {
+  noWait(@Param('id') id: string): Observable<MessageEvent> {
     return this.feed.events(id);
   }
 
-  @Sse('impatient-handler/:id')
+  @Sse('no-wait-handler/:id')
   @LockedHandler('feed:<params.id>', { wait: 0 })
-  impatientHandler(@Param('id') id: string): Observable<MessageEvent> {
+  noWaitHandler(@Param('id') id: string): Observable<MessageEvent> {
     return this.feed.events(id);
   }
 }
 
 const ROUTES = ['above', 'below', 'handler'];
 
-describeWithRedis('@Sse under a lock', () => {
+describeWithRedis('A locked @Sse route', () => {
   const fixture = NestFixture.use();
 
   for (const platform of PLATFORMS) {
@@ -77,7 +77,7 @@ describeWithRedis('@Sse under a lock', () => {
       };
     };
 
-    test.each(ROUTES)(`case 34: @Sse, %s, on ${platform} → held until the client goes away`, async (route) => {
+    test.each(ROUTES)(`case 34: holds the lock until the client disconnects: %s on ${platform}`, async (route) => {
       const { server, feed, released } = await start();
       const stream = await server.open(`/${route}/7`);
       await stream.untilText('open 7 under feed:7');
@@ -91,29 +91,32 @@ describeWithRedis('@Sse under a lock', () => {
       expect(feed.source.observed).toBe(false);
     });
 
-    test.each(ROUTES)(`case 34: @Sse, %s, on ${platform} → held until it completes or fails`, async (route) => {
-      const { server, feed, released } = await start();
-      for (const end of ['complete', 'error'] as const) {
-        const stream = await server.open(`/${route}/7`);
-        await stream.untilText('open 7 under feed:7');
-        expect(await fixture.lockedKeys()).toEqual(['feed:7']);
-        if (end === 'error') feed.source.error(new Error('it broke'));
-        else feed.source.complete();
-        feed.source = new Subject();
-        expect(await stream.rest()).toContain(end === 'error' ? 'event: error' : 'open 7');
-        await fixture.expectNothingLocked();
-      }
-      expect(released).toMatchObject([{ outcome: 'released' }, { outcome: 'released' }]);
-    });
+    test.each(ROUTES)(
+      `case 34: holds the lock until the stream completes or fails: %s on ${platform}`,
+      async (route) => {
+        const { server, feed, released } = await start();
+        for (const end of ['complete', 'error'] as const) {
+          const stream = await server.open(`/${route}/7`);
+          await stream.untilText('open 7 under feed:7');
+          expect(await fixture.lockedKeys()).toEqual(['feed:7']);
+          if (end === 'error') feed.source.error(new Error('it broke'));
+          else feed.source.complete();
+          feed.source = new Subject();
+          expect(await stream.rest()).toContain(end === 'error' ? 'event: error' : 'open 7');
+          await fixture.expectNothingLocked();
+        }
+        expect(released).toMatchObject([{ outcome: 'released' }, { outcome: 'released' }]);
+      },
+    );
 
     test.each(ROUTES)(
-      `case 34: @Sse, %s, on ${platform} → a client that leaves the queue takes no lock`,
+      `case 34: takes no lock if the client disconnects while waiting: %s on ${platform}`,
       async (route) => {
         const { server, feed, acquired, refused } = await start();
         const elsewhere = await fixture.lockElsewhere('feed:7');
-        const { asked } = await fixture.watchAsking('feed:7');
+        const { requested } = await fixture.watchRequests('feed:7');
         const { client } = server.begin(`/${route}/7`);
-        await asked();
+        await requested();
         client.abort();
         await waitFor(() => refused.length > 0);
         expect(refused).toMatchObject([{ key: 'feed:7', code: 'LOCK_ABORTED' }]);
@@ -123,12 +126,13 @@ describeWithRedis('@Sse under a lock', () => {
       },
     );
 
-    test.each(['impatient', 'impatient-handler'])(
-      `@Sse, %s, on ${platform}, busy → the client is told, without the key`,
+    test.each(['no-wait', 'no-wait-handler'])(
+      `reports a busy lock to the client without the key: %s on ${platform}`,
       async (route) => {
         const { server } = await start();
         await fixture.lockElsewhere('feed:7');
-        // Nest sends 200 in the next turn of the event loop; whether Redis has answered by then decides on the status.
+        // Nest sends a 200 in the next turn of the event loop, so the status depends on whether Redis has replied by
+        // then.
         const { status, text } = await server.get(`/${route}/7`);
         expect([200, 429]).toContain(status);
         expect(text).toContain('System busy, please try later');

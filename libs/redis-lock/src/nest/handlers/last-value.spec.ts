@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { firstValueFrom, from, of, Subject, throwError, concat, type Observable } from 'rxjs';
 import { emitLastValueAtEnd, LastValue, markLastValue } from './last-value.js';
 
-/** What a subscriber sees, in order. */
-function seen(source: Observable<unknown>): unknown[] {
+/** Collects the events that a subscriber receives, in order. */
+function collect(source: Observable<unknown>): unknown[] {
   const events: unknown[] = [];
   source.subscribe({
     next: (value) => events.push(value),
@@ -15,16 +15,16 @@ function seen(source: Observable<unknown>): unknown[] {
 
 const turn = async (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('the value with which a source ends is marked, and those before it are not', async () => {
-  expect(seen(of('one', 'two').pipe(markLastValue))).toEqual(['one', new LastValue('two'), 'complete']);
-  const events = seen(from(Promise.resolve('one')).pipe(markLastValue));
+test('markLastValue marks only the final value of a source', async () => {
+  expect(collect(of('one', 'two').pipe(markLastValue))).toEqual(['one', new LastValue('two'), 'complete']);
+  const events = collect(from(Promise.resolve('one')).pipe(markLastValue));
   await turn();
   expect(events).toEqual([new LastValue('one'), 'complete']);
 });
 
-test('a value after which the source goes on is passed on in its turn', async () => {
+test('markLastValue emits a value within the same turn if the source continues', async () => {
   const source = new Subject<string>();
-  const events = seen(source.pipe(markLastValue));
+  const events = collect(source.pipe(markLastValue));
   source.next('one');
   await turn();
   expect(events).toEqual(['one']);
@@ -36,17 +36,17 @@ test('a value after which the source goes on is passed on in its turn', async ()
   expect(events).toEqual(['one', 'two', 'three', 'complete']);
 });
 
-test('values come before an error, and none after it', async () => {
+test('markLastValue emits a buffered value before an error', async () => {
   const failing = concat(
     of('one'),
     throwError(() => 'broken'),
   );
-  const events = seen(failing.pipe(markLastValue));
+  const events = collect(failing.pipe(markLastValue));
   await turn();
   expect(events).toEqual(['one', 'error: broken']);
 });
 
-test('who leaves after the first value gets no more', async () => {
+test('markLastValue unsubscribes from the source when its subscriber does', async () => {
   const source = new Subject<string>();
   const first = firstValueFrom(source.pipe(markLastValue));
   source.next('one');
@@ -54,9 +54,9 @@ test('who leaves after the first value gets no more', async () => {
   expect(source.observed).toBe(false);
 });
 
-test('the marked answer is given at completion, and not after an error', () => {
+test('emitLastValueAtEnd emits the marked value on completion, and drops it on an error', () => {
   const source = new Subject<unknown>();
-  const events = seen(source.pipe(emitLastValueAtEnd));
+  const events = collect(source.pipe(emitLastValueAtEnd));
   source.next('one');
   source.next(new LastValue('two'));
   expect(events).toEqual(['one']);
@@ -64,8 +64,8 @@ test('the marked answer is given at completion, and not after an error', () => {
   expect(events).toEqual(['one', 'two', 'complete']);
 
   const lost = new Subject<unknown>();
-  const told = seen(lost.pipe(emitLastValueAtEnd));
+  const afterError = collect(lost.pipe(emitLastValueAtEnd));
   lost.next(new LastValue('one'));
   lost.error('lost');
-  expect(told).toEqual(['error: lost']);
+  expect(afterError).toEqual(['error: lost']);
 });

@@ -11,7 +11,7 @@ function released(body: unknown): string {
   return createHash('sha256').update(text).digest('base64url');
 }
 
-test('the digest is the one that released versions stored', () => {
+test('matches the digest that released versions stored', () => {
   const shared = { a: 1 };
   const bodies = fc.anything({ withDate: true, withMap: true, withNullPrototype: true, withTypedArray: true });
   const examples: [unknown][] = [[Buffer.from('ab')], [{ b: 1, 10: 1, 9: 1, '\ud800': 1 }], [[shared, shared]]];
@@ -21,7 +21,7 @@ test('the digest is the one that released versions stored', () => {
   );
 });
 
-test.each([0, 1, 16_383, 16_384, 16_385, 50_000])('so is that of %i bytes', (length) => {
+test.each([0, 1, 16_383, 16_384, 16_385, 50_000])('matches the released digest for %i bytes', (length) => {
   const bytes = Uint8Array.from({ length }, (_, at) => at * 7);
   for (const body of [Buffer.from(bytes), { file: Buffer.from(bytes), note: 'é' }, bytes, Float32Array.from(bytes)]) {
     expect(jsonDigest([body], () => {})).toBe(released(body));
@@ -31,7 +31,7 @@ test.each([0, 1, 16_383, 16_384, 16_385, 50_000])('so is that of %i bytes', (len
   }
 });
 
-test("a Buffer isn't turned into an array", () => {
+test("doesn't convert a Buffer to an array", () => {
   const toJSON = jest.spyOn(Buffer.prototype as Buffer, 'toJSON');
   jsonDigest([Buffer.from('ab')], () => {});
   const { length } = toJSON.mock.calls;
@@ -39,7 +39,7 @@ test("a Buffer isn't turned into an array", () => {
   expect(length).toBe(0);
 });
 
-test('a value that contains itself has no digest', () => {
+test('returns undefined for a circular value', () => {
   const ring: unknown[] = [];
   ring.push({ ring });
   expect(jsonDigest(ring, () => {})).toBeUndefined();

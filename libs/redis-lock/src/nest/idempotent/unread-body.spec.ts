@@ -18,7 +18,7 @@ test('the digest of a multipart body depends on neither its boundary nor its chu
   expect([...digests]).toEqual([expect.stringMatching(/^.{43}$/u)]);
 });
 
-test('it warns if the data of a request no longer passes through emit', async () => {
+test('warns if the data of a request no longer passes through emit', async () => {
   const warn = jest.fn();
   const request = Object.assign(Readable.from(['ab']), { headers: {} }) as IncomingMessage;
   const body = new UnreadBody(request, { warn });

@@ -63,12 +63,12 @@ describe('a template', () => {
     expect(keyOf('<userId>', buy, 7)).toBe('7');
   });
 
-  test('takes arguments by position, also beyond a rest parameter', () => {
+  test('takes arguments by position, including those of a rest parameter', () => {
     expect(keyOf('order:<1>', buy, 7, 9)).toBe('order:9');
     expect(keyOf('shelf:<0>:<1>:<2>', sort, 'a', 7, 9)).toBe('shelf:a:7:9');
   });
 
-  test('goes into properties, by name and by position', () => {
+  test('reads nested properties, by name and by position', () => {
     const order: Order = { id: 3, buyer: { id: 7, name: 'a:b' } };
     expect(keyOf('order:<order.id>', ship, order)).toBe('order:3');
     expect(keyOf('buyer:<order.buyer.id>', ship, order)).toBe('buyer:7');
@@ -77,24 +77,24 @@ describe('a template', () => {
     expect(keyOf('first:<1.0>', pack, order, [5])).toBe('first:5');
   });
 
-  test('knows a parameter with a default, and takes what the caller gave', () => {
+  test('uses the argument, not the default value, of a parameter with a default', () => {
     expect(keyOf('ship:<by>', ship, {}, 'train')).toBe('ship:train');
     // Default values are created inside the method, which hasn't started yet.
     expect(failure(() => keyOf('ship:<by>', ship, {})).message).toContain('placeholder <by> of "ship:<by>"');
   });
 
-  test('gives a rest parameter as the list that it is', () => {
+  test('treats a rest parameter as an array', () => {
     expect(keyOf('<ids.length>-<ids.1>', sort, 'a', 7, 9)).toBe('2-9');
     expect(failure(() => keyOf('<ids>', sort, 'a', 7)).message).toContain('must be a string, a finite number');
   });
 
-  test('without placeholders locks for everybody', () => {
+  test('gives all calls the same key if it has no placeholders', () => {
     expect(keyOf('all', nothing)).toBe('all');
     expect(keyOf('all', ship, { id: 3 })).toBe('all');
     expect(keyOf('a <<b>', nothing)).toBe('a <b>');
   });
 
-  test('several, with keys that are ready', () => {
+  test('can be combined with other templates and with lockKey values', () => {
     const all = ['from:<userId>', 'to:<1>', lockKey`all`];
     expect(keysOf(all, buy, 1, 2)).toEqual(['from:1', 'to:2', 'all']);
     expect(keysOf((from: number, to: number) => [lockKey`a:${from}`, `a:${to}`], buy, 1, 2)).toEqual(['a:1', 'a:2']);
@@ -103,7 +103,7 @@ describe('a template', () => {
     expect(failure(() => keysOf(['<usr>', 'a'], buy)).message).toContain('there is no parameter "usr"');
   });
 
-  test('gives the key and the template of lockKey', () => {
+  test('produces the same key and template as lockKey', () => {
     const [userId, voucherId] = ['a:b', '{c}'];
     const key = compileMethodKey('order:<userId>:<voucherId>', buy, where)([userId, voucherId]);
     expect(key).toEqual(lockKey`order:${userId}:${voucherId}`);
@@ -120,9 +120,9 @@ describe('a template', () => {
     ['<userId:float>', 'has an unknown type'],
     ['<userId><voucherId>', 'need a separator'],
     ['', 'must not be empty'],
-  ])('that is wrong fails before the first call: %j', (template, says) => {
+  ])('throws before the first call if it is invalid: %j', (template, expected) => {
     const error = failure(() => compileMethodKey(template, buy, where));
-    expect(error.message).toContain(says);
+    expect(error.message).toContain(expected);
     expect(error.httpStatus).toBe(500);
   });
 
@@ -132,10 +132,10 @@ describe('a template', () => {
     ['none', '<id>', nothing, '()'],
     ['bound', '<userId>', bound(buy), 'its source cannot be read'],
     ['native', '<a>', Math.max as Method, 'its source cannot be read'],
-  ])('names the way out where a parameter has no such name: %s', (_, template, method, says) => {
+  ])('suggests a remedy if no parameter has the name: %s', (_, template, method, expected) => {
     const { message } = failure(() => compileMethodKey(template, method, where));
     expect(message).toContain(where);
-    expect(message).toContain(says);
+    expect(message).toContain(expected);
     expect(message).toContain('<0>');
     expect(message).toContain('a function of the arguments as the key');
   });
@@ -169,22 +169,22 @@ describe('a template', () => {
     ['<order.id:int>', { id: 1.5 }, '"1.5", which is not a canonical integer'],
     ['<order.id:int>', { id: 2 ** 53 }, 'different ids could share one lock'],
     ['<order.id:int>', { id: true }, '"true", which is not a canonical integer'],
-  ])('refuses what identifies nothing: %s of %p', (template, order, says) => {
+  ])('rejects a value that is not an identifier: %s of %p', (template, order, expected) => {
     const { message, fromRequest, httpStatus } = failure(() => keyOf(template, ship, order));
     expect(message).toContain(where);
     expect(message).toContain(`placeholder ${template}`);
-    expect(message).toContain(says);
+    expect(message).toContain(expected);
     expect({ fromRequest, httpStatus }).toEqual({ fromRequest: undefined, httpStatus: 500 });
   });
 
   test.each([9, '9', 9n, -9, '-9', 0, '0', Number.MAX_SAFE_INTEGER, '9007199254740993'])(
-    'takes a canonical integer as :int: %p',
+    'accepts a canonical integer for :int: %p',
     (id) => expect(keyOf('<0.id:int>', ship, { id })).toBe(String(id)),
   );
 });
 
 describe('a key function', () => {
-  test('is called with the arguments of the call, and may give a string or a lockKey', () => {
+  test('receives the arguments of the call, and may return a string or a lockKey', () => {
     expect(keyOf((userId: number, voucherId: number) => `${voucherId}/${userId}`, buy, 7, 9)).toBe('9/7');
     expect(keyOf(({ id }: Order) => lockKey`order:${id}`, ship, { id: 3 })).toBe('order:3');
     expect(keyOf((...args: unknown[]) => `all:${args.length}`, nothing, 1, 2, 3)).toBe('all:3');
@@ -202,7 +202,7 @@ describe('a key function', () => {
     ).not.toThrow();
   });
 
-  test('that throws gives an error that names the method, with the cause', () => {
+  test('has its error wrapped in one that names the method', () => {
     const cause = new TypeError('order is undefined');
     const error = failure(() =>
       keyOf(
@@ -225,19 +225,19 @@ describe('a key function', () => {
     ['an empty string', ''],
     ['half of a surrogate pair', '\uD83D'],
     ['too long a string', 'x'.repeat(1025)],
-  ])('that gives no key is refused: %s', (_, given) => {
+  ])('is rejected if it returns no valid key: %s', (_, given) => {
     const { message } = failure(() => keyOf((() => given) as unknown as MethodKey, buy, 7));
     expect(message).toContain(`${where}: the key function failed: `);
   });
 });
 
-test('a key that is neither is refused when the class is defined', () => {
+test('rejects a key that is neither a template nor a function when the class is defined', () => {
   for (const key of [undefined, null, 7, {}, [], [7]]) {
     expect(failure(() => compileMethodKey(key as MethodKey, buy, where)).message).toContain(where);
   }
 });
 
-test('isNotObtained: busy and timed out, nothing else', () => {
+test('isBusyOrTimeout is true only for LockBusyError and LockTimeoutError', () => {
   expect(isBusyOrTimeout(new LockBusyError('k', 'held', undefined))).toBe(true);
   expect(isBusyOrTimeout(new LockTimeoutError('k', 1, undefined, 1))).toBe(true);
   expect(isBusyOrTimeout(new LockLostError('k', 'taken', 1))).toBe(false);

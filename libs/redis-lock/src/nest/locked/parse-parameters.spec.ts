@@ -5,14 +5,14 @@ import { parametersOf } from './parse-parameters.js';
 // Most sources are strings here, so that no compiler changes them before they're read.
 type Callable = (...args: never[]) => unknown;
 
-/** The parameters as a string: a name, `...name` for rest, `{…}` for one without a name. */
+/** Formats the parameters: a name, `...name` for a rest parameter, `{…}` for one without a name. */
 function read(method: Callable): string | undefined {
   return parametersOf(method)
     ?.map(({ name, rest }) => (rest ? '...' : '') + (name ?? '{…}'))
     .join(', ');
 }
 
-/** A method of a class with this body. */
+/** Evaluates a class with this body, and returns one of its methods. */
 function methodIn(body: string, name: string, isStatic = false): Callable {
   const source = `((key) => class extends class { m() {} } { ${body} })('computed')`;
   const type = runInThisContext(source) as { prototype: object };
@@ -107,7 +107,7 @@ describe('parametersOf', () => {
     ['m(a, ...b) {}', 'a, ...b'],
     ['m(a, ...[b, c]) {}', 'a, ...{…}'],
     ['m(a, ...{ length }) {}', 'a, ...{…}'],
-  ])('knows a rest parameter: %s', (source, expected) => {
+  ])('recognizes a rest parameter: %s', (source, expected) => {
     expect(read(methodIn(source, 'm'))).toBe(expected);
   });
 
@@ -131,7 +131,7 @@ describe('parametersOf', () => {
     expect(read(methodIn(source, 'm'))).toBe(expected);
   });
 
-  test('reads a method that asks for its module', () => {
+  test('reads a method that uses import.meta', () => {
     class Templates {
       async m(userId: number): Promise<string> {
         return `${import.meta.url}#${userId}`;
@@ -157,7 +157,7 @@ describe('parametersOf', () => {
     ['({ async *m(a) {} }).m', 'a'],
     ['Object.getOwnPropertyDescriptor({ set m(a) {} }, "m").set', 'a'],
     ['Object.getOwnPropertyDescriptor({ get m() { return 1; } }, "m").get', ''],
-  ])('reads a function of another form: %s', (source, expected) => {
+  ])('reads other forms of functions: %s', (source, expected) => {
     expect(read(runInThisContext(`(${source})`) as Callable)).toBe(expected);
   });
 
@@ -174,7 +174,7 @@ describe('parametersOf', () => {
         constructor(readonly a: number) {}
       } as unknown as Callable,
     ],
-  ])('knows nothing of what has no source of a function: %s', (_, method) => {
+  ])('returns undefined if there is no function source: %s', (_, method) => {
     expect(parametersOf(method)).toBeUndefined();
   });
 });

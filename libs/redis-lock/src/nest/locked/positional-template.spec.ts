@@ -18,7 +18,7 @@ it.each([
   ['user2', ['user', 'user2', 'user22'], false],
   ['user2', ['user1', 'user2'], false],
   ['line1', ['line1', 'line12'], false],
-])('whether %s of %j may have moved: %s', (name, names, expected) => {
+])('mayBeRenamed(%s, %j) returns %s', (name, names, expected) => {
   expect(
     mayBeRenamed(
       name,
