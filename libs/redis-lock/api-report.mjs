@@ -58,7 +58,7 @@ function configOf({ name, types }, folder) {
 }
 
 /**
- * Removes what says nothing about types, so that a new docstring doesn't change a report.
+ * Removes the docstrings and release tags, so that only a change of types changes a report.
  *
  * @param {string} report
  * @returns {string}

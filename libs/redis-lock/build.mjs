@@ -70,9 +70,9 @@ writeEntryFiles(OUT, await bundle(sources, 'esm'));
 // The thread and the command line share no memory with the entries, and would split their chunks further.
 for (const format of FORMATS) await bundle({ 'lock-watchdog': './src/thread/lock-watchdog.ts' }, format);
 await bundle({ index: './src/cli/index.ts' }, 'esm', join(OUT, 'esm/cli'));
-// npm does that where it installs the package, but not in this repository.
+// npm makes the file executable when it installs the package, but not in this repository.
 chmodSync(join(OUT, 'esm/cli/index.js'), 0o755);
-// What is in this folder is CommonJS, whatever the package says.
+// Marks this folder as CommonJS, although the package is an ES module.
 writeFileSync(join(OUT, 'cjs/package.json'), '{ "type": "commonjs" }\n');
 copyTypes();
 fixHovers(OUT);

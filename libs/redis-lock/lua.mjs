@@ -1,10 +1,10 @@
-// Writes the scripts as files, for clients in other languages. All that is said about them comes from their modules.
+// Writes the Lua scripts as files, for clients in other languages. Their descriptions come from their modules.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import ts from 'typescript';
 
-/** Where the scripts are compiled to, by where they are published. Both have an `acquire`. */
+/** The folder of the compiled scripts for each published folder. There are two, because both have an `acquire`. */
 const FOLDERS = { '': 'dist/esm/store/redis', 'redlock/': 'dist/esm/store/redlock' };
 
 /** @typedef {{ name: string, keys: readonly string[], lua: string, sha: string }} Script */
@@ -23,7 +23,7 @@ export async function writeScripts(out) {
         if (!isScript(value)) continue;
         const target = `${folder}${value.name}.lua`;
         mkdirSync(dirname(join(out, target)), { recursive: true });
-        // As it is sent: one more byte, and Redis knows it under another digest.
+        // The exact text that is sent, because a single extra byte would change its digest.
         writeFileSync(join(out, target), value.lua);
         scripts.push([folder + value.name, { file: target, ...aboutScript(value, declared.get(exported)) }]);
       }
@@ -51,7 +51,7 @@ function aboutScript({ name, keys, lua, sha }, declared) {
   return {
     sha1: sha,
     keys,
-    // It takes as many keys as it's given: those of several locks.
+    // The script takes any number of keys, because it works on several locks.
     ...(/\bKEYS\b(?!\[)/.test(lua) && { repeats: true }),
     args: names.slice(0, needed),
     ...(names.length > needed && { optional: names.slice(needed) }),
@@ -71,7 +71,7 @@ function aboutScript({ name, keys, lua, sha }, declared) {
 function tuplesOf(type) {
   if (type && ts.isUnionTypeNode(type)) return type.types.flatMap(tuplesOf);
   if (type && ts.isTypeOperatorNode(type)) return tuplesOf(type.type);
-  // What follows a rest is for further locks.
+  // A rest element holds the arguments for further locks.
   if (type && ts.isTupleTypeNode(type)) {
     const named = type.elements.filter(ts.isNamedTupleMember);
     if (named.length === type.elements.length) return [named.filter(({ dotDotDotToken }) => !dotDotDotToken)];

@@ -22,12 +22,12 @@ export interface FencedHandlerOptions extends FenceOptions {
 }
 
 /**
- * Checks the fencing token of a request, from the `X-Fencing-Token` header. The response is a 409 if a request with a
- * larger one has already been let in for the same key. The key comes from the request, as with `@LockedHandler`, and
- * all nodes of this service share the highest token.
+ * Checks the fencing token in a request's `X-Fencing-Token` header. The response is a 409 if a request with a larger
+ * token has already been accepted for the same key. The key comes from the request, as with `@LockedHandler`, and all
+ * nodes of this service share the highest token.
  *
- * This only guards the door: a request that is already inside carries on when a later one arrives. So compare the token
- * where you write as well.
+ * The check runs only before the handler: a request that is already running continues when a later one arrives. So
+ * compare the token where you write as well.
  * @throws LockArgumentError when the class is defined, if the template or an option is invalid.
  * @example
  * ```ts

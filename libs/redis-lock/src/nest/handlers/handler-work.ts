@@ -6,11 +6,12 @@ import type { LockHandle } from '../../engine/model/lock-handle.js';
 const currentWork = new AsyncLocalStorage<HandlerWork>();
 
 /**
- * What a handler does under its lock. Whoever waits for the response may give up, as an interceptor with a timeout
- * does. The handler's promise goes on all the same, and Nest still calls a handler whose pipes haven't finished.
+ * Tracks a handler that runs under a lock, so that the lock outlasts it. An outer interceptor may stop waiting for the
+ * response, for example after a timeout. The handler's promise keeps running even then, and Nest still calls a handler
+ * whose pipes haven't finished.
  */
 export class HandlerWork {
-  /** The work of another lock around the same handler. */
+  /** The tracker of another lock around the same handler. */
   private readonly outer = currentWork.getStore();
   private isCalled = false;
   /**
@@ -26,8 +27,8 @@ export class HandlerWork {
   }
 
   /**
-   * Nobody is waiting for the response any more. The lock ends with the handler. If the handler hasn't been called yet,
-   * it won't be.
+   * Called when the caller has stopped waiting for the response. Releases the lock once the handler has finished. If
+   * the handler hasn't been called yet, it won't be.
    */
   abandon(lock: LockHandle): void {
     this.abortError = new LockAbortedError(
@@ -55,7 +56,7 @@ export class HandlerWork {
   }
 }
 
-/** Tells the work around a handler when the handler has finished. */
+/** Wraps a handler so that the surrounding `HandlerWork` learns when it has finished. */
 export function trackHandler(descriptor: PropertyDescriptor): void {
   const original = descriptor.value as Method;
   descriptor.value = copyIdentity(function (this: object, ...args: never[]): unknown {

@@ -40,8 +40,8 @@ export function markLastValue(source: Observable<unknown>): Observable<unknown> 
 }
 
 /**
- * Holds back the marked value until everything is over. Some transports send each value as it comes. They would answer
- * the client before the lock is free, and before anyone knows whether it was lost.
+ * Delays the marked value until the source has completed. Some transports send each value as it arrives, so they would
+ * respond before the lock is released, and before it's known whether the lock was lost.
  */
 export function emitLastValueAtEnd(source: Observable<unknown>): Observable<unknown> {
   return new Observable((subscriber) => {

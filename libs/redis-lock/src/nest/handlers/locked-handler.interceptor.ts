@@ -98,7 +98,7 @@ export function rawResponse(context: ExecutionContext): ServerResponse {
   return 'raw' in response ? response.raw : response;
 }
 
-/** Whether Nest goes on writing the response after the handler has finished. */
+/** Whether Nest keeps writing the response after the handler has finished. */
 export function isStream(result: unknown): boolean {
   if (typeof result !== 'object' || result === null) return false;
   return result instanceof StreamableFile || result instanceof Response || Symbol.asyncIterator in result;
@@ -119,7 +119,7 @@ function onResponseEnd(response: ServerResponse, callback: () => void): void {
   else response.once('close', callback);
 }
 
-/** Waits for a lock for as long as somebody is waiting for the response. */
+/** Waits for a lock, and aborts the wait if the client disconnects or the subscriber unsubscribes. */
 export async function acquireWhileConnected<T>(
   response: ServerResponse,
   unsubscribed: AbortSignal | undefined,

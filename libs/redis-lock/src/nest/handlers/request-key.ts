@@ -8,15 +8,15 @@ export type KeyedRequest = Readonly<Record<string, unknown>>;
 
 /** The parts of a request that a key can use in one kind of handler. */
 interface HandlerKind {
-  /** What messages call such a request. */
+  /** How error messages refer to such a request. */
   readonly description: string;
   readonly roots: readonly string[];
-  /** The parts that the client chooses. */
+  /** The parts whose values come from the client. */
   readonly clientRoots: readonly string[];
   readonly read: (context: ExecutionContext) => KeyedRequest;
 }
 
-/** By the result of `ExecutionContext.getType`. */
+/** The kinds of handlers, by the result of `ExecutionContext.getType`. */
 const KINDS: Readonly<Record<string, HandlerKind>> = {
   http: {
     description: 'an HTTP request',
@@ -59,8 +59,9 @@ export function hasHandlerKindWith(roots: readonly string[]): boolean {
 }
 
 /**
- * @throws LockArgumentError for values that can't be part of a key. That's the client's fault, unless they come from
- * `user`.
+ * Builds the key for an HTTP request.
+ * @throws LockArgumentError for a value that can't be part of a key. That counts as the client's fault, unless the
+ * value comes from `user`.
  */
 export function fillFromRequest(template: KeyTemplate, request: KeyedRequest): LockKey {
   return template.fill(

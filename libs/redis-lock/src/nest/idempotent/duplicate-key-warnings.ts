@@ -8,7 +8,7 @@ interface Method {
   readonly name: PropertyKey;
 }
 
-/** A warning for each key template that several `@Idempotent` methods of one module instance share. */
+/** Returns a warning for each key template that several `@Idempotent` methods of one module instance share. */
 export function duplicateKeyWarnings(classes: Iterable<Type>, instance: string | undefined): string[] {
   const byTemplate = new Map<string, Method[]>();
   for (const type of classes) {

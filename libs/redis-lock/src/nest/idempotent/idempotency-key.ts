@@ -7,26 +7,26 @@ export const KEY_HEADER = 'idempotency-key';
 /** The longest `Idempotency-Key`, in characters. */
 const MAX_KEY_LENGTH = 255;
 
-/** A string as RFC 8941 writes it, and its parameters, which mean nothing in this header. */
+/** Matches an RFC 8941 string and its parameters, which this header ignores. */
 const QUOTED = /^"((?:[^"\\]|\\["\\])*)"(?:; *[a-z*][\w.*-]*(?:=(?:"(?:[^"\\]|\\.)*"|[^;,"\s]+))?)*$/u;
 
-/** A member of a list. Node and proxies make a list of a header that was sent several times. */
+/** Matches one member of a list. Node and proxies join a repeated header into a list. */
 const MEMBER = /(?:"(?:[^"\\]|\\.)*"|[^,])+/gu;
 
-/** Longer headers aren't parsed. It leaves room for a key that is repeated, or that consists of escapes. */
+/** Longer headers aren't parsed. The limit leaves room for a key that is repeated, or that consists of escapes. */
 const MAX_HEADER_LENGTH = 8 * MAX_KEY_LENGTH;
 
-/** What a request's `Idempotency-Key` says. */
+/** A parsed `Idempotency-Key` header. */
 export interface ClientKey {
   /** The names to store a response under. */
   readonly names: readonly string[];
-  /** Set if the header lists different keys. Such a request may get what an earlier release stored, but never runs. */
+  /** Set if the header lists different keys. Such a request never runs, but may get an earlier release's response. */
   readonly error?: HttpException;
 }
 
 /**
- * The IETF draft quotes the key and most clients don't, so both spellings mean the same key, as does a list that only
- * repeats it. Earlier releases look for the header as it is, which makes that the key's second name.
+ * Parses the header. The IETF draft quotes the key and most clients don't, so both spellings mean the same key, and so
+ * does a list that only repeats it. Earlier releases use the raw header as the key, so that is the key's second name.
  * @throws HttpException 400 if the key is missing or too long.
  */
 export function parseKeyHeader(given: string | readonly string[] = ''): ClientKey {
@@ -58,7 +58,7 @@ function unquote(member: string): string {
   return QUOTED.exec(text)?.[1]?.replaceAll(/\\(.)/gu, '$1') ?? text;
 }
 
-/** Rejects a request because of its key. */
+/** Creates the HTTP error for a request whose key is missing, invalid, reused or in flight. */
 export function createKeyError(statusCode: number, error: string, message: string, cause?: unknown): HttpException {
   return new HttpException({ statusCode, error, message }, statusCode, { cause });
 }

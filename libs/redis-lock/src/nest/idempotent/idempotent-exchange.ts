@@ -28,18 +28,18 @@ export interface ExchangeDeps {
   readonly locks: LockService;
   /** `Orders.create`, for warnings. */
   readonly name: string;
-  /** One for each name of the client's key. */
+  /** One lock key for each name of the client's key. */
   readonly keys: readonly LockKey[];
   readonly options: Omit<IdempotentOptions, 'signal'>;
   readonly context: ExecutionContext;
   readonly next: CallHandler;
-  /** The interceptors around the handler. They close it when they stop waiting, as after a timeout. */
+  /** The subscription of the outer interceptors. They close it when they stop waiting, for example after a timeout. */
   readonly subscriber: Pick<Subscriber<unknown>, 'closed'>;
   /** @throws LockWarningError */
   readonly warn: (code: LockWarningCode, message: string) => void;
 }
 
-/** Leaves the idempotent call without storing anything. */
+/** Thrown to leave the idempotent call without storing anything. */
 class SkipStoring extends Error {}
 
 /** One request to an idempotent handler: runs it and stores its response, or replays the stored one. */
@@ -49,12 +49,12 @@ export class IdempotentExchange {
   private readonly routeStatus: number;
   /** Set if this request runs the handler. */
   private recorder: ResponseRecorder | undefined;
-  /** The locks of its keys, outermost first. */
+  /** The scopes of this request's locks, outermost first. */
   private readonly scopes: LockScope[] = [];
   private completion: Promise<unknown> | undefined;
   private value: unknown;
   private isAbandoned = false;
-  /** Logs each of its warnings once, and not for every request. */
+  /** Logs each warning once, instead of for every request. */
   private readonly notices: Notices = {
     warn: (code, message) => this.deps.locks.warnings.warn(code, message, { once: message }),
   };
@@ -65,7 +65,7 @@ export class IdempotentExchange {
     this.routeStatus = this.raw.statusCode;
   }
 
-  /** Resolves with the value that Nest makes a response of. The lock stays held until that response is stored. */
+  /** Resolves with the value that Nest turns into the response. The lock is held until that response is stored. */
   async run(): Promise<unknown> {
     return new Promise((resolve, reject) => {
       let isEmitted = false;
@@ -76,7 +76,7 @@ export class IdempotentExchange {
       this.completion = this.runOrReplay(emitResult);
       this.completion.then(resolve, (error: Error) => {
         if (!isEmitted) reject(error);
-        // A misuse is in the log already, and has kept nothing from being stored.
+        // A misuse has been logged already, and didn't prevent the response from being stored.
         else if (!(error instanceof LockWarningError)) {
           this.deps.warn(
             'RESULT_NOT_RECORDED',
@@ -92,7 +92,7 @@ export class IdempotentExchange {
     return this.scopes.some(isRolledBack);
   }
 
-  /** Stops waiting for a response, because another attempt will make it. Resolves once the lock is free. */
+  /** Stops waiting for a response, because another attempt will produce it. Resolves once the lock is released. */
   async abandon(): Promise<void> {
     this.isAbandoned = true;
     this.recorder?.finish('unfinished');
@@ -143,7 +143,7 @@ export class IdempotentExchange {
     this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined, this.notices);
     const body: unknown = (this.value = await lastValueFrom(next.handle(), { defaultValue: undefined }));
     this.recorder.isHandled = true;
-    // After a timeout, the status and the headers are those of its error. The work is done all the same.
+    // After a timeout, the response has the status and headers of the timeout error, although the handler succeeded.
     const { sentStatus = response.statusCode, isForeign } = this.recorder;
     const isTimeout = (subscriber.closed || isForeign) && (sentStatus === 408 || sentStatus >= 500);
     const isPreempted = isTimeout || (subscriber.closed && raw.headersSent);
@@ -153,12 +153,12 @@ export class IdempotentExchange {
     const headers = isPreempted ? {} : ownHeaders(response.getHeaders(), before);
     const snapshot = raw.headersSent && !isPreempted ? undefined : snapshotOf({ status, headers, body }, maxBytes);
 
-    // The last chance to report a lost lock to the client. This asks the store, and leaves the lease as it is.
+    // The last chance to report a lost lock to the client. This checks with the store, without changing the lease.
     await lock.extend(1).catch(() => undefined);
     // An interceptor that has stopped waiting may still be preparing a fallback.
     if (lock.lost || this.isAbandoned || (subscriber.closed && raw.headersSent)) this.recorder.finish('unfinished');
     else emitResult();
-    // A fixed lease must not end before anything is stored.
+    // The response must be stored before a fixed lease ends.
     const limitMs = ownScope()?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
     const recording = await this.recorder.waitForRecording(limitMs);
     checkHeldBack(response, raw, this.notices);

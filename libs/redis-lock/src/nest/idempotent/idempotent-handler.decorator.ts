@@ -21,27 +21,27 @@ export interface IdempotentHandlerOptions extends IdempotentMethodOptions {
   required?: boolean;
 }
 
-/** Whose results these are: a template of the request, or a function of it. */
+/** Identifies the client that owns the stored responses: a template or a function of the request. */
 export type IdempotencyScope = string | ((request: never) => string | LockKey);
 
 /**
  * Makes an HTTP handler idempotent, so that a client can repeat a request whose outcome it doesn't know. The first
- * request with its `Idempotency-Key` runs. The same request again gets the response as it was sent, without running:
- * the status, the body, the headers except per-request ones and credentials, and `Idempotency-Replayed: true`.
+ * request with an `Idempotency-Key` runs the handler. A repeated request doesn't, and gets the original response: its
+ * status, its body, its headers except per-request ones and credentials, and `Idempotency-Replayed: true`.
  *
- * The same key with another method, URL or body gets a 422, one without exactly one key a 400, and one that arrives while
- * the first is running a 409 with `Retry-After`. Errors aren't stored, neither thrown ones nor responses with a status
- * of 400 and above.
+ * A request that reuses a key with another method, URL or body gets a 422. A request without exactly one key gets a
+ * 400. A request that arrives while the first is still running gets a 409 with `Retry-After`. Errors aren't stored,
+ * whether they're thrown or are responses with a status of 400 and above.
  *
  * **Clients choose their own keys, so the scope must identify the client.** Otherwise, one account can get the
  * responses of another.
  *
  * A response whose body is larger than `maxBytes` is sent but not stored, and later requests get a 409.
  *
- * @param scope whose results these are: a template of `user`, `params`, `query`, `body` and `headers`, such as
+ * @param scope identifies the client: a template of `user`, `params`, `query`, `body` and `headers`, such as
  * `payments:<user.id>`, or a function of the request.
- * @param options `wait` defaults to 0, which responds with the 409 at once. With a longer one, a second request waits
- * for the response of the first.
+ * @param options `wait` defaults to 0, which responds with the 409 at once. With a longer `wait`, a second request
+ * waits for the response of the first.
  * @throws LockArgumentError when the class is defined, if the template or an option is invalid, or if the handler
  * writes the response itself (`@Res()` without passthrough, `@Next()`).
  * @see https://datatracker.ietf.org/doc/draft-ietf-httpapi-idempotency-key-header/

@@ -28,7 +28,7 @@ export function idempotentHandlerInterceptor(
   instance: string | undefined,
 ): Type<NestInterceptor> {
   const configFor = withClassDefaults(options);
-  // An interceptor that retries must not meet the lock of its own request.
+  // The latest attempt of each request, so that an interceptor's retry isn't blocked by the request's own lock.
   const attempts = new WeakMap<object, { readonly exchange: IdempotentExchange; readonly value?: unknown }>();
 
   @Injectable()

@@ -49,7 +49,7 @@ export function Idempotent<Args extends unknown[] = never>(
     const method = decoratedMethod('@Idempotent', target, name, descriptor);
     const { original, qualifiedName, where } = method;
     refuseSeveral(key, where);
-    // As the decorator of the same name in `@nestjs/idempotency` is written.
+    // The decorator of the same name in `@nestjs/idempotency` takes no key, or only options.
     if (key === undefined || isPlain(key)) {
       throw new LockArgumentError(
         `${where}: it needs a key, such as "payment:<event.id>". For the Idempotency-Key header of a route, use ` +

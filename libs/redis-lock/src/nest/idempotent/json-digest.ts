@@ -10,12 +10,12 @@ interface Level {
   next: number;
 }
 
-/** Stands for the array of a typed array's elements, which would take many times its memory. */
+/** Represents a typed array's elements as an array. A real array would take many times the memory. */
 class Elements {
   constructor(readonly of: NodeJS.TypedArray) {}
 }
 
-/** What {@link jsonDigest} takes for `[...iterable]`. */
+/** Returns the equivalent of `[...iterable]` for {@link jsonDigest}, without copying a typed array. */
 export function elementsOf(iterable: Iterable<unknown>): unknown {
   return types.isTypedArray(iterable) ? new Elements(iterable) : [...iterable];
 }

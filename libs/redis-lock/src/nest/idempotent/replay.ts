@@ -7,8 +7,8 @@ import type { SentResponse, StoredResponse } from './stored-response.js';
 const REPLACED = /^(?:content-(?!security)|(?:etag|location|transfer-encoding|trailer)$)/u;
 
 /**
- * Prepares a replay, and returns the value for the interceptors around the handler. They must finish as usual, because
- * they may hold locks or transactions, but what they make of that value is replaced by the stored response.
+ * Prepares a replay, and returns the value for the outer interceptors. They must finish as usual, because they may hold
+ * locks or transactions, but the stored response replaces their output.
  */
 export function replay(
   stored: StoredResponse,
@@ -29,7 +29,7 @@ export function replay(
   const skip = (): unknown => response.send();
   Object.assign(response, { render: skip, view: skip });
   const { base64, text = JSON.stringify(body) } = sent;
-  // Cookies that interceptors derive from a stand-in for the result would be wrong.
+  // Cookies that interceptors derive from a substitute for the missing result would be wrong.
   const cookies = noResult && { 'set-cookie': response.getHeaders()['set-cookie'] ?? [] };
   sendInstead(
     raw,

@@ -13,11 +13,11 @@ export interface IdempotentRequest extends Record<string, unknown> {
   readonly body?: unknown;
 }
 
-/** Tells apart two requests with the same key. */
+/** Distinguishes two requests with the same key. */
 export interface RequestIdentity {
   /** A digest of the method, the URL and the parsed body. */
   readonly fingerprint: string;
-  /** Whether some content is out of sight, such as a file that went straight to another server. */
+  /** Whether some content can't be inspected, such as a file that was streamed straight to another server. */
   readonly isPartial: boolean;
   /** A digest of the remaining content: files, or a body that wasn't parsed. Call it once, when the handler is done. */
   readonly content: () => Promise<string | undefined>;
@@ -26,7 +26,7 @@ export interface RequestIdentity {
 /** A file as Nest's upload interceptors describe it. */
 type Upload = Partial<Record<'fieldname' | 'originalname' | 'mimetype' | 'size' | 'buffer' | 'path', unknown>>;
 
-/** Looks at a request before its handler can change the body or move the files. */
+/** Captures the identity of a request before its handler can change the body or move the files. */
 export async function identifyRequest(request: IdempotentRequest, warnings: Notices): Promise<RequestIdentity> {
   const { method, originalUrl, headers, body } = request;
   const raw = (request['raw'] ?? request) as IncomingMessage;
@@ -81,7 +81,8 @@ async function withoutStreams(body: unknown): Promise<unknown> {
 /** Undefined if an `onFile` callback has streamed the file elsewhere. */
 async function bufferedBytes(field: MultipartField): Promise<Buffer | undefined> {
   if (!field.file?.readableEnded) return undefined;
-  // On a copy, because `toBuffer` keeps what it has read. Bytes that it kept before are the same Buffer each time.
+  // Reads from a copy, because `toBuffer` caches its result. Bytes that were cached earlier are the same Buffer each
+  // time.
   const read = async (): Promise<Buffer | undefined> => ({ ...field }).toBuffer?.().catch(() => undefined);
   const bytes = await read();
   return bytes === (await read()) ? bytes : undefined;

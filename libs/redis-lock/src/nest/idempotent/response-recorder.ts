@@ -11,18 +11,18 @@ export interface WrittenResponse {
   readonly bytes: Buffer;
 }
 
-/** A response, or why there is none. One that is `late` may still be sent. */
+/** A response, or the reason why none was recorded. A `late` response may still be sent. */
 export type Recording = WrittenResponse | 'tooLarge' | 'unfinished' | 'late';
 
 /** How long to wait, in ms, for something that may never come, such as the response to a client that has left. */
 export const GRACE_MS = 2_000;
 
 /**
- * Records what is written to a response, and holds back its last write until `stop`. That way, a client that has the
- * whole response finds it stored.
+ * Records what is written to a response, and holds back the last write until `stop`. That way, the response is stored
+ * before the client has received all of it.
  */
 export class ResponseRecorder {
-  /** Whether the handler has returned. One that responds and then works on isn't held back. */
+  /** Whether the handler has returned. If it responds and then keeps working, its response isn't held back. */
   isHandled = false;
   /** Whether something other than the handler began the response. */
   isForeign = false;
@@ -46,7 +46,7 @@ export class ResponseRecorder {
     if (response.headersSent) this.head = { status: response.statusCode, headers: {} };
   }
 
-  /** The status that went out, once the response has begun. */
+  /** The status that was sent, once the response has begun. */
   get sentStatus(): number | undefined {
     return this.head?.status;
   }
@@ -54,7 +54,7 @@ export class ResponseRecorder {
   /** Waits for the response, for `limitMs` at most. */
   async waitForRecording(limitMs?: number): Promise<Recording> {
     if (this.recording) return this.recording;
-    // A pipelined response has no socket yet, and isn't told when the connection closes.
+    // A pipelined response has no socket yet, and isn't notified when the connection closes.
     const connection = this.response.socket === null ? this.response.req.socket : this.response;
     let timer: NodeJS.Timeout | undefined;
     const startGracePeriod = (): void => void (timer ??= time.setTimeout(() => this.finish('unfinished'), GRACE_MS));
@@ -90,7 +90,7 @@ export class ResponseRecorder {
     if (!this.heldWrites) return proceed();
     if (!response.writableEnded) this.heldWrites.push(proceed);
     if (method === 'write') return true;
-    // Frameworks ask this before they send a second response.
+    // Frameworks check this before they send a second response.
     return Object.defineProperty(response, 'writableEnded', { value: true, configurable: true });
   }
 

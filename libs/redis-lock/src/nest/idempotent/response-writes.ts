@@ -45,7 +45,7 @@ export function hookWrites(response: ServerResponse, warnings: Notices, hook: Wr
   return () => void (isHooked = false);
 }
 
-/** Warns if Fastify doesn't take a response that is held back for sent. It reads `writableEnded`, which is shadowed then. */
+/** Warns if Fastify doesn't consider a held-back response sent. It relies on `writableEnded`, which we override. */
 export function checkHeldBack(response: HttpResponse, raw: ServerResponse, warnings: Notices): void {
   if (!raw.writableEnded || response.sent !== false) return;
   warnOfChangedDependency(warnings, {

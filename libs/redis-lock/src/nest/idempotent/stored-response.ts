@@ -8,7 +8,7 @@ import { isPlain } from './json-digest.js';
 import type { Recording } from './response-recorder.js';
 import { ownHeaders } from './stored-headers.js';
 
-/** What a handler returned and set, before the interceptors around it had their turn. */
+/** What a handler returned and set, before the outer interceptors changed it. */
 export interface HandlerResult {
   readonly status: number;
   readonly headers: OutgoingHttpHeaders;
@@ -29,7 +29,7 @@ export interface StoredResponse extends HandlerResult {
   /** See `RequestIdentity`; null if the body didn't arrive whole. */
   readonly content?: string | null;
   readonly sent?: SentResponse;
-  /** Why the handler's result is missing. A 409 takes its place, which earlier releases send. */
+  /** Why the handler's result is missing. The record has a 409 in its place, which is what earlier releases replay. */
   readonly noResult?: AnswerNotKeptReason;
 }
 
@@ -71,19 +71,19 @@ export function snapshotOf(
   }
 }
 
-/** What became of a request whose handler has succeeded. */
+/** The outcome of a request whose handler has succeeded. */
 export interface Outcome {
   readonly snapshot: Snapshot | typeof TOO_LARGE | undefined;
   readonly recording: Recording;
-  /** The status that went out, if the response has begun. */
+  /** The status that was sent, if the response has begun. */
   readonly sentStatus: number | undefined;
   /** The headers that the response had before the handler ran. */
   readonly before: OutgoingHttpHeaders;
 }
 
 /**
- * The record of a request. If the client got a successful response, or may still get one, retries get that response or
- * a 409. Only otherwise is a new response made from the handler's result.
+ * Builds the record of a request. If the client got a successful response, or may still get one, retries get that
+ * response or a 409. Otherwise, a retry builds a new response from the handler's result.
  */
 export function toStoredResponse(
   identity: Pick<StoredResponse, 'fingerprint' | 'content'>,
@@ -115,7 +115,10 @@ function toResult({ status, headers, json }: Snapshot): HandlerResult {
   return { status, headers, body: json === undefined ? undefined : JSON.parse(json) };
 }
 
-/** Undoes compression and its header, because the next client may not accept it. Undefined if that exceeds `maxBytes`. */
+/**
+ * Decompresses a body and removes its `content-encoding`, because the next client may not accept that encoding. Returns
+ * undefined if the result exceeds `maxBytes`.
+ */
 function decompress(bytes: Buffer, headers: OutgoingHttpHeaders, maxBytes: number): Buffer | undefined {
   const decode = DECODERS.get(headers['content-encoding']);
   if (!decode) return bytes;
@@ -129,7 +132,7 @@ function decompress(bytes: Buffer, headers: OutgoingHttpHeaders, maxBytes: numbe
   }
 }
 
-/** A body in at most twice its bytes. JSON needs six for a control character. */
+/** Encodes a body in at most twice its size. JSON needs six bytes for a control character, so base64 may be smaller. */
 function encode(bytes: Buffer): Pick<SentResponse, 'text' | 'base64'> {
   const text = isUtf8(bytes) ? bytes.toString() : undefined;
   const isCompact = text !== undefined && Buffer.byteLength(JSON.stringify(text)) <= 2 * bytes.length + 2;

@@ -5,8 +5,8 @@ import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import type { Notices } from '../../shared/warnings.js';
 
 /**
- * Hashes a body that no parser has read yet, while whoever needs it reads it. A multipart boundary is left out, because
- * clients choose a new one for each attempt.
+ * Hashes a body that no parser has read yet, while the handler or an interceptor reads it. A multipart boundary is left
+ * out, because clients choose a new one for each attempt.
  */
 export class UnreadBody {
   private readonly hash: Hash = createHash('sha256');
@@ -21,7 +21,7 @@ export class UnreadBody {
   ) {
     const match = /^multipart\/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))/iu.exec(request.headers['content-type'] ?? '');
     this.boundary = match ? `--${match[1] ?? match[2]}` : '';
-    // A listener would start the stream before its reader is there.
+    // Wraps `emit`, because a `data` listener would start the stream before its real reader is attached.
     const emit = request.emit.bind(request) as (event: string | symbol, ...args: unknown[]) => boolean;
     request.emit = (event: string | symbol, ...args: unknown[]): boolean => {
       if (event === 'data') this.add(args[0] as Buffer | string);
@@ -29,7 +29,7 @@ export class UnreadBody {
     };
   }
 
-  /** Reads what nobody else wants. Undefined if the body didn't arrive whole. */
+  /** Drains the body unless it has another reader, and returns its digest. Undefined if the body is incomplete. */
   async digest(): Promise<string | undefined> {
     const { request } = this;
     if (request.listenerCount('data') === 0) request.resume();

@@ -50,7 +50,7 @@ export function Leader(
     resolveLockSettings(options, DEFAULT_SETTINGS, where, { at: 'election', where, extra: ['instance'] });
     const { instance, ...own } = options;
     if (instance !== undefined) checkInstanceName(instance, where);
-    // Nest then refuses to start without the module, instead of never electing anyone.
+    // This makes Nest fail at startup if the module is missing, instead of never electing a leader.
     requireLockService(type.prototype as object, instance);
     Reflect.defineMetadata(LEADER, { key: LockKey.of(key), instance, options: own } satisfies Candidacy, type);
   };

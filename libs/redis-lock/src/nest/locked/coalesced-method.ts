@@ -16,9 +16,9 @@ export function checkCoalescedMethod(key: unknown, options: RunOptions, kind: Re
 }
 
 /**
- * Returns a function that tells apart the methods behind one decorator: its calls get the same object if they may share
- * a run. Instances of a class share, because a request-scoped provider has one for each call. Subclasses don't, and
- * neither does an override with the method that it overrides.
+ * Returns a function that identifies the method behind a call: two calls get the same object if they may share a run.
+ * Instances of one class share runs, because a request-scoped provider has a new instance for each call. Subclasses
+ * don't share with each other, and an override doesn't share with the method that it overrides.
  */
 export function methodIdentities(): (self: object, prototype: object) => object {
   const byClass = new WeakMap<object, Map<object, object>>();

@@ -5,7 +5,7 @@ export type Method = (this: object, ...args: never[]) => unknown;
 
 /** A method with one of this library's decorators. */
 export interface DecoratedMethod {
-  /** `@Locked` */
+  /** The decorator's name, such as `@Locked`. */
   readonly decorator: string;
   /** The prototype that the method belongs to. */
   readonly target: object;
@@ -13,9 +13,9 @@ export interface DecoratedMethod {
   readonly descriptor: PropertyDescriptor;
   /** The method as written, without this library's wrappers. */
   readonly original: Method;
-  /** `OrderService.buy` */
+  /** The class and method name, such as `OrderService.buy`. */
   readonly qualifiedName: string;
-  /** `@Locked on OrderService.buy`, for messages. */
+  /** The location for messages, such as `@Locked on OrderService.buy`. */
   readonly where: string;
 }
 
@@ -43,12 +43,12 @@ export function decoratedMethod(
   return { decorator, target, name, descriptor, original: unwrapped(descriptor.value as Method), qualifiedName, where };
 }
 
-/** `@Locked on OrderService.buy`, for messages. */
+/** Formats a location for messages, such as `@Locked on OrderService.buy`. */
 export function formatLocation(decorator: string, owner: object, name: PropertyKey): string {
   return `${decorator} on ${methodName(owner, name)}`;
 }
 
-/** `OrderService.buy`, for the class, its prototype or an instance. */
+/** Formats a name such as `OrderService.buy`. The owner may be the class, its prototype or an instance. */
 export function methodName(owner: object, name: PropertyKey): string {
   return `${className(owner)}.${String(name)}`;
 }
@@ -57,7 +57,7 @@ export function className(owner: object): string {
   return typeof owner === 'function' ? owner.name : owner.constructor.name;
 }
 
-/** Wrapper → the method that it wraps. */
+/** Maps each wrapper to the method that it wraps. */
 const originals = new WeakMap<object, Method>();
 
 function unwrapped(method: Method): Method {
@@ -65,7 +65,7 @@ function unwrapped(method: Method): Method {
   return original ? unwrapped(original) : method;
 }
 
-/** Makes a wrapper pass for the method that it wraps, with the same name, length and metadata. */
+/** Gives a wrapper the name, length and metadata of the method that it wraps. */
 export function copyIdentity(wrapper: Method, original: Method): Method {
   for (const key of Reflect.ownKeys(original)) {
     if (key === 'prototype' || key === 'arguments' || key === 'caller') continue;

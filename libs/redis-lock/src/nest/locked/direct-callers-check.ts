@@ -5,7 +5,7 @@ import type { Notices } from '../../shared/warnings.js';
 import { moduleUrl } from '../../thread/module-url.js';
 import { DIRECT_CALLERS, isCalledBy, type DirectCaller } from './direct-callers.js';
 
-/** The module that shows that an application uses a package. */
+/** For each package, the Nest module whose presence shows that the application uses it. */
 const MODULES: Readonly<Record<string, string>> = {
   '@nestjs/event-emitter': 'EventEmitterModule',
   '@nestjs/schedule': 'ScheduleModule',
@@ -16,8 +16,8 @@ const MODULES: Readonly<Record<string, string>> = {
 type Exports = Partial<Record<string, (argument: unknown) => (...target: unknown[]) => unknown>>;
 
 /**
- * Warns if a package that the application uses no longer leaves the metadata in {@link DIRECT_CALLERS}. It finds out by
- * applying the package's public decorators to a class of its own.
+ * Warns if a package that the application uses no longer sets the metadata in {@link DIRECT_CALLERS}. The check applies
+ * the package's public decorators to a throwaway class.
  */
 export function checkDirectCallers(modules: ModulesContainer, warnings: Notices, load = loadInstalled): void {
   const used = new Set([...modules.values()].map(({ metatype }) => metatype.name));
@@ -49,10 +49,10 @@ function isRecognized(caller: DirectCaller, exported: Exports): boolean {
   return isCalledBy(caller, Probe, caller.method ?? 'run');
 }
 
-/** The exports of a package that the application has loaded; undefined where it can't be found, as in a bundle. */
+/** Loads a package that the application uses. Returns undefined if it can't be found, as in a bundle. */
 function loadInstalled(dependency: string): Exports | undefined {
   try {
-    // Webpack warns of a `createRequire` that it can see but not follow.
+    // Webpack warns about a `createRequire` call that it can see but not resolve.
     return Reflect.get(Module, 'createRequire')(moduleUrl)(dependency) as Exports;
   } catch {
     return undefined;

@@ -5,7 +5,7 @@ import type { Type } from '@nestjs/common';
 export interface DirectCaller {
   readonly decorator: string;
   readonly dependency: string;
-  /** The private metadata key that the decorator leaves; `checkDirectCallers` verifies it. */
+  /** The private metadata key that the decorator sets. `checkDirectCallers` verifies it. */
   readonly key: string;
   /** For a class decorator, the method that is called. */
   readonly method?: string;
@@ -22,7 +22,7 @@ export const DIRECT_CALLERS: readonly DirectCaller[] = [
   { decorator: 'EventsHandler', dependency: '@nestjs/cqrs', key: '__eventsHandler__', method: 'handle' },
 ];
 
-/** The decorator that makes a package call the method without interceptors; undefined if we know of none. */
+/** Returns the decorator whose package calls this method without interceptors; undefined if none is known. */
 export function findDirectCaller(type: Type, name: PropertyKey): string | undefined {
   const found = DIRECT_CALLERS.find((caller) => isCalledBy(caller, type, name));
   return found && `@${found.decorator}`;

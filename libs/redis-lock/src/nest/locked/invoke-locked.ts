@@ -8,7 +8,7 @@ import type { Method } from './decorated-method.js';
 /** What a locked method returns. */
 export type ReturnKind = 'promise' | 'observable' | 'iterable';
 
-/** What a call without a lock returns: the method's result, or something in its place. */
+/** The result of a call that took no lock: the method's own result, or the fallback from `onBusy`. */
 export class WithoutLock {
   constructor(readonly value: unknown) {}
 }
@@ -16,7 +16,7 @@ export class WithoutLock {
 /** One call of a locked method. */
 export interface LockedInvocation {
   readonly locks: LockService;
-  /** Acquires the lock, or returns what the call returns without it. */
+  /** Acquires the lock, or returns the result of a call that takes none. */
   readonly acquire: (signal?: AbortSignal) => Promise<LockHandle | WithoutLock>;
   readonly onLost: LockOptions['onLost'];
   readonly call: () => unknown;
@@ -25,8 +25,8 @@ export interface LockedInvocation {
 }
 
 /**
- * Determines what a method returns, before it's called. An async generator is recognized by itself, and an Observable
- * by the metadata that TypeScript emits. For everything else, the option decides.
+ * Determines what a method returns, before it's called. An async generator is recognized by its function type, and an
+ * Observable by the metadata that TypeScript emits. For everything else, the `returns` option decides.
  */
 export function returnKindOf(method: Method, designType: unknown, option: ReturnKind | undefined): ReturnKind {
   if (Object.prototype.toString.call(method) === '[object AsyncGeneratorFunction]') return 'iterable';
@@ -53,7 +53,7 @@ export function invokeUnlocked(kind: ReturnKind, call: () => unknown, method: st
 }
 
 /**
- * Calls the method of a decorator that doesn't have the option `returns`.
+ * Calls a method that must return a promise, because its decorator has no `returns` option.
  * @throws LockArgumentError if it doesn't return a promise.
  */
 export function invokeAsync(call: () => unknown, method: string): PromiseLike<unknown> {
@@ -70,7 +70,7 @@ function promiseFrom(call: () => unknown, method: string, remedy?: string): Prom
   return result;
 }
 
-/** Cold: each subscription acquires the lock, calls the method and releases the lock. */
+/** Returns a cold Observable: each subscription acquires the lock, calls the method and releases the lock. */
 function lockedObservable({ locks, acquire, onLost, call, method }: LockedInvocation): Observable<unknown> {
   return holdWhileSubscribed({
     acquire,
@@ -86,7 +86,7 @@ interface LockedSource {
   readonly source: () => Observable<unknown>;
   /** Called when the source has completed. */
   readonly onComplete: (lock: LockHandle, last: unknown) => Promise<void>;
-  /** Called when the subscriber leaves before that. */
+  /** Called if the subscriber unsubscribes before the source has completed. */
   readonly onUnsubscribe: (lock: LockHandle) => void;
 }
 
@@ -121,7 +121,7 @@ function subscribeUnder(
   onComplete: (lock: LockHandle, last: unknown) => Promise<void>,
 ): void {
   const fail = (error: unknown): void => void lock.release().then(() => subscriber.error(error));
-  // A synchronous source must notice that nobody is listening any more while `subscribe` is still running.
+  // A synchronous source emits while `subscribe` is still running, and must be stoppable even then.
   const unsubscribed = new Subject<void>();
   subscriber.add(() => unsubscribed.next());
   let last: unknown;
@@ -159,7 +159,7 @@ async function* lockedIterable({ locks, acquire, onLost, call, method }: LockedI
   let done = false;
   try {
     const iterator = lock.run(() => iterableFrom(call, method)[Symbol.asyncIterator]());
-    // Each step runs inside the scope of the lock. If the caller exits early, the method's own iterator is told.
+    // Each step runs inside the scope of the lock. An early exit is forwarded to the method's own iterator.
     yield* {
       [Symbol.asyncIterator]: () => ({
         next: async (value: unknown) => lock.inScope(async () => iterator.next(value)),
@@ -178,7 +178,7 @@ async function* lockedIterable({ locks, acquire, onLost, call, method }: LockedI
   await locks.settle(lock, undefined, onLost);
 }
 
-/** What replaces a stream: no items, a single item, or another stream. */
+/** Converts the fallback for a stream, which may be undefined (no items), a single item or another stream. */
 function toObservable(value: unknown): Observable<unknown> {
   if (value === undefined) return EMPTY;
   return isObservable(value) ? value : of(value);

@@ -8,7 +8,7 @@ import { ownMethodLocks } from './method-lock-registry.js';
 
 /** Options that the locks of a class share. */
 export interface LockDefaultsOptions extends Omit<AccessOptions, 'signal'> {
-  /** Starts their keys: `shop` turns `order:7` into `shop:order:7`. */
+  /** A prefix for the keys of the class: `shop` turns `order:7` into `shop:order:7`. */
   namespace?: string;
 }
 
@@ -51,7 +51,7 @@ export function lockDefaultsOf(type: object): LockDefaultsOptions {
   return (Reflect.getMetadata(LOCK_DEFAULTS, type) as LockDefaultsOptions | undefined) ?? {};
 }
 
-/** The options of a method combined with the defaults of a class, and its keys in the namespace of that class. */
+/** A method's options merged with the defaults of a class, and a function that adds the class's namespace to keys. */
 export interface ClassConfig<Options> {
   readonly options: Options;
   readonly inNamespace: <Keys extends LockKeys>(keys: Keys) => Keys | LockKey | readonly LockKey[];

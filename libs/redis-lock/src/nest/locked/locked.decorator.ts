@@ -98,7 +98,7 @@ export type ArgumentsMatch<Given extends unknown[], Asked extends unknown[]> = G
   ? unknown
   : { 'the parameters of the key function must match the method': Given };
 
-/** So must the parameters of `when`. */
+/** The parameters of `when` must match those of the method. */
 type ConditionMatches<Given extends unknown[], Options> = Options extends { when: (...args: infer Asked) => unknown }
   ? Given extends [...Asked, ...unknown[]]
     ? unknown
@@ -163,7 +163,7 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
     const kind = returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), returns);
     const configFor = withClassDefaults(lockOptions);
     const isUnlocked = (args: readonly unknown[]): boolean => when !== undefined && !callCondition(when, args, where);
-    /** What a call returns in place of the method's result. Rethrows unless `onBusy` handles the error. */
+    /** Returns the `onBusy` result for a call that didn't get its lock. Rethrows any other error. */
     const fallback = async (error: unknown, args: readonly unknown[], self: object): Promise<unknown> => {
       if (onBusy === 'throw' || !isBusyOrTimeout(error)) throw error;
       return onBusy === 'skip' ? undefined : onBusy({ error, args, self });
@@ -223,7 +223,7 @@ export function checkOptions(
   extra: readonly string[],
   at: Place = 'method',
 ): LockedOptions {
-  // A function is only called when the method is: it may not know the number yet when the class is defined.
+  // A `permits` function is evaluated only when the method is called, because its value may not be known yet.
   const permits = typeof options?.permits === 'function' ? MAX_PERMITS : options?.permits;
   const lockOptions = permits === undefined ? options : { ...options, permits };
   resolveLockSettings(lockOptions, DEFAULT_SETTINGS, where, { at, where, extra });

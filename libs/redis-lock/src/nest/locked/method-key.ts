@@ -81,8 +81,8 @@ export function callCondition(when: (...args: never[]) => boolean, args: readonl
 }
 
 /**
- * Returns what a user's function returned. If that's a promise, the caller refuses it, so nobody would handle its
- * rejection.
+ * Returns the result of a user's function unchanged. If it's a promise, the caller throws instead of awaiting it, so
+ * its rejection would otherwise be unhandled.
  */
 function ignoreRejection<T>(value: T): T {
   if (value instanceof Promise) value.catch(() => undefined);
@@ -100,8 +100,8 @@ function callUserFunction<T>(call: () => T, name: string, where: string): T {
 }
 
 /**
- * Returns the same keys. On an HTTP route, an error about them also says how to get a 400 instead, because nobody can
- * tell here whether the request or the program is at fault.
+ * Wraps a key builder. On an HTTP route, its errors also explain how to get a 400 instead, because it's unknown here
+ * whether the request or the program is at fault.
  * @param handler returns the method as the router finds it.
  */
 export function withRouteHint<Key>(
@@ -123,7 +123,7 @@ export function withRouteHint<Key>(
   };
 }
 
-/** Whether a method has the metadata that Nest's route decorators leave, whatever this version calls it. */
+/** Whether a method has the metadata of Nest's route decorators, whatever keys this version of Nest uses. */
 function isRoute(handler: object): boolean {
   const route = (): void => {};
   Get()({}, 'route', { value: route });
@@ -172,12 +172,12 @@ function rootReader(
   return parameters?.[index]?.rest ? (args) => args.slice(index) : (args) => args[index];
 }
 
-/** The function that another decorator replaces a method with often declares no parameters, and reads `arguments`. */
+/** Whether a method reads `arguments`, as another decorator's wrapper often does instead of declaring parameters. */
 function readsArguments(method: Method): boolean {
   return /\barguments\b/.test(Function.prototype.toString.call(method));
 }
 
-/** Whether an error says that this call didn't get its lock. */
+/** Whether an error means that the call didn't get its lock. */
 export function isBusyOrTimeout(error: unknown): error is LockBusyError | LockTimeoutError {
   return isLockError(error) && (error.code === 'LOCK_BUSY' || error.code === 'LOCK_TIMEOUT');
 }

@@ -8,20 +8,20 @@ import { addWrittenTemplates } from './template-registry.js';
 
 /** A lock that a decorator puts on a method. */
 export interface MethodLock {
-  /** `@Locked`. */
+  /** The decorator's name, such as `@Locked`. */
   readonly decorator: string;
   /** A template, several templates, or a function. */
   readonly key: unknown;
-  /** Warnings about its key from when the class was defined. The module reports them at startup. */
+  /** Warnings about the key, collected when the class was defined. The module logs them at startup. */
   readonly keyWarnings?: readonly string[];
   readonly options: object;
-  /** What follows the template of `key` in the template of its locks. */
+  /** Text that the decorator appends to the template of `key`. */
   readonly suffix?: string;
   /** The name of the module's instance that the lock belongs to; undefined for the one without a name. */
   readonly instance: string | undefined;
   /** Whether class defaults apply to it. */
   readonly hasClassDefaults: boolean;
-  /** The scheduled task, if it's the lock of one. */
+  /** The scheduled task, if the lock belongs to one. */
   readonly task?: TaskDefinition;
   /** What runs instead of the original method; absent if an interceptor does the locking. */
   readonly call?: LockedCall;
@@ -72,7 +72,7 @@ export function overrides(self: object, name: PropertyKey, prototype: object): b
   return chain.findIndex((each) => Object.hasOwn(each, name)) < chain.indexOf(prototype);
 }
 
-/** `@Locked 'shop:order:<id>' { wait: '2s' }`. */
+/** Formats a lock for the startup report: `@Locked "shop:order:<id>" { wait: '2s' }`. */
 export function formatMethodLock(
   { decorator, key, options, hasClassDefaults }: MethodLock,
   defaults: ClassDefaults,
@@ -85,7 +85,7 @@ export function formatMethodLock(
   return `${decorator} ${keys.map((each) => `"${each}"`).join(' and ')}${optionsText}`;
 }
 
-/** The templates of a method's locks. Those of a key function aren't known before it's called. */
+/** The templates of a method's locks. A key function has none, because its keys are unknown until it's called. */
 export function templatesOf(
   { decorator, key, suffix = '', hasClassDefaults }: MethodLock,
   defaults: ClassDefaults,

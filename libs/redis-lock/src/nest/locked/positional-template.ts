@@ -21,7 +21,7 @@ export function positionalTemplate(template: string, parameters: readonly Parame
   return isUnambiguous ? rewritten : undefined;
 }
 
-/** Whether a parameter may have got the name of another: a bundler makes `(user2, user22)` of `(user, user2)`. */
+/** Whether a parameter may have received another one's name: a bundler turns `(user, user2)` into `(user2, user22)`. */
 export function mayBeRenamed(name: string, parameters: readonly Parameter[]): boolean {
   const isSuffixed = (other: string | undefined): boolean =>
     /\D[2-9]{2}$/.test(other ?? '') && other?.slice(0, -1) === name;

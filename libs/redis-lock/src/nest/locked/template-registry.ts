@@ -1,6 +1,6 @@
 import type { DecoratedMethod } from './decorated-method.js';
 
-/** A key template as a decorator was given it. */
+/** A key template exactly as it was passed to a decorator. */
 export interface WrittenTemplate {
   readonly method: DecoratedMethod;
   readonly template: string;

@@ -44,7 +44,7 @@ export function attachLockService(self: object, locks: unknown, instance?: strin
   Reflect.set(self, property, locks);
 }
 
-/** The service that Nest has injected for the decorators of an object, if it built the object. */
+/** The service that Nest has injected for an object's decorators; undefined if Nest didn't build the object. */
 export function injectedService(self: object, instance: string | undefined): unknown {
   return Reflect.get(self, serviceProperty(instance));
 }

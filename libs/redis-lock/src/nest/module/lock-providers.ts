@@ -30,7 +30,7 @@ export function withLockProviders(
         instances.start(() => new LockService(options, name, decoratedLockOptions(modules, name))),
     },
     {
-      // A provider of its own, so that it also sees a service that a test has put in place of ours.
+      // A separate provider, so that it also sees a service that a test has substituted for ours.
       provide: LockStartup,
       inject: [ModulesContainer, LockInstances, token],
       useFactory: async (modules: ModulesContainer, instances: LockInstances, locks: LockService) => {

@@ -23,7 +23,7 @@ export class LockStartup implements OnApplicationBootstrap {
 
   async onApplicationBootstrap(): Promise<void> {
     const { modules, instances, locks, name, tasks } = this;
-    // Whether @nestjs/schedule has its jobs by now depends on the order of the imports.
+    // Runs last, because the order of imports decides whether @nestjs/schedule has created its jobs yet.
     instances.startLast(() => tasks.checkSchedules());
     await instances.start(() => {
       instances.warnOfDuplicate(locks);

@@ -10,7 +10,7 @@ import { writtenTemplatesOf } from '../locked/template-registry.js';
 import { PATH_METADATA, ROUTE_ARGS_METADATA } from '@nestjs/common/constants.js';
 import { RouteParamtypes } from '@nestjs/common/enums/route-paramtypes.enum.js';
 
-/** What the placeholders of each decorator can name. */
+/** For each decorator, creates the function that maps a foreign placeholder to one of ours. */
 const RESOLVERS: Readonly<Record<string, (method: DecoratedMethod, type: Type) => ResolvePath>> = {
   '@Locked': argumentResolver,
   '@Idempotent': argumentResolver,
@@ -28,7 +28,7 @@ const ROOTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Warns of each template of one module instance that has a placeholder in another library's syntax.
+ * Warns about each template of one module instance that has a placeholder in another library's syntax.
  * @throws LockWarningError
  */
 export function warnOfForeignPlaceholders(warnings: Warnings, classes: Iterable<Type>, name: string | undefined): void {
@@ -59,7 +59,7 @@ function argumentResolver({ original }: DecoratedMethod): ResolvePath {
   };
 }
 
-/** Besides the parts of the request, a template may try the handler's parameters, and those of its route. */
+/** Resolves a placeholder that names a part of the request, a parameter of the handler, or a route parameter. */
 function requestResolver({ original, target, name }: DecoratedMethod, type: Type): ResolvePath {
   const known = new Map<string | undefined, string>();
   const routes: unknown[] = [type, Reflect.get(target, name) as object].map((each): unknown =>
@@ -75,7 +75,7 @@ function requestResolver({ original, target, name }: DecoratedMethod, type: Type
     string,
     { readonly index: number; readonly data?: unknown }
   >;
-  // Microservices and gateways use the number of `@Body()` for their payload.
+  // Microservices and gateways mark their payload with the same parameter type as `@Body()`.
   const isHttp = routes[1] !== undefined;
   for (const [id, { index, data }] of Object.entries(decorated)) {
     const part = ROOTS[id.split(':')[0] ?? ''];
@@ -89,7 +89,7 @@ function requestResolver({ original, target, name }: DecoratedMethod, type: Type
     const [first = '', ...rest] = /^req(?:uest)?$/.test(written[0] ?? '') ? written.slice(1) : written;
     const start = known.get(first) ?? (HANDLER_ROOTS.includes(first) ? first : undefined);
     const source = start && [start, ...rest].join('.');
-    // A whole part, as in `{user}`, is no value for a key.
+    // A whole part of the request, as in `{user}`, can't be a key value.
     return source?.includes('.') || (source === 'data' && known.has(first)) ? source : undefined;
   };
 }

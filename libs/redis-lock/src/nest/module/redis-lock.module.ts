@@ -5,7 +5,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import { assertOptionsObject } from '../../shared/invalid-option.js';
 import { ConfigurableModuleClass } from './redis-lock.module-definition.js';
 
-// Here rather than in index.ts, which bundlers skip.
+// Called here rather than in index.ts, which bundlers skip.
 installStatusCode();
 
 type Options = Parameters<typeof ConfigurableModuleClass.forRoot>[0];
@@ -34,7 +34,7 @@ export class RedisLockModule extends ConfigurableModuleClass {
     assertOptionsObject(options, 'RedisLockModule.forRoot');
     const module = super.forRoot(options);
     if (options.http !== false) return module;
-    // Without the interceptor, the way that Nest calls handlers isn't patched either.
+    // Leaving out the interceptor also avoids patching how Nest calls handlers.
     const providers = module.providers?.filter((each) => !('provide' in each) || each.provide !== APP_INTERCEPTOR);
     return { ...module, providers };
   }

@@ -16,7 +16,9 @@ import { IS_NEST_10 } from '../../compat/nest-10.js';
 // Nest calls every onModuleDestroy, then every beforeApplicationShutdown, closes the servers, and calls every
 // onApplicationShutdown, where BullMQ closes its workers. The two modules here come first and last in each round.
 
-/** At startup too, the hooks of the two modules enclose all others. Which comes last depends on Nest's version. */
+/**
+ * At startup too, these two modules run their hooks before and after all others. Nest's version decides which is last.
+ */
 abstract class OutermostModule implements OnModuleInit, OnApplicationBootstrap {
   protected abstract readonly modules: ModulesContainer;
   protected abstract readonly instances: LockInstances;
@@ -65,7 +67,7 @@ export class RedisLockLastModule extends OutermostModule implements BeforeApplic
     watchDataSourcesEarly(modules);
   }
 
-  /** Waits for what the first wait left out, while the servers can still send its results. */
+  /** Waits for the work that the first wait skipped, while the HTTP servers can still send its results. */
   async beforeApplicationShutdown(): Promise<void> {
     await this.instances.forAll(async ({ engine, shutdownBegan = now() }) =>
       engine.shutdown.waitForCallers(shutdownBegan),

@@ -16,8 +16,8 @@ import { warnOfForeignPlaceholders } from './placeholder-warnings.js';
 const INTERCEPTORS = ['@LockedHandler', '@IdempotentHandler'];
 
 /**
- * Logs at startup, at debug level, which methods are locked, with their keys and options, and tells the telemetry. Logs a warning for methods
- * that Nest calls without the interceptor that would lock them.
+ * Logs the locked methods with their keys and options at startup, at debug level, and announces them to the telemetry.
+ * Also warns about misused decorators, such as `@LockedHandler` on a method that Nest calls without interceptors.
  */
 export class StartupReport {
   private readonly logger = new Logger('RedisLock');

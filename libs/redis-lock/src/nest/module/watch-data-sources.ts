@@ -4,7 +4,7 @@ import { watchDataSource } from '../../client/transactions/data-source.js';
 import type { DataSourceLike } from '../../client/transactions/typeorm-shapes.js';
 import { LockService } from '../service/lock.service.js';
 
-/** Watches the TypeORM data sources that the application's providers have by now. */
+/** Watches the TypeORM data sources that the application's providers currently have. */
 export function watchDataSources(modules: ModulesContainer): void {
   const providers = providersOf(modules);
   const dataSources = providers.flatMap(({ instance }) => watchIn(instance));
@@ -14,8 +14,8 @@ export function watchDataSources(modules: ModulesContainer): void {
 }
 
 /**
- * Does the same as each provider is created, because a test that only compiles its module runs no hooks. Without Nest's
- * undocumented `settlementSignal`, watching begins with `init()`.
+ * Watches each provider's data sources as soon as it's created, because a test that only compiles its module runs no
+ * hooks. Without Nest's undocumented `settlementSignal`, watching begins with `init()`.
  */
 export function watchDataSourcesEarly(modules: ModulesContainer): void {
   for (const wrapper of providersOf(modules)) {
@@ -44,7 +44,7 @@ function watchIn(provider: unknown): DataSourceLike[] {
   return dataSources;
 }
 
-/** Goes by public members, because the library doesn't import TypeORM. */
+/** Recognizes a data source by its public members, because the library doesn't import TypeORM. */
 function isDataSource(value: unknown): value is DataSourceLike {
   const hasLists = ['entityMetadatas', 'migrations'].every((name) => Array.isArray(ownValue(value, name)));
   return hasLists && 'createEntityManager' in Object(value);
@@ -55,12 +55,12 @@ function valuesOf(owner: unknown): unknown[] {
   return Object.keys(owner).map((name) => ownValue(owner, name));
 }
 
-/** Runs no getter, which could throw outside a request. */
+/** Reads a property without running a getter, which could throw outside a request. */
 function ownValue(owner: unknown, name: string): unknown {
   return isInspectable(owner) ? Object.getOwnPropertyDescriptor(owner, name)?.value : undefined;
 }
 
-/** Neither may the trap of a proxy run. */
+/** Excludes proxies, because their traps could throw outside a request too. */
 function isInspectable(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !types.isProxy(value);
 }

@@ -12,12 +12,12 @@ interface JobRegistry {
   getCronJobs(): ReadonlyMap<string, CronJobLike>;
 }
 
-/** The private part of its `SchedulerOrchestrator`, which alone knows the random name of a job that was given none. */
+/** The private part of `SchedulerOrchestrator`, which is the only place that has the random name of an unnamed job. */
 interface JobOrchestrator {
   readonly cronJobs?: Readonly<Record<string, { readonly options?: unknown }>>;
 }
 
-// Their methods identify the two, because bundlers rename classes.
+// The registry and the orchestrator are recognized by their methods, because bundlers rename classes.
 const REGISTRY = ['getCronJobs', 'addCronJob', 'getTimeouts', 'doesExist'] as const;
 const ORCHESTRATOR = ['addCron', 'mountCron'] as const;
 
@@ -43,7 +43,7 @@ export class CronJobs {
     return name === undefined ? undefined : this.findRegistry()?.getCronJobs().get(name);
   }
 
-  /** The job of a `@Cron` method; undefined until it's created, and once it's deleted. */
+  /** The job of a `@Cron` method; undefined before it's created and after it's deleted. */
   findByMetadata(cron: CronMetadata): CronJobLike | undefined {
     if (cron.name) return this.findByName(cron.name);
     if (!this.names && this.anyJob()) {
@@ -54,8 +54,9 @@ export class CronJobs {
   }
 
   /**
-   * Has only the schedule of a `@Cron` method, for when the application has replaced its job with one of another name.
-   * The class comes from any job, because nothing else knows where `cron` is installed.
+   * Returns a stand-in job that has only the schedule of a `@Cron` method. It's used if the application has replaced
+   * the real job with one of another name. The `CronTime` class is taken from any existing job, because that's the only
+   * way to find the installed `cron` package.
    */
   standInFor(cron: CronMetadata): CronJobLike | undefined {
     const any = this.standIns.has(cron) ? undefined : this.anyJob()?.cronTime;
@@ -66,7 +67,7 @@ export class CronJobs {
     return this.standIns.get(cron);
   }
 
-  /** Warns if the installed scheduler lacks what we read of it. Call it once the jobs exist. */
+  /** Warns if the installed scheduler lacks a member that we read. Call it once the jobs exist. */
   checkMembers(warnings: Notices): void {
     const job = this.anyJob();
     if (!job) return;
@@ -101,7 +102,7 @@ export class CronJobs {
     for (const { providers } of this.modules.values()) {
       for (const { token, instance } of providers.values()) {
         const isMatch = typeof token === 'function' && methods.every((method) => method in Object(token.prototype));
-        // A test's mock may have only the first of them.
+        // A test's mock may have only the first of the methods.
         if (isMatch && methods[0] in Object(instance)) return instance;
       }
     }

@@ -25,7 +25,7 @@ export interface MethodSchedule {
   readonly intervalMs?: number | undefined;
 }
 
-/** What the decorators of @nestjs/schedule say about a method, whether they're above or below this library's. */
+/** Reads a method's schedule from the decorators of @nestjs/schedule, whether they're above or below ours. */
 export function scheduleOf(target: object, name: PropertyKey): MethodSchedule {
   const method: unknown = Reflect.get(target, name);
   if (typeof method !== 'function') return {};

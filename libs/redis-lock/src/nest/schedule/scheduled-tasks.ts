@@ -13,7 +13,7 @@ import { isMock } from '../service/mocked-service.js';
 import { CronJobs, cronJobsOf } from './cron-jobs.js';
 import { TaskMethod } from './task-method.js';
 
-/** Registers the `@CronLocked` methods of an instance, and checks at startup that they can run as their author means. */
+/** Registers the `@CronLocked` methods of an instance, and validates their schedules at startup. */
 export class ScheduledTasks {
   private readonly jobs: CronJobs;
   private readonly methods: TaskMethod[] = [];
@@ -49,13 +49,13 @@ export class ScheduledTasks {
   }
 
   /**
-   * Call it once the application has created its jobs.
+   * Validates the schedules. Call it once the application has created its jobs.
    * @throws LockArgumentError, LockWarningError
    */
   checkSchedules(): void {
     const { locks, methods, jobs } = this;
     if (isMock(locks)) return;
-    // A task of `guard` may have looked for its job before that was there.
+    // A `guard` task may have looked for its job before the job existed.
     for (const task of locks.tasks.all()) task.refresh();
     if (methods.length === 0) return;
     const { warnings } = locks;

@@ -11,13 +11,13 @@ import type { LockService } from '../service/lock.service.js';
 import { cronJobsOf } from './cron-jobs.js';
 import { scheduleOf, type MethodSchedule } from './schedule-metadata.js';
 
-/** The runs that the library has started, each with the method's own result once the call has reached it. */
+/** The runs that the library started by calling the method, each with the method's result once the call reaches it. */
 const startedRuns = new WeakMap<CurrentTask, Promise<unknown> | undefined>();
 
 /** A `@CronLocked` method of one class, with one lock service. */
 export class TaskMethod {
   private static readonly all = new WeakMap<LockService, Map<TaskDefinition, Map<object, TaskMethod>>>();
-  /** `Jobs.report`. */
+  /** The class and method name, such as `Jobs.report`. */
   readonly called: string;
   readonly schedule: MethodSchedule;
   private readonly runner: TaskRunner;
@@ -39,7 +39,7 @@ export class TaskMethod {
     this.calledAt = cronJobsOf.get(locks)?.createdAt ?? -Infinity;
     const job = (): CronJobLike | undefined => {
       const found = this.job();
-      // A job in its initial delay isn't stopped: its ticks are missed, like those before the node started.
+      // A job in its initial delay doesn't count as stopped: its ticks are missed, like those before the node started.
       this.isDelayed &&= !(found?.isActive ?? found?.running);
       return this.isDelayed && task.recovery ? undefined : found;
     };
@@ -77,18 +77,18 @@ export class TaskMethod {
       : undefined;
   }
 
-  /** Handles a call of the method. One that the library has made already has the lock. */
+  /** Handles a call of the method. A call that the library made through `invoke` already holds the lock. */
   async call(work: () => Promise<unknown>): Promise<unknown> {
     const run = findTask();
     if (run?.name !== this.task.name || !startedRuns.has(run) || startedRuns.get(run)) {
-      // A job can fire while it's being created. It's registered right after that.
+      // A job can fire while it's being created, just before it's registered.
       await Promise.resolve();
       const { cron } = this.schedule;
       const job = this.job() ?? (cron && cronJobsOf.get(this.locks)?.standInFor(cron));
       return this.runner.call(work, job, this.isEarly());
     }
     const scope = findScope(({ handle }) => runsByLock.get(handle) === run);
-    // A transaction decorator above this one commits later, and one above that may swallow its failure.
+    // An outer transaction decorator commits later, and a decorator outside that one may swallow a failed commit.
     const result = Promise.resolve()
       .then(work)
       .finally(() => scope && markWorkReturned(scope));
@@ -122,7 +122,7 @@ export class TaskMethod {
         called,
       );
     }
-    // One of those decorators may have swallowed the error.
+    // An outer decorator may have swallowed the error.
     await startedRuns.get(run);
     return result;
   }

@@ -16,7 +16,7 @@ export function* providersIn(modules: ModulesContainer): Generator<[Type, Instan
   }
 }
 
-/** A factory is a function too. */
+/** Distinguishes a class from a factory, which is also a function. */
 function isClass(value: unknown): value is Type {
   return typeof value === 'function' && typeof value.prototype === 'object' && value.prototype !== null;
 }

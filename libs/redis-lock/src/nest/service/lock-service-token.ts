@@ -30,7 +30,7 @@ export function InjectLockService(name?: string): ReturnType<typeof Inject> {
   return Inject(getLockServiceToken(name));
 }
 
-/** How to import the module of an instance, for messages. */
+/** Formats the `forRoot` call of an instance, for messages. */
 export function formatForRoot(name: string | undefined): string {
   return name === undefined ? 'RedisLockModule.forRoot' : `RedisLockModule.forRoot({ name: '${name}' })`;
 }

@@ -42,8 +42,8 @@ export class LockService
   }
 
   /**
-   * Emits the warnings about the options, and warns if nothing listens for SIGTERM. Nest calls this, for an application without a server before
-   * anybody could call `enableShutdownHooks()`.
+   * Emits the warnings about the options, and warns if nothing listens for SIGTERM. Nest calls this. The SIGTERM check
+   * is deferred, because an application without a server bootstraps before it can call `enableShutdownHooks()`.
    */
   onApplicationBootstrap(): void {
     this.warnings.emitEarly();

@@ -22,8 +22,8 @@ export function isMock(locks: LockService): boolean {
 }
 
 /**
- * Returns the service for a decorator to use. An automatic mock would skip the locked method without a word, so its
- * empty methods throw a LockArgumentError instead. What a test has stubbed, such as an `acquire` that rejects, works.
+ * Returns the service for a decorator to use. An automatic mock would silently skip the locked method, so its empty
+ * methods throw a LockArgumentError instead. Stubbed methods, such as an `acquire` that rejects, still work.
  * @param qualifiedName names the locked method in the message.
  */
 export function guardAgainstEmptyMock(locks: LockService, qualifiedName: string): LockService {

@@ -13,8 +13,8 @@ export interface RedisLockModuleOptions extends LockClientOptions {
 }
 
 /**
- * {@link RedisLockModuleOptions} as the environment gives them: a number, duration or boolean may be a string, and any
- * option may be undefined. `forRoot` and `forRootAsync` take these, and validate them at startup.
+ * {@link RedisLockModuleOptions} as they come from the environment: a number, duration or boolean may be a string, and
+ * any option may be undefined. `forRoot` and `forRootAsync` accept these, and validate them at startup.
  */
 export interface RedisLockModuleConfig extends LockClientConfig, Pick<RedisLockModuleOptions, 'http'> {}
 
