@@ -74,7 +74,7 @@ export function Idempotent<Args extends unknown[] = never>(
       instance,
       hasClassDefaults: true,
       call: async (locks, call, args, self) => {
-        const { options: lockOptions, inNamespace: inNamespace } = configFor(self.constructor);
+        const { options: lockOptions, inNamespace } = configFor(self.constructor);
         const work = (lock: LockHandle): PromiseLike<unknown> => {
           asCall(lock, callerOf(method, self, lockOptions.reentrant));
           return invokeAsync(call, qualifiedName);

@@ -170,7 +170,7 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
     };
 
     const lockedCall: LockedCall = (locks, call, args, self) => {
-      const { options: mergedOptions, inNamespace: inNamespace } = configFor(self.constructor);
+      const { options: mergedOptions, inNamespace } = configFor(self.constructor);
       return invokeLocked(kind, {
         locks,
         onLost: mergedOptions.onLost,
@@ -193,7 +193,7 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
     const identityOf = methodIdentities();
     const coalescedCall: LockedCall = async (locks, call, args, self, prototype) => {
       if (isUnlocked(args)) return invokeAsync(call, qualifiedName);
-      const { options: mergedOptions, inNamespace: inNamespace } = configFor(self.constructor);
+      const { options: mergedOptions, inNamespace } = configFor(self.constructor);
       const work = (lock: LockHandle): PromiseLike<unknown> => {
         asCall(lock, callerOf(method, self, mergedOptions.reentrant));
         return invokeAsync(call, qualifiedName);
