@@ -57,7 +57,7 @@ describeWithRedisServer("release: 'background'", () => {
     ).toBe(0);
   });
 
-  test("keeps the next call's signal and deadline while the release is unanswered", async () => {
+  test("keeps the next call's signal and deadline while the release has no reply", async () => {
     const { client, proxy } = await fixture.clientBehindProxy({ ...background, commandTimeout: '20s' });
     const released = recordEvents(client, 'released');
     await client.run('order', () => proxy.hold('commands'));
@@ -109,7 +109,7 @@ describeWithRedisServer("release: 'background'", () => {
     await expect(client.idempotent('pay', async () => fixture.redis.flushall())).rejects.toThrow(LockLostError);
   });
 
-  test('is the only other value', () => {
+  test('is the only valid value besides the default', () => {
     expect(() => fixture.client({ release: 'later' as never })).toThrow("'await' or 'background'");
   });
 });

@@ -8,14 +8,14 @@ import { describeWithRedisServer } from '../../support/redis.js';
 const PUPPET = new URL('../../support/puppet.mjs', import.meta.url);
 const TTL_MS = 3_000;
 const BLOCKED_MS = 3 * TTL_MS;
-/** What the application preloads isn't made for another thread. */
+/** The application's preloads aren't meant for another thread. */
 const PRELOAD = 'import { isMainThread } from "node:worker_threads"; if (!isMainThread) process.exit(1)';
 const ENV = { NODE_OPTIONS: `--import "data:text/javascript,${encodeURIComponent(PRELOAD)}"` };
 
 interface Others {
-  /** What the holder asks for. */
+  /** The holder's options. */
   readonly options?: LockOptions;
-  /** What both ask for. */
+  /** The options of both processes. */
   readonly both?: LockOptions;
   readonly others?: LockClient;
 }
@@ -23,7 +23,10 @@ interface Others {
 describeWithRedisServer('A process whose event loop is blocked for three leases', () => {
   const fixture = LockFixture.use();
 
-  /** A process holds a key. Whether anybody else got it while its event loop was blocked, and how its work ended. */
+  /**
+   * Lets a process hold a key. Returns whether another process got it while the event loop was blocked, and how the
+   * work ended.
+   */
   async function outcomeOf(
     key: string,
     client: Partial<LockClientOptions>,
@@ -40,7 +43,7 @@ describeWithRedisServer('A process whose event loop is blocked for three leases'
     return [key, [other ? 'in' : 'out', ...(await endOf(holder, key))]];
   }
 
-  /** A process holds a key, which is taken away while its event loop is blocked. How its work ended. */
+  /** Lets a process hold a key, which is taken away while its event loop is blocked. Returns how the work ended. */
   async function takenAway(key: string): Promise<[key: string, outcome: unknown[]]> {
     const client = { watchdog: 'thread' };
     const holder = fixture.process(PUPPET, { client, hold: [{ key, options: { ttl: TTL_MS } }] });
@@ -58,7 +61,7 @@ describeWithRedisServer('A process whose event loop is blocked for three leases'
     return [event, code];
   }
 
-  // All at once: they do nothing but wait.
+  // The cases run in parallel, because they only wait.
   test('keeps its lock if the watchdog has a thread, unless it was taken away', async () => {
     const servers = await startNodes(3);
     servers.forEach((server) => fixture.closeLater(async () => server.stop()));

@@ -4,10 +4,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Re-entry: calls that nobody awaited', () => {
+describeWithRedisServer('Re-entry: nested calls that are not awaited', () => {
   const fixture = LockFixture.use();
 
-  test('case 26: a child that nobody awaited asks after the lock has ended → it acquires afresh', async () => {
+  test('case 26: a child that requests the lock after it has ended acquires it again', async () => {
     const client = fixture.client();
     const ended = deferred();
     let child: Promise<number> | undefined;
@@ -21,7 +21,7 @@ describeWithRedisServer('Re-entry: calls that nobody awaited', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 26: a child asks after the lock has ended while somebody else holds it → it waits for them', async () => {
+  test('case 26: a child that requests the lock after it has ended waits for the new holder', async () => {
     const client = fixture.client();
     const ended = deferred();
     const steps: string[] = [];
@@ -39,7 +39,7 @@ describeWithRedisServer('Re-entry: calls that nobody awaited', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 26: a child enters before the parent ends and outlives it → held until the child has ended', async () => {
+  test('case 26: a child that enters before the parent ends keeps the lock until it ends too', async () => {
     const client = fixture.client();
     const [entered, finish] = [deferred(), deferred()];
     let child: Promise<number> | undefined;
@@ -60,7 +60,7 @@ describeWithRedisServer('Re-entry: calls that nobody awaited', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 26: a child waits for its turn inside a lock that ends meanwhile → it acquires afresh after it', async () => {
+  test('case 26: a child that waits for its turn inside a lock that ends meanwhile acquires it again', async () => {
     const client = fixture.client();
     const [entered, finish] = [deferred(), deferred()];
     const children: Promise<number>[] = [];

@@ -1,5 +1,5 @@
-// A process that holds the lock "order" and does what an application does at SIGTERM. Its work ends when a line comes
-// in, or never (`stubborn`). It says what happens to it, and ends by itself: no process.exit.
+// A process that holds the lock "order" and shuts down on SIGTERM like an application. Its work ends when it reads a
+// line, or never (`stubborn`). It prints its events, and exits by itself, without process.exit.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
 
@@ -13,7 +13,7 @@ locks.events.on('released', ({ outcome }) => say('released', { outcome }));
 locks.events.on('lost', ({ reason }) => say('lost', { reason }));
 
 const input = createInterface({ input: process.stdin });
-const told = new Promise((resolve) => input.once('line', resolve));
+const firstLine = new Promise((resolve) => input.once('line', resolve));
 
 async function shutDown() {
   say('SIGTERM');
@@ -31,8 +31,8 @@ const work = locks.run(
   async ({ signal, fencingToken }) => {
     signal.addEventListener('abort', () => say('aborted', { reason: signal.reason.reason }));
     say('holding', { fencingToken });
-    await (stubborn ? new Promise(() => {}) : told);
-    // A lock inside of one that is held is still to be had.
+    await (stubborn ? new Promise(() => {}) : firstLine);
+    // A nested lock can still be acquired during the drain.
     await locks.run('inner', () => say('inner work'));
     say('end of work');
   },

@@ -5,10 +5,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Holding: whose lease it is', () => {
+describeWithRedisServer('Holding: each caller gets its own lease', () => {
   const fixture = LockFixture.use();
 
-  test('case 16: a short lease after a long one of the same process → short, also after its renewals', async () => {
+  test('case 16: a short lease after a long one in the same process stays short, also after renewals', async () => {
     const client = fixture.client();
     const long = await client.acquire('order', { ttl: '1h' });
     await long.extend('2h');
@@ -27,7 +27,7 @@ describeWithRedisServer('Holding: whose lease it is', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: a long lease after a short one of the same process → long from its first moment', async () => {
+  test('case 16: a long lease after a short one in the same process is long from the start', async () => {
     const client = fixture.client();
     const short = await client.acquire('order', { ttl: '2s' });
     const acquiring = client.acquire('order', { ttl: '1h', wait: '1m' });
@@ -41,7 +41,7 @@ describeWithRedisServer('Holding: whose lease it is', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: a fixed lease after a renewed one → nobody renews it, and it ends', async () => {
+  test('case 16: a fixed lease after a renewed one is not renewed, and expires', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const renewed = await client.acquire('order', { ttl: '2s' });
@@ -57,7 +57,7 @@ describeWithRedisServer('Holding: whose lease it is', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: a lock without minHold after one with it → free at once when it is released', async () => {
+  test('case 16: a lock without minHold after one with it is free as soon as it is released', async () => {
     const client = fixture.client();
     const resting = await client.acquire('order', { ttl: '1m', minHold: 400 });
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
@@ -66,7 +66,7 @@ describeWithRedisServer('Holding: whose lease it is', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: locks with different leases are renewed together → each by its own', async () => {
+  test('case 16: locks that are renewed together each keep their own lease', async () => {
     const client = fixture.client();
     const leases = { long: 2_550, middle: 2_400, short: 2_250 };
     const locks = await Promise.all(Object.entries(leases).map(async ([key, ttl]) => client.acquire(key, { ttl })));
@@ -79,14 +79,14 @@ describeWithRedisServer('Holding: whose lease it is', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: a renewal arrives after the release → the lock does not come back', async () => {
+  test('case 17: a renewal that arrives after the release does not restore the lock', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { ttl: '2s' });
     await fixture.untilRenewed('order', 1);
     expect(await lock.release()).toBe('released');
 
-    // The very command that the client sent, once more.
+    // Replay the exact command that the client sent.
     const renewal = (await log.calls()).findLast(({ script }) => script === 'renew');
     const [name = '', ...args] = renewal?.command ?? [];
     await fixture.redis.call(name, ...args);
@@ -94,7 +94,7 @@ describeWithRedisServer('Holding: whose lease it is', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: a renewal arrives when the next one holds the key → the next one and its lease are left alone', async () => {
+  test('case 17: a renewal that arrives under the next holder leaves that holder and its lease untouched', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { ttl: '2s' });
@@ -112,7 +112,7 @@ describeWithRedisServer('Holding: whose lease it is', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: extend after the lease has ended → lost, and the key stays free', async () => {
+  test('case 17: extend reports a loss after the lease has expired, and the key stays free', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: 300, renew: false });
     await waitFor(async () => fixture.isFree('order'));
@@ -121,7 +121,7 @@ describeWithRedisServer('Holding: whose lease it is', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: extend when Redis no longer has the lock, though it should → lost, and the key stays free', async () => {
+  test('case 17: extend reports a loss when the lock is missing in Redis, and the key stays free', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
     await fixture.redis.del(fixture.redisKey('order'));

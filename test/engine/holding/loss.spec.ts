@@ -9,7 +9,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Holding: a lock that is lost', () => {
   const fixture = LockFixture.use();
 
-  test('case 11: somebody deletes the key → the signal aborts with the next renewal', async () => {
+  test('case 11: the signal aborts at the next renewal after the key is deleted', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const outcome = rejection(
@@ -35,7 +35,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 11: another owner is in the key → the signal aborts with the next renewal, and the other one is left alone', async () => {
+  test('case 11: the signal aborts at the next renewal if the key has another owner, whose lock stays untouched', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '3s' });
     const log = await fixture.commandLog();
@@ -49,7 +49,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
     expect(await fixture.lease('order')).toBe(-1);
   });
 
-  test('case 11: another owner is in the key and the holder releases before a renewal → lost, and the other one is left alone', async () => {
+  test('case 11: a release before the next renewal reports the loss if the key has another owner, whose lock stays untouched', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
     const theirs = await fixture.giveToSomebodyElse('order');
@@ -58,7 +58,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
     expect(await fixture.lease('order')).toBe(-1);
   });
 
-  test('case 13: a body starves the timers beyond the lease → the next line of the body is told', async () => {
+  test('case 13: work that starves the timers beyond the lease sees the loss on its next line', async () => {
     const [client, rival] = [fixture.client(), fixture.client()];
     const error = await rejection(
       client.run(
@@ -77,15 +77,15 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
       ),
     );
     expect(error).toBeInstanceOf(LockLostError);
-    // Somebody else was free to work by then.
+    // Another caller could have held the lock by then.
     expect(error).toMatchObject({ reason: 'expired', result: expect.objectContaining({ key: 'order', held: true }) });
   });
 
   test.each([
-    { ttl: '10s', why: 'longer than maxHold' },
-    { ttl: '2s', why: 'shorter, and renewed until then' },
+    { ttl: '10s', why: 'is longer than maxHold' },
+    { ttl: '2s', why: 'is shorter and renewed' },
   ] as const)(
-    'case 14: a body that never returns, its lease $why → freed at maxHold, signal aborted, event',
+    'case 14: work that never returns, and whose lease $why, loses the lock at maxHold, with an aborted signal and an event',
     async ({ ttl }) => {
       const [client, next] = [fixture.client(), fixture.client()];
       const lost = recordEvents(client, 'lost');
@@ -99,7 +99,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
       expect(lost[0]?.heldMs).toBeGreaterThan(2_950);
       expect(lost[0]?.heldMs).toBeLessThan(30_000);
 
-      // Free for others at once, and for this process.
+      // The key is free at once, for other processes and for this one.
       const { result: theirs, ms } = await timed(async () => next.acquire('order', { wait: '1m' }));
       expect(ms).toBeLessThan(5_000);
       await theirs.release();
@@ -108,7 +108,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
     },
   );
 
-  test('case 14: a body blocks the event loop beyond maxHold → the next line of it is told', async () => {
+  test('case 14: work that blocks the event loop beyond maxHold sees the loss on its next line', async () => {
     const client = fixture.client();
     const error = await rejection(
       client.run(
@@ -125,7 +125,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 18: a body ends after its lease, and Redis does not answer its release → lost, whoever looks', async () => {
+  test('case 18: work that ends after its lease is reported as lost everywhere, even if Redis does not reply to the release', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     await connected(client);
     const error = await rejection(
@@ -145,7 +145,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
   });
 });
 
-/** Nothing else runs meanwhile, timers neither. */
+/** Blocks the event loop, so that not even timers run. */
 function block(ms: number): void {
   for (const started = performance.now(); performance.now() - started < ms;);
 }

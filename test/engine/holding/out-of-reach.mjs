@@ -1,5 +1,5 @@
-// A process whose Redis goes away while it holds locks, queues for them and releases them. It says how each of that
-// ended, and then ends by itself: no process.exit, so a timer or a socket that was left would keep it alive.
+// A process whose Redis becomes unreachable while it holds, waits for and releases locks. It prints each outcome, and
+// then exits by itself. It doesn't call process.exit, so a leftover timer or socket would keep it alive.
 import { createLockClient } from 'nestjs-redis-lock';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -9,7 +9,7 @@ const { url, prefix, unhandled } = JSON.parse(process.argv[2] ?? '{}');
 const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
 
 /**
- * How many of these ended in which way.
+ * Counts the outcomes of these promises.
  *
  * @param {Promise<unknown>[]} promises
  */
@@ -53,7 +53,7 @@ if (unhandled) {
   await everybodyHolds;
   say('holding');
 
-  // The parent takes Redis away; the first failure tells.
+  // The parent now cuts off Redis, and the first failure shows when that has happened.
   await new Promise((resolve) => locks.events.once('renewalFailed', resolve));
   const queued = names.map(async (name) => locks.acquire(`${name}, other`, { wait: 600, ttl: 400 }));
   const released = toRelease.map(async (lock) => {

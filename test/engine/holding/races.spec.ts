@@ -13,8 +13,8 @@ import {
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { deferred, waitFor } from '../../support/wait-for.js';
 
-/** A store in memory that can be silent, and answer later. */
-class MoodyStore extends MemoryLockStore {
+/** A memory store that can hold back its replies. */
+class StallingStore extends MemoryLockStore {
   silent = false;
 
   override renew(commands: Parameters<MemoryLockStore['renew']>[0]): Promise<RenewReply>[] {
@@ -31,7 +31,7 @@ class MoodyStore extends MemoryLockStore {
   }
 }
 
-describe('Several things at once', () => {
+describe('Races between callers', () => {
   const clients: LockClient[] = [];
   const open = (options: Partial<LockClientOptions> = {}): LockClient => {
     const client = createLockClient({ store: 'memory', logger: { warn: () => undefined }, ...options });
@@ -44,7 +44,7 @@ describe('Several things at once', () => {
   });
 
   test.each([{ renew: false }, { renew: true, minHold: '1m' as const }])(
-    'case 26: a nested call that asks the store while the outer work ends → it runs under a lock that is held: %o',
+    'case 26: a nested call that sends a command while the outer work ends runs under a held lock: %o',
     async (options) => {
       const store = new MemoryLockStore();
       const [locks, others] = [open({ store }), open({ store })];
@@ -65,7 +65,7 @@ describe('Several things at once', () => {
     },
   );
 
-  test('case 24: a handle that another request runs in → does not lend it the scopes of the request that acquired', async () => {
+  test('case 24: a handle does not pass the scopes of the acquiring request to another request that runs in it', async () => {
     const locks = open();
     const handle = deferred<LockHandle>();
     const leave = deferred();
@@ -80,7 +80,7 @@ describe('Several things at once', () => {
     await leader.release();
   });
 
-  test('case 23: a handle that runs inside of another lock → what it calls can enter both', async () => {
+  test('case 23: work that a handle runs inside another lock can re-enter both locks', async () => {
     const locks = open();
     const handle = await locks.acquire('a');
     const inner = async (): Promise<string[]> => [currentLock('a').key, currentLock('b').key];
@@ -89,8 +89,8 @@ describe('Several things at once', () => {
     await handle.release();
   });
 
-  test('case 12: a lock that is released by the listener of its failed renewal → nothing rejects unhandled', async () => {
-    const store = new MoodyStore();
+  test('case 12: releasing a lock in the listener for its failed renewal causes no unhandled rejection', async () => {
+    const store = new StallingStore();
     const locks = open({ store });
     const [first, second] = [await locks.acquire('a', { ttl: '2s' }), await locks.acquire('b', { ttl: '2s' })];
     let failures = 0;
@@ -101,24 +101,24 @@ describe('Several things at once', () => {
     });
     store.silent = true;
     await waitFor(() => failures > 0);
-    // A rejection that nobody handles fails the test by itself.
+    // An unhandled rejection fails the test by itself.
     expect(await Promise.all([first.release(), second.release()])).toEqual(['released', 'released']);
   });
 
-  test('case 4: one caller waits for a store that is out of reach → a second one is told so, and not that the key is held', async () => {
-    const store = new MoodyStore();
+  test('case 4: a caller behind one that waits for an unreachable store gets unavailable, not busy', async () => {
+    const store = new StallingStore();
     const locks = open({ store });
     store.silent = true;
     const stop = new AbortController();
     const waiting = locks.acquire('a', { wait: Infinity, signal: stop.signal }).catch((error: unknown) => error);
-    const told = async (): Promise<unknown> => locks.tryRun('a', () => 1).catch((error: unknown) => error);
-    await waitFor(async () => (await told()) instanceof LockUnavailableError);
-    expect(await told()).toBeInstanceOf(LockUnavailableError);
+    const tryLock = async (): Promise<unknown> => locks.tryRun('a', () => 1).catch((error: unknown) => error);
+    await waitFor(async () => (await tryLock()) instanceof LockUnavailableError);
+    expect(await tryLock()).toBeInstanceOf(LockUnavailableError);
     stop.abort();
     await waiting;
   });
 
-  test('case 16: a nested call with another ttl → the fixed lease of the outer lock begins anew, with its own length', async () => {
+  test("case 16: a nested call with another ttl restarts the outer lock's fixed lease with the outer length", async () => {
     const locks = open();
     const lock = await locks.acquire('a', { renew: false, ttl: '2s' });
     await lock.run(async () => locks.run('a', () => expect(lock.remaining).toBeLessThanOrEqual(2_000), { ttl: '1h' }));
@@ -126,7 +126,7 @@ describe('Several things at once', () => {
     await lock.release();
   });
 
-  test('enabled: false → calls side by side in one scope go through, without waiting', async () => {
+  test('with enabled: false, parallel calls in one scope run without waiting', async () => {
     const locks = open({ enabled: false });
     const together = deferred();
     let inside = 0;
@@ -140,7 +140,7 @@ describe('Several things at once', () => {
     expect(inside).toBe(2);
   });
 
-  test('case 14: a logger that throws → the lock is lost as ever, and its signal aborts', async () => {
+  test('case 14: a logger that throws does not prevent the loss of a lock or the abort of its signal', async () => {
     const logger = {
       warn: (): never => {
         throw new Error('no disk');
@@ -152,7 +152,7 @@ describe('Several things at once', () => {
     expect(await lock.release()).toBe('lost');
   });
 
-  test('case 21: a handle that is released while it extends → the caller is told', async () => {
+  test('case 21: extend rejects if the handle is released meanwhile', async () => {
     const locks = open();
     const lock = await locks.acquire('a');
     const extended = lock.extend('1m');
@@ -160,7 +160,7 @@ describe('Several things at once', () => {
     await expect(extended).rejects.toMatchObject({ code: expect.stringMatching(/LOCK_ARGUMENT|LOCK_LOST/) });
   });
 
-  test('case 29: an override whose decorator stands under another one → has its own lock only', async () => {
+  test('case 29: an override whose decorator is below another decorator takes only its own lock', async () => {
     const Wrap: MethodDecorator = (_, __, descriptor: PropertyDescriptor) => {
       const original = descriptor.value as (...args: unknown[]) => unknown;
       descriptor.value = function (this: unknown, ...args: unknown[]) {

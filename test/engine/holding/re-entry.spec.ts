@@ -26,7 +26,7 @@ describeWithRedisServer('Re-entry', () => {
   const way = (name: string): (typeof ways)[string] => ways[name] as (typeof ways)[string];
 
   test.each(nestings)(
-    'case 23: %s inside of which %s asks for the same key → no deadlock, and still held by the same token after it',
+    'case 23: %s with a nested %s on the same key does not deadlock, and keeps its token afterwards',
     async (outer, inner) => {
       const client = fixture.client();
       const log = await fixture.commandLog();
@@ -52,7 +52,7 @@ describeWithRedisServer('Re-entry', () => {
     },
   );
 
-  test('case 23: the inner work throws → the outer one still holds, and goes on', async () => {
+  test('case 23: the outer call keeps the lock and continues when the inner work throws', async () => {
     const client = fixture.client();
     const own = new Error('Inner');
     const value = await client.run('order', async (a) => {
@@ -65,7 +65,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 23: three levels with another key between them → one hold each', async () => {
+  test('case 23: three levels with another key in between create one hold per key', async () => {
     const client = fixture.client();
     await client.run('order', async (a) =>
       client.run('stock', async () =>
@@ -79,7 +79,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 23: the outer lock is lost → the nested call is told so, and does not take the lock afresh', async () => {
+  test('case 23: a nested call rejects if the outer lock is lost, and does not acquire it again', async () => {
     const client = fixture.client();
     const error = await rejection(
       client.run('order', async (lock) => {
@@ -97,7 +97,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 23: reentrant false → the nested call waits like anybody else', async () => {
+  test('case 23: a nested call with reentrant: false waits like any other caller', async () => {
     const client = fixture.client();
     await client.run('order', async () => {
       const error = await rejection(client.run('order', () => 'never', { reentrant: false, wait: 0 }));
@@ -106,7 +106,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  /** What an application has: one service, many requests. */
+  /** As in an application, one service handles many requests. */
   class OrderService {
     running = 0;
     most = 0;
@@ -120,7 +120,7 @@ describeWithRedisServer('Re-entry', () => {
         async (lock) => {
           this.most = Math.max(this.most, ++this.running);
           this.tokens.add(lock.fencingToken);
-          // Work that gives every other request the chance to come in between.
+          // This await gives every other request a chance to interleave.
           await fixture.redis.ping();
           await this.check();
           this.running--;
@@ -134,7 +134,7 @@ describeWithRedisServer('Re-entry', () => {
     }
   }
 
-  test('case 24: requests on one service object → they exclude each other', async () => {
+  test('case 24: requests on one service object exclude each other', async () => {
     const service = new OrderService(fixture.client());
     await Promise.all(Array.from({ length: 20 }, async () => service.buy()));
     expect(service.most).toBe(1);
@@ -142,7 +142,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 24: a request comes while another one is inside → it waits until that one has ended', async () => {
+  test('case 24: a request waits until the request that holds the lock has ended', async () => {
     const client = fixture.client();
     const [inside, finish] = [deferred(), deferred()];
     const steps: string[] = [];
@@ -162,13 +162,13 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 24: requests that come out of a context made inside of a lock, which has ended → they exclude each other', async () => {
+  test('case 24: requests that inherit the context of a lock that has ended exclude each other', async () => {
     const client = fixture.client();
     const service = new OrderService(client);
     const late = deferred();
     let requests: Promise<void>[] = [];
     await client.run('other', () => {
-      // As a connection pool or an event emitter does that was made inside of somebody's lock.
+      // This happens with a connection pool or an event emitter that was created inside a lock.
       requests = [late.promise.then(async () => service.buy()), late.promise.then(async () => service.buy())];
     });
     late.resolve();
@@ -178,7 +178,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 25: Promise.all of two nested calls → one after the other', async () => {
+  test('case 25: two nested calls in Promise.all run one after the other', async () => {
     const client = fixture.client();
     const steps: string[] = [];
     const b = async (name: string): Promise<unknown> =>
@@ -197,7 +197,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 25: two nested calls side by side, each of which nests once more → no deadlock, one after the other', async () => {
+  test('case 25: two parallel nested calls that each nest again run one after the other, without a deadlock', async () => {
     const client = fixture.client();
     const steps: string[] = [];
     const b = async (name: string): Promise<unknown> =>
@@ -211,7 +211,7 @@ describeWithRedisServer('Re-entry', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 25: the second of two nested calls does not want to wait → busy', async () => {
+  test('case 25: the second of two nested calls gets busy if it does not wait', async () => {
     const client = fixture.client();
     const first = deferred();
     await client.run('order', async () => {

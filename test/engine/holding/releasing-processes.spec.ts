@@ -7,7 +7,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Releasing: when a process ends', () => {
   const fixture = LockFixture.use();
 
-  /** Starts a process that holds the key, and one that waits in it. */
+  /** Starts a process with one caller that holds the key, and one that waits for it. */
   async function holder(config: object = {}): Promise<ChildProcess> {
     const process = fixture.process(new URL('./holder.mjs', import.meta.url), {
       ...config,
@@ -21,14 +21,14 @@ describeWithRedisServer('Releasing: when a process ends', () => {
       .trim()
       .split('\n').length;
 
-  test('case 22: SIGTERM while a body holds the lock → drained, released, closed, in this order', async () => {
+  test('case 22: SIGTERM during the work drains, releases and closes, in this order', async () => {
     const before = await connections();
     const process = await holder();
     process.kill('SIGTERM');
     expect(await process.said('waiter refused')).toMatchObject({ code: 'LOCK_SHUTDOWN' });
     expect(await process.said('newcomer refused')).toMatchObject({ code: 'LOCK_SHUTDOWN' });
 
-    // Drained: the work still runs, and the key is held for it.
+    // During the drain, the work still runs and holds the key.
     expect(process.events.map(({ event }) => event)).not.toContain('closed');
     expect(await fixture.holds('order')).toHaveLength(1);
     expect(await connections()).toBe(before + 1);
@@ -49,7 +49,7 @@ describeWithRedisServer('Releasing: when a process ends', () => {
     expect(process.errors).toBe('');
   });
 
-  test('case 22: SIGTERM and the work does not end within the drain → its signal aborts, and others need not wait for the lease', async () => {
+  test('case 22: SIGTERM aborts the signal of work that outlasts the drain, and frees the key before the lease expires', async () => {
     const next = fixture.client();
     const process = await holder({ ttl: '10m', drain: 300, stubborn: true });
     const waiting = next.acquire('order', { ttl: '1m', wait: '1m' });
@@ -66,7 +66,7 @@ describeWithRedisServer('Releasing: when a process ends', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 22: SIGKILL while holding and nobody waits → the key is free after the lease', async () => {
+  test('case 22: SIGKILL of a holder without waiters frees the key when the lease expires', async () => {
     const process = await holder({ ttl: '2s' });
     await fixture.untilRenewed('order', 1);
     process.kill('SIGKILL');

@@ -11,7 +11,7 @@ describeWithRedisServer('Releasing', () => {
   const short = { ttl: '400ms', renew: false } as const;
   const untilFree = async (): Promise<unknown> => waitFor(async () => fixture.isFree('order'));
 
-  test('case 18: released after its lease, nobody else there → quick, and lost', async () => {
+  test('case 18: a release after the lease has expired returns lost quickly if the key is free', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const released = recordEvents(client, 'released');
@@ -25,11 +25,11 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 18: released after its lease, somebody else there → quick, lost, and their lock is left alone', async () => {
+  test('case 18: a release after the lease has expired returns lost quickly, and leaves the new holder untouched', async () => {
     const [client, next] = [fixture.client(), fixture.client()];
     const lock = await client.acquire('order', short);
     const theirs = await next.acquire('order', { ttl: '1m', wait: '1m' });
-    // Theirs may be a grant: then its lease has its whole length once it is confirmed.
+    // Their lock may be a grant, which only gets its full lease once it's confirmed.
     await theirs.extend();
     const before = await fixture.redis.hgetall(fixture.redisKey('order'));
 
@@ -42,7 +42,7 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 18: the lock was gone before its lease should end, and somebody else is there → lost, their lock is left alone', async () => {
+  test('case 18: a release returns lost if the lock vanished early, and leaves the new holder untouched', async () => {
     const [client, next] = [fixture.client(), fixture.client()];
     const lost = recordEvents(client, 'lost');
     const lock = await client.acquire('order', { ttl: '1m' });
@@ -56,7 +56,7 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 18: the body returns after its lease → LockLostError that carries the value', async () => {
+  test('case 18: work that returns after its lease rejects with a LockLostError that carries the value', async () => {
     const error = await rejection(
       fixture.client().run('order', async () => (await untilFree(), { paid: true }), short),
     );
@@ -65,7 +65,7 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test("case 18: the body returns after its lease, onLost 'warn' → the value, and one event", async () => {
+  test("case 18: work that returns after its lease resolves with onLost: 'warn', and emits one event", async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const value = await client.run('order', async () => (await untilFree(), 'paid'), { ...short, onLost: 'warn' });
@@ -75,7 +75,7 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 18: the body throws after its lease → what it threw', async () => {
+  test('case 18: work that throws after its lease rejects with its own error', async () => {
     const own = new Error('Out of stock');
     const work = async (): Promise<never> => {
       await untilFree();
@@ -90,7 +90,7 @@ describeWithRedisServer('Releasing', () => {
     ['an Error', new Error('Out of stock')],
     ['a text', 'Out of stock'],
     ['undefined', undefined],
-  ])('case 19: the body throws %s and the release cannot reach Redis → what it threw', async (_, own) => {
+  ])('case 19: work that throws %s rejects with that value when the release cannot reach Redis', async (_, own) => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     const released = recordEvents(client, 'released');
     const outcome = await rejection(
@@ -103,7 +103,7 @@ describeWithRedisServer('Releasing', () => {
     expect(released).toEqual([expect.objectContaining({ outcome: 'unknown' })]);
   });
 
-  test('case 19: the body throws and Redis refuses the release → what it threw', async () => {
+  test('case 19: work that throws rejects with its own error when Redis refuses the release', async () => {
     const client = fixture.client();
     const own = new Error('Out of stock');
     const outcome = await rejection(
@@ -115,7 +115,7 @@ describeWithRedisServer('Releasing', () => {
     expect(outcome).toBe(own);
   });
 
-  test('case 20: Redis hangs at the release → run settles with the value within its bound, and the lock is given back later', async () => {
+  test('case 20: run resolves in time when Redis hangs at the release, and the lock is released later', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const released = recordEvents(client, 'released');
     let returnedAt = 0;
@@ -138,7 +138,7 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 20: Redis is out of reach at the release → unknown within its bound, and given back once it is there again', async () => {
+  test('case 20: a release returns unknown in time when Redis is unreachable, and completes once Redis is back', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     const lock = await client.acquire('order', { ttl: '1m' });
     proxy.refuse();
@@ -147,14 +147,14 @@ describeWithRedisServer('Releasing', () => {
     expect(outcome).toBe('unknown');
     expect(ms).toBeLessThan(3_000);
     expect(await fixture.holds('order')).toHaveLength(1);
-    // Long enough that nothing of the release itself is still on its way.
+    // Wait until no command of the first release attempt can still be in flight.
     const returned = performance.now();
     await waitFor(() => performance.now() - returned > 700);
     await proxy.accept();
     await fixture.expectNothingLeft();
   });
 
-  test('case 20: Redis hangs at the release of a handle → unknown within its bound, no error', async () => {
+  test("case 20: a handle's release returns unknown in time when Redis hangs, and does not throw", async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const lock = await client.acquire('order', { ttl: '1m' });
     fixture.server.pause();
@@ -165,7 +165,7 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 21: released twice → the second changes nothing, also when the key has a new owner', async () => {
+  test('case 21: a second release changes nothing, even if the key has a new owner', async () => {
     const client = fixture.client();
     const released = recordEvents(client, 'released');
     const lock = await client.acquire('order', { ttl: '1m' });
@@ -182,7 +182,7 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 21: released by hand inside run, or before the end of await using → once', async () => {
+  test('case 21: a manual release inside run, or before the end of await using, releases only once', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     expect(await client.run('order', async (lock: LockHandle) => lock.release())).toBe('released');
@@ -194,7 +194,7 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 21: the handle of a nested entry released twice → the outer one still holds', async () => {
+  test('case 21: releasing a nested handle twice leaves the outer lock held', async () => {
     const client = fixture.client();
     await client.run('order', async (outer) => {
       const inner = await client.acquire('order');

@@ -11,7 +11,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Holding: renewal', () => {
   const fixture = LockFixture.use();
 
-  test('case 9: the work takes longer than its lease → held to its end, and nobody else gets in', async () => {
+  test('case 9: work that takes longer than its lease keeps the lock to its end, and excludes other callers', async () => {
     const [client, rival] = [fixture.client(), fixture.client()];
     const lost = recordEvents(client, 'lost');
     const attempts: unknown[] = [];
@@ -21,7 +21,8 @@ describeWithRedisServer('Holding: renewal', () => {
       async (lock) => {
         const started = performance.now();
         const [owner] = await fixture.holds('order');
-        // A lease of two seconds, renewed after a third of it: four renewals are the article's 12 s of 10.
+        // The lease of two seconds is renewed after each third, so four renewals match the article's 12 s on a 10 s
+        // lease.
         await fixture.untilRenewed('order', 4);
         for (let n = 0; n < 10; n++) attempts.push(await rival.tryAcquire('order'));
         expect(performance.now() - started).toBeGreaterThan(2_400);
@@ -38,7 +39,7 @@ describeWithRedisServer('Holding: renewal', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 11: with "renew" as a duration, a deleted key is noticed that soon', async () => {
+  test('case 11: with "renew" as a duration, a deleted key is noticed within that time', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { ttl: '1h', renew: 100 });
@@ -48,9 +49,9 @@ describeWithRedisServer('Holding: renewal', () => {
     expect(lock.lost).toMatchObject({ reason: 'taken' });
   });
 
-  test('case 10: the reply to one renewal is lost with its connection → tried again, still held', async () => {
+  test('case 10: a renewal whose reply is lost with its connection is retried, and the lock stays held', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
-    // Else the inbox would open meanwhile, and the answer to that would be lost.
+    // Otherwise the inbox would open meanwhile, and its reply would be the one that is lost.
     await openInboxes(fixture, client);
     const failed = recordEvents(client, 'renewalFailed');
     const lost = recordEvents(client, 'lost');
@@ -66,7 +67,7 @@ describeWithRedisServer('Holding: renewal', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 10: all connections are killed again and again for longer than a lease → still held by the same owner', async () => {
+  test('case 10: the lock keeps its owner while all connections are killed repeatedly for longer than a lease', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     const lock = await client.acquire('order', { ttl: '6s' });
@@ -90,19 +91,19 @@ describeWithRedisServer('Holding: renewal', () => {
   });
 
   test.each([500, 300])(
-    'case 15: a lease of %i ms → renewed after about a third of it, not more often',
+    'case 15: a lease of %i ms is renewed after about a third of it, and no more often',
     async (ttl) => {
       const client = fixture.client();
       const log = await fixture.commandLog();
       const started = performance.now();
       let lock = await client.acquire('order', { ttl });
       const renewals = await waitFor(async () => {
-        // A machine that is busy for longer than so short a lease loses it.
+        // A busy machine can stall for longer than such a short lease, and lose it.
         if (!lock.held) lock = await client.acquire('order', { ttl });
         const count = await log.count('renew');
         return count >= 6 && count;
       });
-      // What is due soon goes along with what is due, a thirtieth of the lease earlier at most.
+      // Renewals that are due soon join the batch, at most a thirtieth of the lease early.
       expect(renewals).toBeLessThanOrEqual((performance.now() - started) / (0.3 * ttl) + 1);
       const end = await lock.release().catch(({ code }: { code: string }) => code);
       expect(['released', 'LOCK_LOST']).toContain(end);
@@ -110,7 +111,7 @@ describeWithRedisServer('Holding: renewal', () => {
     },
   );
 
-  test.each([50, 20, 5])('case 15: a lease of %i ms → no tight loop, whether it is lost or not', async (ttl) => {
+  test.each([50, 20, 5])('case 15: a lease of %i ms causes no tight loop, whether or not it is lost', async (ttl) => {
     const client = fixture.client();
     await connected(client);
     const log = await fixture.commandLog();
@@ -119,26 +120,26 @@ describeWithRedisServer('Holding: renewal', () => {
       waitFor(() => signal.aborted || performance.now() - started > 300);
     const outcome = await client.run('order', untilLost, { ttl, wait: 300 }).catch((error: unknown) => error);
 
-    // It may well be lost, or over before its answer arrived; that is what so short a lease is.
+    // Such a short lease may well be lost, or expire before its reply arrives.
     const kind = outcome instanceof Error ? outcome.constructor : outcome;
     expect([true, LockLostError, LockUnavailableError]).toContain(kind);
     expect((await log.calls()).length).toBeLessThanOrEqual((performance.now() - started) / (0.3 * ttl) + 20);
   });
 
   test.each([2, 1])(
-    'case 15: a lease of %i ms, which is over before it could be used → refused, and asked for at a sane pace',
+    'case 15: a lease of %i ms, which expires before it can be used, is refused and retried at a moderate rate',
     async (ttl) => {
       const client = fixture.client();
       const log = await fixture.commandLog();
       const error = await rejection(client.acquire('order', { ttl, wait: 400 }));
       expect(error).toBeInstanceOf(LockUnavailableError);
-      // Each attempt is given back; the pauses between them grow from 25 ms on.
+      // Each attempt is released, and the delays between attempts grow from 25 ms.
       expect((await log.calls()).length).toBeLessThan(40);
       await fixture.expectNothingLeft();
     },
   );
 
-  test('case 15: renewals of a short lease fail at once → tried again at a sane pace until it is over', async () => {
+  test('case 15: renewals of a short lease that fail at once are retried at a moderate rate until it expires', async () => {
     const client = fixture.client();
     const lost = recordEvents(client, 'lost');
     await client.acquire('order', { ttl: '2s' });

@@ -3,7 +3,7 @@ import { createLockClient, LockShutdownError } from 'nestjs-redis-lock';
 import { describeWithRedis, sharedRedisUrl, uniquePrefix } from '../../support/redis.js';
 
 describeWithRedis('A client that closes while a command is in flight', () => {
-  test('gives back what the command takes all the same', async () => {
+  test('still releases the lock that the command acquires', async () => {
     const options = { connection: sharedRedisUrl(), prefix: uniquePrefix() };
     const closing = createLockClient(options);
     const other = createLockClient(options);

@@ -7,18 +7,18 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import type * as Library from 'nestjs-redis-lock';
 
-// A thread can only run compiled files, so it works in blocked.serial.spec.ts. Here, it can't start.
+// A thread can only run compiled files, so blocked.serial.spec.ts tests one that works. Here, it can't start.
 describeWithRedisServer('A watchdog whose thread cannot run', () => {
   const fixture = LockFixture.use();
 
   test.each<[why: string, options: Partial<LockClientOptions>, reason: string]>([
     ['has no file', {}, 'lock-watchdog.js'],
     [
-      'cannot reach a store in memory',
+      'cannot reach a memory store',
       { connection: undefined, store: 'memory' },
       'the thread only supports "connection" and "nodes"',
     ],
-  ])('%s → one warning, and locks as ever', async (_, options, reason) => {
+  ])('warns once if it %s, and locks work as usual', async (_, options, reason) => {
     const client = fixture.client({ ...options, watchdog: 'thread' });
     const outcomes = [await (await client.acquire('a')).release(), await (await client.acquire('b')).release()];
     expect(outcomes).toEqual(['released', 'released']);
@@ -27,7 +27,7 @@ describeWithRedisServer('A watchdog whose thread cannot run', () => {
     expect(about).toEqual([expect.stringContaining(reason)]);
   });
 
-  test('cannot get a function → one warning, and locks as ever', async () => {
+  test('warns once if the options contain a function, and locks work as usual', async () => {
     // Only the built package has the thread's file.
     const built = new URL('../../../dist/esm/core/index.js', import.meta.url);
     const { createLockClient } = (await import(built.href)) as typeof Library;
@@ -47,7 +47,7 @@ describeWithRedisServer('A watchdog whose thread cannot run', () => {
     expect(warnings).toEqual([expect.stringContaining('could not be cloned')]);
   });
 
-  test('a client that only joins locks of others says so, too', async () => {
+  test('also warns on a client that only joins locks', async () => {
     const [holder, guest] = [fixture.client(), fixture.client({ watchdog: 'thread' })];
     const lock = await holder.acquire('job');
     const joined = await guest.join(lock.serialize());
@@ -64,7 +64,7 @@ const slotOf = (text: object): Slot => {
   return slot;
 };
 
-test('a slot that is released during a renewal is free only after that', () => {
+test('A slot that is released during a renewal is free only after the renewal', () => {
   const slot = slotOf({ key: 'order ⚡' });
   expect(slot.claim()).toEqual({ key: 'order ⚡' });
   expect([slot.claim(), slot.release(), slot.isFree]).toEqual([undefined, false, false]);
@@ -72,7 +72,7 @@ test('a slot that is released during a renewal is free only after that', () => {
   expect(slot.isFree).toBe(true);
 });
 
-test('a slot whose lock is gone is free once its owner has left it', () => {
+test('A slot whose lock is gone is free once its owner has released it', () => {
   const slot = slotOf({});
   slot.claim();
   slot.settle(true);

@@ -4,10 +4,10 @@ import { aborted, rejection, timed } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Holding: Redis is out of reach', () => {
+describeWithRedisServer('Holding: Redis is unreachable', () => {
   const fixture = LockFixture.use();
 
-  test('case 12: Redis goes out of reach → the signal aborts while Redis still keeps the lease', async () => {
+  test('case 12: the signal aborts while the unreachable Redis still keeps the lease', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const lock = await client.acquire('order', { ttl: '1s' });
     const deadline = performance.now() + lock.remaining;
@@ -18,7 +18,8 @@ describeWithRedisServer('Holding: Redis is out of reach', () => {
     const left = await fixture.lease('order');
     expect(reason).toBeInstanceOf(LockLostError);
     expect(reason).toMatchObject({ reason: 'expired' });
-    // The timer of a busy machine may be late, and then says so: by this machine's clock the lock was not held any more.
+    // On a busy machine the timer may be late. In that case, the local clock must already show that the lock isn't
+    // held.
     const late = at - deadline;
     expect(late).toBeGreaterThan(-50);
     expect(late).toBeLessThan(1_000);
@@ -27,7 +28,7 @@ describeWithRedisServer('Holding: Redis is out of reach', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 12: Redis hangs while a body runs → the signal aborts within the lease, and the body is told', async () => {
+  test('case 12: the signal aborts within the lease when Redis hangs during the work, and the work sees the loss', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const { result: error, ms } = await timed(async () =>
       rejection(
@@ -48,7 +49,7 @@ describeWithRedisServer('Holding: Redis is out of reach', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 12: Redis is down → a client that holds and waits closes all the same', async () => {
+  test('case 12: a client with holders and waiters can close while Redis is down', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 200 });
     await client.acquire('order', { ttl: '1m' });
     const waiting = rejection(client.acquire('order', { wait: '1m' }));
@@ -59,7 +60,7 @@ describeWithRedisServer('Holding: Redis is out of reach', () => {
   });
 
   test.each(['kill', 'pause'] as const)(
-    'case 12: Redis is gone (%s) while a process holds, waits, renews and releases → it does not crash, and ends by itself',
+    'case 12: a process that holds, waits, renews and releases exits by itself without a crash when Redis is gone (%s)',
     async (disaster) => {
       const process = fixture.process(new URL('./out-of-reach.mjs', import.meta.url), {});
       await process.said('holding');
@@ -80,7 +81,7 @@ describeWithRedisServer('Holding: Redis is out of reach', () => {
     },
   );
 
-  test('case 12: the process of the tests above does end with an error when a rejection is not handled', async () => {
+  test('case 12: the process in the tests above does exit with an error on an unhandled rejection', async () => {
     const process = fixture.process(new URL('./out-of-reach.mjs', import.meta.url), { unhandled: true });
     expect(await process.exit()).toEqual({ code: 1, signal: null });
     expect(process.errors).toMatch(/nobody handles this/);

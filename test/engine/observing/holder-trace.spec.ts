@@ -12,7 +12,7 @@ describeWithRedisServer('The trace of a holder', () => {
 
   const traceIn = async (key: string): Promise<string | null> => fixture.redis.get(`${fixture.redisKey(key)}:trace`);
 
-  test('is found by who waited for it, in another process, and then goes', async () => {
+  test('is found by a waiter in another process, and then expires', async () => {
     const [theirs, ours] = [new RecordedTelemetry(), new RecordedTelemetry()];
     const holder = await fixture.client({ telemetry: theirs }).acquire('a');
     const client = fixture.client({ telemetry: ours });
@@ -34,7 +34,7 @@ describeWithRedisServer('The trace of a holder', () => {
       const key = `short-${performance.now()}`;
       const began = performance.now();
       await client.run(key, () => undefined);
-      // On a busy machine, one may take longer than the others.
+      // On a busy machine, even a short lock can last long enough to leave a trace.
       if (performance.now() - began < STORE_TRACE_AFTER_MS) short.push(key);
       return short.length === 10;
     });

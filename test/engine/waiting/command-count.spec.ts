@@ -13,7 +13,9 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
   const connections = async (): Promise<number> =>
     Number(/connected_clients:(\d+)/.exec(await fixture.redis.info('clients'))?.[1]);
 
-  /** What Redis was told to do since the statistics were reset, and how many polls there can have been. */
+  /**
+   * Counts the commands that Redis has received since the statistics were reset, and the most polls that are possible.
+   */
   async function costs(work: () => Promise<unknown>, pollers: number): Promise<{ scripts: number; messages: number }> {
     await fixture.redis.config('RESETSTAT');
     const started = performance.now();
@@ -24,7 +26,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
   }
 
   test.each([2, 20])(
-    '%d clients, one caller each → two commands and one message for each of them, however many wait',
+    '%d clients with one caller each cost two commands and one message per caller, however many wait',
     async (count) => {
       const holder = fixture.client();
       const clients = Array.from({ length: count }, () => fixture.client());
@@ -43,7 +45,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     },
   );
 
-  test('four clients, 25 callers each, who cannot be handed the lock → one command and one message a caller', async () => {
+  test('four clients with 25 callers each and no hand-overs cost one command and one message per caller', async () => {
     const holder = fixture.client();
     const clients = Array.from({ length: 4 }, () => fixture.client());
     await openInboxes(fixture, ...clients);
@@ -56,13 +58,13 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
       await first.release();
       await Promise.all(done);
     }, 4);
-    // The first release, four who ask for the others of their process, and a release of each that queues the next one.
+    // The first release, one acquire per process, and one release per caller, which also queues the next caller.
     expect(scripts).toBeLessThanOrEqual(1 + 4 + 100);
     expect(messages).toBeLessThanOrEqual(100);
     await fixture.expectNothingLeft();
   });
 
-  test('four clients, 25 callers each, in one burst → a command for every two hand-overs at most', async () => {
+  test('a burst of four clients with 25 callers each costs at most one command per two hand-overs', async () => {
     const holder = fixture.client();
     const clients = Array.from({ length: 4 }, () => fixture.client());
     await openInboxes(fixture, ...clients);
@@ -79,7 +81,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('nobody waits → two commands, no message, and no inbox', async () => {
+  test('an uncontended lock costs two commands, no message and no inbox', async () => {
     const client = fixture.client();
     await connected(client);
     const before = await connections();
@@ -92,7 +94,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('who does not wait (wait: 0) finds the key held → no inbox', async () => {
+  test('a caller with wait: 0 that finds the key held opens no inbox', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const lock = await holder.acquire('order', { ttl: '1m' });
     for (let attempt = 0; attempt < 20; attempt++) expect(await client.tryAcquire('order')).toBeNull();
@@ -101,7 +103,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('who waits for the first time opens its inbox, and a client never has more than one', async () => {
+  test("the first waiter opens the client's inbox, and a client never has more than one", async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const keys = Array.from({ length: 50 }, (_, n) => `order-${n}`);
     await fixture.redis.config('RESETSTAT');
@@ -118,7 +120,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     await untilQueued(fixture, 'order-0', 1);
     await again.release();
     await (await last).release();
-    // On a busy machine, the holder has held its locks for long enough to listen as well, or is about to.
+    // On a busy machine, the holder may have held its locks long enough to open an inbox too, or be about to.
     const open = await waitFor(async () => {
       const found = await inboxes(fixture);
       return (await callsOf(fixture, 'subscribe')) === found.length && found;
@@ -129,7 +131,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the numbers of a queue are its arrival, and the queue ends by itself when nobody asks any more', async () => {
+  test('a queue is ordered by arrival numbers, and expires when its members stop polling', async () => {
     const [holder, client] = [fixture.client(), fixture.client()] as [LockClient, LockClient];
     const lock = await holder.acquire('order', { ttl: '1m' });
     const waiting = client.acquire('order', { wait: '1m' });
@@ -140,7 +142,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     const left = await fixture.redis.pttl(queue);
     expect(left).toBeGreaterThan(0);
     expect(left).toBeLessThanOrEqual(7_500);
-    // Each poll renews it.
+    // Each poll renews the queue's expiry.
     await waitFor(async () => (await fixture.redis.pttl(queue)) < 7_000);
     await waitFor(async () => (await fixture.redis.pttl(queue)) > 7_000);
     await lock.release();

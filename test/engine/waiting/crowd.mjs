@@ -1,4 +1,5 @@
-// A process that asks for many keys at once when the line `ask` comes, and says how that ended. The line `close` ends it.
+// A process that requests many keys at once when it reads the line `ask`, and prints the outcomes. The line `close`
+// ends it.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
 

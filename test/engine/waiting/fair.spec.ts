@@ -8,7 +8,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Queue: fair: true', () => {
   const fixture = LockFixture.use();
 
-  test('callers of two clients in turn → served in the order in which they came, each through Redis', async () => {
+  test('serves alternating callers of two clients in order of arrival, each through Redis', async () => {
     const [holder, a, b] = [fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, a, b);
     const first = await holder.acquire('order', { ttl: '1m' });
@@ -29,24 +29,24 @@ describeWithRedisServer('Queue: fair: true', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('callers of one client only → no hand-over: a caller of another client that came between them is not passed', async () => {
+  test('makes no local hand-over, so a caller of another client that arrived in between is not overtaken', async () => {
     const [a, b] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, a, b);
     const first = await a.acquire('order', { fair: true });
     const served: string[] = [];
-    const ask = async (client: LockClient, name: string, queued: number): Promise<{ done: Promise<unknown> }> => {
+    const enqueue = async (client: LockClient, name: string, queued: number): Promise<{ done: Promise<unknown> }> => {
       const done = client.run('order', () => served.push(name), { fair: true, wait: '1m' });
       await untilQueued(fixture, 'order', queued);
       return { done };
     };
-    const asked = [await ask(b, 'b', 1), await ask(a, 'a1', 2), await ask(a, 'a2', 3)];
+    const callers = [await enqueue(b, 'b', 1), await enqueue(a, 'a1', 2), await enqueue(a, 'a2', 3)];
     await first.release();
-    await Promise.all(asked.map(async ({ done }) => done));
+    await Promise.all(callers.map(async ({ done }) => done));
     expect(served).toEqual(['b', 'a1', 'a2']);
     await fixture.expectNothingLeft();
   });
 
-  test('a caller in the middle gives up → it is out of the queue, the others keep their places', async () => {
+  test('removes a caller in the middle that gives up, and the others keep their places', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '1m' });
     const stop = new AbortController();
@@ -69,7 +69,7 @@ describeWithRedisServer('Queue: fair: true', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('maxWaiters callers queue already → the next one is refused', async () => {
+  test('refuses the next caller once maxWaiters callers are queued', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '1m' });
     const options = { fair: true, wait: '1m', maxWaiters: 2 } as const;
@@ -79,7 +79,7 @@ describeWithRedisServer('Queue: fair: true', () => {
       async (lock) => lock.release(),
       (error: unknown) => error,
     );
-    // A third one that queues would be seen here.
+    // If a third caller had queued, it would show up during this time.
     await pass(200);
     expect(await queueOf(fixture, 'order')).toHaveLength(2);
     await first.release();

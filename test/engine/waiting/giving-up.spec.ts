@@ -10,14 +10,14 @@ describeWithRedisServer('Queue: waiters that leave', () => {
   const fixture = LockFixture.use();
 
   test.each([
-    ['its patience is over', { wait: 300 }, 'LOCK_TIMEOUT'],
-    ['its signal aborts', { wait: '1m' }, 'LOCK_ABORTED'],
-    ['its process shuts down', { wait: '1m' }, 'LOCK_SHUTDOWN'],
-  ] satisfies [string, LockOptions, string][])('%s → out of the queue in Redis', async (why, options, code) => {
+    ['their deadline passes', { wait: 300 }, 'LOCK_TIMEOUT'],
+    ['their signal aborts', { wait: '1m' }, 'LOCK_ABORTED'],
+    ['their process shuts down', { wait: '1m' }, 'LOCK_SHUTDOWN'],
+  ] satisfies [string, LockOptions, string][])('leave the queue in Redis when %s', async (why, options, code) => {
     const [holder, client, other] = [fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, client, other);
     const first = await holder.acquire('order', { ttl: '1m' });
-    // Somebody else keeps the queue alive: nothing in it goes by itself.
+    // Another client keeps the queue alive, so nothing in it expires by itself.
     const behind = other.acquire('order', { ttl: '1m', wait: '1m' });
     const [theirs] = await untilQueued(fixture, 'order', 1);
     const stop = new AbortController();
@@ -33,7 +33,7 @@ describeWithRedisServer('Queue: waiters that leave', () => {
   });
 
   test.each(['one member for all', 'fair'] as const)(
-    'a hundred callers leave one by one (%s) → the last one takes the place',
+    'give up the place in Redis with the last of a hundred callers (%s)',
     async (kind) => {
       const [holder, client] = [fixture.client(), fixture.client()];
       const first = await holder.acquire('order', { ttl: '1m' });
@@ -52,7 +52,7 @@ describeWithRedisServer('Queue: waiters that leave', () => {
     },
   );
 
-  test('it left while its connection was broken → out of the queue once that is back', async () => {
+  test('leave the queue once a broken connection is back', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const { proxy, client } = await fixture.clientBehindProxy();
     await openInboxes(fixture, client, other);
@@ -74,7 +74,7 @@ describeWithRedisServer('Queue: waiters that leave', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a grant that arrives when nobody waits for it any more → is passed on at once', async () => {
+  test('pass on a grant at once if it arrives after they have left', async () => {
     const [holder, other] = [fixture.client(), fixture.client()];
     const { proxy, client } = await fixture.clientBehindProxy();
     await openInboxes(fixture, client, other);
@@ -96,12 +96,12 @@ describeWithRedisServer('Queue: waiters that leave', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a thousand waiters of three clients that leave at random moments while the key goes from hand to hand → nothing is left', async () => {
+  test('leave nothing behind when a thousand callers of three clients give up at random while the lock keeps changing holders', async () => {
     const clients = [fixture.client(), fixture.client(), fixture.client()];
     let inside = 0;
     let overlaps = 0;
     const codes = new Set<string>();
-    const ask = async (client: LockClient, n: number): Promise<void> => {
+    const runCaller = async (client: LockClient, n: number): Promise<void> => {
       const stop = new AbortController();
       const timer = setTimeout(() => stop.abort(), Math.random() * 400);
       const work = async (): Promise<void> => {
@@ -110,19 +110,19 @@ describeWithRedisServer('Queue: waiters that leave', () => {
         inside--;
       };
       const fair = n % 5 === 0;
-      const asked = client.run(`order-${n % 3}`, work, {
+      const running = client.run(`order-${n % 3}`, work, {
         wait: '1m',
         fair,
         ttl: 20_000 + (n % 2),
         signal: stop.signal,
       });
-      await asked.catch((error: unknown) => codes.add((error as { code: string }).code));
+      await running.catch((error: unknown) => codes.add((error as { code: string }).code));
       clearTimeout(timer);
     };
     for (let n = 0; n < 3; n++) {
       inside = 0;
       await Promise.all(
-        clients.flatMap((client) => Array.from({ length: 110 }, async (_, each) => ask(client, 3 * each + n))),
+        clients.flatMap((client) => Array.from({ length: 110 }, async (_, each) => runCaller(client, 3 * each + n))),
       );
     }
     expect(overlaps).toBe(0);

@@ -9,7 +9,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Queue: a lock that was granted', () => {
   const fixture = LockFixture.use();
 
-  /** A lock that was told of, and not found by asking. */
+  /** Acquires a lock through a delivered grant, rather than by polling. */
   async function granted(
     options: LockOptions,
   ): Promise<{ lock: LockHandle; log: CommandLog; client: LockClient; obtainedAt: number }> {
@@ -25,7 +25,7 @@ describeWithRedisServer('Queue: a lock that was granted', () => {
     return { ...(await acquiring), log, client };
   }
 
-  test('it is void after 3 s until the first renewal, a second later, removes that', async () => {
+  test('would expire after 3 s, until the first renewal confirms it a second later', async () => {
     const { lock, log } = await granted({ ttl: '1m' });
     expect(await fixture.fields('order')).toContain('@until');
     expect(lock.remaining).toBeLessThanOrEqual(3_000);
@@ -41,14 +41,14 @@ describeWithRedisServer('Queue: a lock that was granted', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('released before it was renewed → one command, and free', async () => {
+  test('is freed with one command if it is released before the first renewal', async () => {
     const { lock, log } = await granted({ ttl: '1m' });
     expect(await lock.release()).toBe('released');
     expect((await log.scripts()).filter((name) => name !== 'acquire')).toEqual(['release', 'release']);
     await fixture.expectNothingLeft();
   });
 
-  test('minHold → confirmed before the work begins, and closed for its whole minHold', async () => {
+  test('is confirmed before the work starts with minHold, and stays locked for the whole minHold', async () => {
     const { lock, log } = await granted({ ttl: '1s', minHold: '5s' });
     expect((await log.scripts()).filter((name) => name !== 'acquire')).toEqual(['release', 'renew']);
     expect(await fixture.fields('order')).not.toContain('@until');
@@ -62,7 +62,7 @@ describeWithRedisServer('Queue: a lock that was granted', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('extend and a nested lock before the first renewal → they confirm it, with the lease that was asked for', async () => {
+  test('is confirmed with the requested lease by extend or a nested lock before the first renewal', async () => {
     const { lock, client, log } = await granted({ ttl: '1m' });
     await lock.extend('2m');
     expect(await fixture.fields('order')).not.toContain('@until');
@@ -74,18 +74,18 @@ describeWithRedisServer('Queue: a lock that was granted', () => {
   });
 
   test.each([{ fair: false }, { fair: true }])(
-    'one client, %j → released is told before the next one acquired',
+    "emits released before the next caller's acquired in one client with %j",
     async ({ fair }) => {
       const client = fixture.client();
-      const told: string[] = [];
-      client.events.on('acquired', ({ fencingToken }) => told.push(`acquired ${fencingToken}`));
-      client.events.on('released', ({ fencingToken }) => told.push(`released ${fencingToken}`));
+      const events: string[] = [];
+      client.events.on('acquired', ({ fencingToken }) => events.push(`acquired ${fencingToken}`));
+      client.events.on('released', ({ fencingToken }) => events.push(`released ${fencingToken}`));
       const tokens: number[] = [];
-      // A ttl of its own each, so that none is handed over.
-      const ask = async (ttl: number): Promise<unknown> =>
+      // Each caller has a different ttl, so that no lock is handed over.
+      const runWithTtl = async (ttl: number): Promise<unknown> =>
         client.run('order', (lock) => tokens.push(lock.fencingToken), { ttl, fair, wait: '1m' });
-      await Promise.all([60_000, 60_001, 60_002, 60_003].map(ask));
-      expect(told).toEqual(tokens.flatMap((token) => [`acquired ${token}`, `released ${token}`]));
+      await Promise.all([60_000, 60_001, 60_002, 60_003].map(runWithTtl));
+      expect(events).toEqual(tokens.flatMap((token) => [`acquired ${token}`, `released ${token}`]));
       await fixture.expectNothingLeft();
     },
   );

@@ -14,7 +14,7 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     readonly handedOver: boolean;
   }
 
-  /** A holder passes the key to the next one of its process. */
+  /** Lets a holder pass the key to the next caller of its process. */
   async function passOn(
     client: LockClient,
     from: LockOptions,
@@ -27,18 +27,18 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     expect(await old.release()).toMatch(/released|kept/);
     const lock = await acquiring;
     expect(lock.fencingToken).toBeGreaterThan(old.fencingToken);
-    // What Redis mints comes after all numbers that belong to the token before.
+    // A token that Redis issues comes after all numbers that are reserved with the previous token.
     return { old, lock, handedOver: lock.fencingToken === old.fencingToken + 1 };
   }
 
-  /** The same where it need not ask Redis. */
+  /** The same, for a hand-over that needs no command. */
   async function handOver(client: LockClient, from: LockOptions, to: LockOptions = from): Promise<Passed> {
     const passed = await withFrozenClock(async () => passOn(client, from, to));
     expect(passed.handedOver).toBe(true);
     return passed;
   }
 
-  test('equal leases, renewed, held for a moment → without Redis, under the next token', async () => {
+  test('hands a briefly held lock with an equal, renewed lease over without Redis, under the next token', async () => {
     const log = await fixture.commandLog();
     const { old, lock } = await handOver(fixture.client(), { ttl: '1m' });
     expect(await fixture.holds('order')).toEqual([expect.stringMatching(new RegExp(`/${old.fencingToken}$`))]);
@@ -48,7 +48,7 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('many callers → 16 hand-overs at most in a row, tokens grow without a gap in the counter, one at a time', async () => {
+  test('hands over at most 16 times in a row, to one holder at a time, with tokens that grow without a gap in the counter', async () => {
     const client = fixture.client();
     const first = await client.acquire('order', { ttl: '1m' });
     const held: { token: number; member: string }[] = [];
@@ -72,14 +72,14 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     expect(new Set([first.fencingToken, ...tokens]).size).toBe(101);
     const rows = new Map<string, number>();
     for (const { member } of held) rows.set(member, (rows.get(member) ?? 0) + 1);
-    // The one that got it from Redis, and 16 after it.
+    // The caller that got the lock from Redis, and 16 hand-overs.
     expect(Math.max(...rows.values())).toBeLessThanOrEqual(17);
     expect(rows.size).toBeGreaterThanOrEqual(6);
     expect(Math.max(...tokens)).toBeLessThanOrEqual(Number(await fixture.redis.get(`${fixture.prefix}:fence`)));
     await fixture.expectNothingLeft();
   });
 
-  test('others wait elsewhere → they are served after 16 hand-overs at most, and tokens grow across both', async () => {
+  test('serves the waiters of other processes after at most 16 hand-overs, and tokens grow across both', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, client, other);
     const first = await client.acquire('order', { ttl: '1m' });
@@ -97,7 +97,7 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a handle is closed by its hand-over: what is asked of it later does not touch the new holder', async () => {
+  test('closes the old handle, so that later calls on it do not affect the new holder', async () => {
     const client = fixture.client();
     const { old, lock } = await handOver(client, { ttl: '30s' });
     const log = await fixture.commandLog();

@@ -7,10 +7,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Obtaining: replies that are lost or late', () => {
+describeWithRedisServer('Acquiring: lost and late replies', () => {
   const fixture = LockFixture.use();
 
-  test('case 1: the reply to an acquire is lost and the command is sent again → one hold, and one release frees the key', async () => {
+  test('case 1: resending an acquire whose reply was lost creates one hold, which one release frees', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const log = await fixture.commandLog();
     proxy.dropAnswer();
@@ -18,14 +18,14 @@ describeWithRedisServer('Obtaining: replies that are lost or late', () => {
     const lock = await client.acquire('order', { ttl: '1m', wait: '30s' });
     expect(await log.scripts()).toEqual(['acquire', 'acquire']);
     expect(await fixture.holds('order')).toEqual([expect.stringMatching(new RegExp(`/${lock.fencingToken}$`))]);
-    // One token was minted, not two, and the numbers that are reserved with it.
+    // Redis has issued one token, not two, along with its reserved numbers.
     expect(await fixture.redis.get(`${fixture.prefix}:fence`)).toBe(String(lock.fencingToken + RESERVED_TOKENS));
 
     expect(await lock.release()).toBe('released');
     await fixture.expectNothingLeft();
   });
 
-  test('case 1: the reply to an acquire is late and the command is sent again → one hold, and one release frees the key', async () => {
+  test('case 1: resending an acquire whose reply is late creates one hold, which one release frees', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '1s' });
     const log = await fixture.commandLog();
     proxy.hold('answers', 'messages');
@@ -41,7 +41,7 @@ describeWithRedisServer('Obtaining: replies that are lost or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 1: the reply to a release is lost and the command is sent again → released, and a new owner is left alone', async () => {
+  test('case 1: resending a release whose reply was lost returns released, and leaves a new owner untouched', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const next = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
@@ -56,7 +56,7 @@ describeWithRedisServer('Obtaining: replies that are lost or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 2: aborted while the acquire is on its way → told at once, and the key is free a round trip later', async () => {
+  test('case 2: an abort during the acquire rejects at once, and the key is free a round trip later', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const caller = new AbortController();
     const reason = new Error('The caller went away');
@@ -69,13 +69,13 @@ describeWithRedisServer('Obtaining: replies that are lost or late', () => {
     expect(error).toBeInstanceOf(LockAbortedError);
     expect(error).toMatchObject({ key: 'order', cause: reason });
 
-    // Redis was told although it has not answered yet.
+    // The release has reached Redis, although the acquire has no reply yet.
     await waitFor(async () => fixture.isFree('order'));
     proxy.release('answers', 'messages');
     await fixture.expectNothingLeft();
   });
 
-  test('case 2: the time to wait ends while the acquire is on its way → unreachable, and the key is free a round trip later', async () => {
+  test('case 2: a deadline that passes during the acquire rejects as unavailable, and the key is free a round trip later', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     proxy.hold('answers', 'messages');
 
@@ -88,7 +88,7 @@ describeWithRedisServer('Obtaining: replies that are lost or late', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 2: the command of a caller who has given up is carried out late → what it took is given back', async () => {
+  test('case 2: a lock is released if its command runs after the caller has given up', async () => {
     const client = fixture.client();
     await connected(client);
     const caller = new AbortController();
@@ -100,11 +100,11 @@ describeWithRedisServer('Obtaining: replies that are lost or late', () => {
     expect(await acquiring).toBeInstanceOf(LockAbortedError);
     fixture.server.resume();
     await fixture.expectNothingLeft();
-    // Redis did carry it out: it counted a token.
+    // Redis did run the command, since it has issued a token.
     expect(await fixture.redis.exists(`${fixture.prefix}:fence`)).toBe(1);
   });
 
-  test('case 2: a thousand callers abort at random moments → no key, no renewal, no map entry is left', async () => {
+  test('case 2: a thousand callers that abort at random moments leave no key, renewal or map entry', async () => {
     const client = fixture.client({ backoff: { initial: 1, max: 8 } });
     const somebody = await fixture.client().acquire('key 0', { ttl: '1m' });
     const log = await fixture.commandLog();
@@ -128,7 +128,7 @@ describeWithRedisServer('Obtaining: replies that are lost or late', () => {
     const aborted = outcomes.filter((outcome) => outcome instanceof LockAbortedError);
     const released = outcomes.filter((outcome) => outcome === 'released');
     expect(aborted.length + released.length).toBe(1_000);
-    // All kinds of moments: after the lock was there, while its command was on its way, while the caller waited.
+    // The aborts must cover every phase: after the acquisition, during the command, and during the wait.
     expect(released.length).toBeGreaterThan(0);
     expect((await log.calls()).some(({ script, args }) => script === 'release' && args[1] === '')).toBe(true);
 

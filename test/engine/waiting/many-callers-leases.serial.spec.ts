@@ -10,13 +10,13 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Many callers and their leases', () => {
   const fixture = LockFixture.use();
 
-  test('case 16: 60 callers of three clients, each with a ttl of its own → nobody works under the lease of another one', async () => {
+  test('case 16: 60 callers of three clients with different ttls each work under their own lease', async () => {
     const [holder, ...clients] = [fixture.client(), fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, ...clients);
     const first = await holder.acquire('order', { ttl: '1h' });
     const seen: { ttl: number; lease: number; remaining: number }[] = [];
-    const ask = async (client: LockClient, n: number): Promise<unknown> => {
-      // Longer than what a grant promises until it is confirmed.
+    const runCaller = async (client: LockClient, n: number): Promise<unknown> => {
+      // Longer than an unconfirmed grant lasts.
       const ttl = 10_000 * (1 + (n % 7));
       const options = { ttl, wait: '1m', renew: n % 3 !== 0, fair: n % 4 === 0 } as const;
       return client.run(
@@ -28,7 +28,9 @@ describeWithRedisServer('Many callers and their leases', () => {
         options,
       );
     };
-    const done = clients.flatMap((client, which) => Array.from({ length: 20 }, async (_, n) => ask(client, n + which)));
+    const done = clients.flatMap((client, which) =>
+      Array.from({ length: 20 }, async (_, n) => runCaller(client, n + which)),
+    );
     await untilQueued(fixture, 'order', 18);
     await first.release();
     await Promise.all(done);
@@ -37,7 +39,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: a caller with a ttl of 1 h leaves, the next one of its process has 4 s → its lease in Redis is 4 s', async () => {
+  test('case 16: a caller with a ttl of 4 s gets that lease in Redis after a local caller with a ttl of 1 h has left', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, client);
     const first = await holder.acquire('order', { ttl: '1m' });
@@ -56,7 +58,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 16: the lease of a caller that left while its command was under way → is not what the next one gets', async () => {
+  test('case 16: the next caller does not get the lease of a caller that left while its command was in flight', async () => {
     for (let round = 0; round < 30; round++) {
       const client = fixture.client();
       const stop = new AbortController();
@@ -81,7 +83,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     { first: { ttl: '20s', renew: false }, second: { ttl: '28s', renew: false }, least: 28_000 },
     { first: { ttl: '2s' }, second: { ttl: '2s', minHold: 2_800 }, least: 2_800 },
   ] as const)(
-    'case 16: a caller with %j leaves while its command is under way → the next one has its own lease from the start',
+    'case 16: the next caller has its own lease from the start when a caller with %j leaves while its command is in flight',
     async ({ first, second, least }) => {
       const client = fixture.client();
       await connected(client);
@@ -93,17 +95,17 @@ describeWithRedisServer('Many callers and their leases', () => {
         return { from: performance.now(), lock: await acquiring };
       })();
       const lease = await fixture.lease('order');
-      // Redis tells whole milliseconds, by another clock.
+      // Redis reports whole milliseconds, by another clock.
       expect(lease + (performance.now() - from)).toBeGreaterThan(least - 10);
       expect(await one).toMatchObject({ code: 'LOCK_ABORTED' });
       await lock.release();
-      // It may rest for a while.
+      // The key may be in a cooldown.
       await fixture.redis.del(fixture.redisKey('order'));
       await fixture.expectNothingLeft();
     },
   );
 
-  test('case 16: extended for 1 h just before it goes to the next caller here → that one has its own lease', async () => {
+  test('case 16: the next local caller gets its own lease when the holder extends for 1 h just before the release', async () => {
     const client = fixture.client();
     const first = await client.acquire('order', { ttl: '5s' });
     const acquiring = client.acquire('order', { ttl: '5s', wait: '1m' });
@@ -117,7 +119,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: 100 locks whose leases end while others wait for them → the others get them, and no extend brings one back', async () => {
+  test('case 17: 100 locks whose leases expire go to their waiters, and no extend restores one', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     const keys = Array.from({ length: 100 }, (_, n) => `order-${n}`);
     const take = async (client: LockClient, options: object): Promise<LockHandle[]> =>
@@ -137,7 +139,7 @@ describeWithRedisServer('Many callers and their leases', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 17: renewals under way when 100 locks are released, again and again → no lock comes back', async () => {
+  test('case 17: renewals in flight never restore any of 100 locks that are released repeatedly', async () => {
     const client = fixture.client();
     const keys = Array.from({ length: 100 }, (_, n) => `order-${n}`);
     for (let round = 0; round < 5; round++) {
@@ -150,20 +152,20 @@ describeWithRedisServer('Many callers and their leases', () => {
     }
   });
 
-  test('case 20: Redis hangs while 100 locks are released and 100 callers wait for them → all settle within their bounds', async () => {
+  test('case 20: 100 releases and 100 waiters all settle within their limits while Redis hangs', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const names = Array.from({ length: 100 }, (_, n) => `order-${n}`);
     let running = 0;
     let finish = (): void => undefined;
-    const told = new Promise<void>((resolve) => (finish = resolve));
+    const finished = new Promise<void>((resolve) => (finish = resolve));
     const work = async (): Promise<string> => {
       running++;
-      await told;
+      await finished;
       return 'done';
     };
     const holding = names.map(async (key) => client.run(key, work, { ttl: '20s' }));
     await waitFor(() => running === 100);
-    // Half of them cannot be handed the lock: they are queued by the release.
+    // Half of them can't get the lock by hand-over, so the release queues them.
     const waiting = names.map(async (key, n) =>
       rejection(client.acquire(key, { ttl: n % 2 ? '20s' : '30s', wait: 1_000 })),
     );

@@ -16,7 +16,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
   const said = (process: ChildProcess, event: string): object[] =>
     process.events.filter((each) => each.event === event);
 
-  test('case 22: SIGTERM with 100 callers queued behind one of their process → all refused, the lock released, nothing left', async () => {
+  test('case 22: SIGTERM rejects 100 callers queued behind a local holder, releases the lock and leaves nothing behind', async () => {
     const process = puppet({
       hold: [{ key: 'order', options: { ttl: '10m' } }],
       wait: [{ key: 'order', options: { ttl: '10m', wait: '1m' }, callers: 100 }],
@@ -27,7 +27,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     expect(said(process, 'failed')).toEqual(
       Array.from({ length: 100 }, () => ({ event: 'failed', key: 'order', code: 'LOCK_SHUTDOWN' })),
     );
-    // Drained: the work still runs, and the key is held for it.
+    // During the drain, the work still runs and holds the key.
     expect(await fixture.holds('order')).toHaveLength(1);
     process.tell('release order');
     await process.said('closed');
@@ -38,7 +38,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     expect(process.errors).toBe('');
   });
 
-  test('case 22: SIGTERM with 100 callers queued behind another process, each with its own place → all refused, out of the queue', async () => {
+  test('case 22: SIGTERM rejects 100 callers with their own places behind another process, and removes them from the queue', async () => {
     const holder = fixture.client();
     const first = await holder.acquire('order', { ttl: '10m' });
     const process = puppet({ wait: [{ key: 'order', options: { wait: '1m', fair: true }, callers: 100 }] });
@@ -54,7 +54,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 22: SIGTERM and the work does not end within the drain → a waiter of another process gets the lock, and none of the 100', async () => {
+  test('case 22: when the work outlasts the drain after SIGTERM, another process gets the lock, and none of the 100 callers does', async () => {
     const next = fixture.client();
     const process = puppet({
       drain: '200ms',
@@ -74,7 +74,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 22: SIGKILL of a process that holds and has 100 callers → a waiter of another one gets the lock after the lease, without help', async () => {
+  test('case 22: after SIGKILL of a holder with 100 callers, another process gets the lock by itself when the lease expires', async () => {
     const next = fixture.client();
     await openInboxes(fixture, next);
     const process = puppet({
@@ -86,7 +86,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
       .acquire('order', { ttl: '1m', wait: '1m' })
       .then((lock) => ({ lock, at: performance.now() }));
     await untilQueued(fixture, 'order', 1);
-    // It is alive and renews.
+    // The holder is alive and renews its lease.
     await fixture.untilRenewed('order', 1);
     process.kill('SIGKILL');
     await process.exit();
@@ -99,7 +99,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 22: SIGKILL of a process whose 100 callers are the head of the queue → the next one gets the lock at once', async () => {
+  test('case 22: after SIGKILL of a process whose 100 callers are first in the queue, the next waiter gets the lock at once', async () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, next);
     const first = await holder.acquire('order', { ttl: '1m' });

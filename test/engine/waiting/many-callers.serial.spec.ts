@@ -11,10 +11,10 @@ describeWithRedisServer('Many callers that wait', () => {
   const connections = async (): Promise<number> =>
     Number(/connected_clients:(\d+)/.exec(await fixture.redis.info('clients'))?.[1]);
 
-  /** How many connections there are when those of the tests before have ended: ours. */
+  /** Waits until the connections of earlier tests have closed, and returns how many are left. */
   const onlyOurs = async (): Promise<number> => waitFor(async () => (await connections()) === 1 && 1);
 
-  test('case 7: 100 callers wait 4 s for one key → the process wakes less often than it has callers, and at most 6 commands until they are refused', async () => {
+  test('case 7: 100 callers that wait 4 s for one key wake the process fewer than 100 times, and send at most 6 commands before they time out', async () => {
     const process = fixture.process(new URL('../../support/puppet.mjs', import.meta.url), {
       wait: [{ key: 'order', options: { wait: '4s' }, callers: 100 }],
       late: true,
@@ -32,11 +32,11 @@ describeWithRedisServer('Many callers that wait', () => {
     const log = await fixture.commandLog();
     process.tell('ask');
     await process.said('asked');
-    const asked = performance.now();
+    const requestedAt = performance.now();
     await untilQueued(fixture, 'order', 1);
     await untilListening(fixture, 1);
     const callbacksBefore = await callbacks();
-    await waitFor(() => performance.now() - asked > 3_800);
+    await waitFor(() => performance.now() - requestedAt > 3_800);
     const wakeUps = (await callbacks()) - callbacksBefore;
     const failed = (): unknown[] => process.events.filter(({ event }) => event === 'failed').map(({ code }) => code);
     await waitFor(() => failed().length === 100);
@@ -46,7 +46,7 @@ describeWithRedisServer('Many callers that wait', () => {
     const scripts = await log.scripts();
     expect(wakeUps).toBeLessThan(100);
     expect(scripts.filter((script) => script === 'acquire').length).toBeLessThanOrEqual(6);
-    // And one more that takes them all out of the queue.
+    // One more command removes them all from the queue.
     expect(scripts.filter((script) => script !== 'acquire')).toEqual(['release']);
     await first.release();
     process.kill('SIGTERM');
@@ -54,7 +54,7 @@ describeWithRedisServer('Many callers that wait', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 8: 5,000 keys with a caller of two processes each at once → an inbox a process, nothing else, and nothing left', async () => {
+  test('case 8: 5,000 keys that two processes request at once need only one inbox per process, and leave nothing behind', async () => {
     const before = await onlyOurs();
     const config = { keys: 5_000 };
     const processes = [0, 1].map(() => fixture.process(new URL('./crowd.mjs', import.meta.url), config));
@@ -65,7 +65,7 @@ describeWithRedisServer('Many callers that wait', () => {
     const channels = (await fixture.redis.pubsub('CHANNELS')) as string[];
     expect(channels.filter((channel) => !channel.startsWith(`${fixture.prefix}:inbox:`))).toEqual([]);
     expect(channels.length).toBeLessThanOrEqual(2);
-    // One for commands, and one for the inbox of who had to wait.
+    // One connection for commands, and one for the inbox of each process that had to wait.
     expect(await connections()).toBe(before + 2 + channels.length);
     expect(await callsOf(fixture, 'publish')).toBeLessThanOrEqual(5_000 + 2 * 5);
     expect(await fixture.redisKeys()).toEqual([`${fixture.prefix}:fence`]);
@@ -75,7 +75,7 @@ describeWithRedisServer('Many callers that wait', () => {
     expect(await fixture.redis.pubsub('CHANNELS')).toEqual([]);
   });
 
-  test('case 8: 1,000 keys with two callers each at once, in one client that has never waited → no inbox at all', async () => {
+  test('case 8: 1,000 keys with two callers each open no inbox in a client that has never waited', async () => {
     const before = await onlyOurs();
     const client = fixture.client();
     await connected(client);

@@ -7,10 +7,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Obtaining: Redis is out of reach', () => {
+describeWithRedisServer('Acquiring: Redis is unreachable', () => {
   const fixture = LockFixture.use();
 
-  test('case 4: Redis was never there → unreachable at the deadline', async () => {
+  test('case 4: rejects as unavailable at the deadline if Redis was never reachable', async () => {
     const client = fixture.client({ connection: `redis://127.0.0.1:${await freePort()}` });
     const { result: error, ms } = await timed(async () => rejection(client.acquire('order', { wait: 300 })));
     expect(error).toBeInstanceOf(LockUnavailableError);
@@ -19,7 +19,7 @@ describeWithRedisServer('Obtaining: Redis is out of reach', () => {
     expect(ms).toBeLessThan(3_000);
   });
 
-  test('case 4: Redis goes down → unreachable at the deadline, and obtained once Redis is back', async () => {
+  test('case 4: rejects as unavailable at the deadline while Redis is down, and acquires once it is back', async () => {
     await using server = await startRedis();
     const client = fixture.client({ connection: server.url });
     await connected(client);
@@ -35,7 +35,7 @@ describeWithRedisServer('Obtaining: Redis is out of reach', () => {
     expect(await lock.release()).toBe('released');
   });
 
-  test('case 4: Redis hangs, wait 0 → unreachable after commandTimeout, not busy', async () => {
+  test('case 4: rejects wait: 0 as unavailable after commandTimeout when Redis hangs, not as busy', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     await connected(client);
     fixture.server.pause();
@@ -48,7 +48,7 @@ describeWithRedisServer('Obtaining: Redis is out of reach', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 4: Redis hangs while callers queue → each of them gets unreachable at its own deadline', async () => {
+  test('case 4: rejects each queued caller as unavailable at its own deadline when Redis hangs', async () => {
     const client = fixture.client();
     await connected(client);
     fixture.server.pause();
@@ -70,7 +70,7 @@ describeWithRedisServer('Obtaining: Redis is out of reach', () => {
     { when: 'before a command times out', commandTimeout: 1_000, wait: 900 },
     { when: 'after commands have timed out', commandTimeout: 500, wait: 3_200 },
   ])(
-    'case 4: Redis hangs after it said that the key is held, deadline $when → unreachable, not held',
+    'case 4: rejects as unavailable, not as timed out, when Redis hangs after replying held, with the deadline $when',
     async ({ commandTimeout, wait }) => {
       const [holder, client] = [
         fixture.client(),
@@ -90,8 +90,8 @@ describeWithRedisServer('Obtaining: Redis is out of reach', () => {
     },
   );
 
-  test('case 4: what a hanging Redis took all the same → given back as soon as it answers', async () => {
-    // The hang is in the replies: the command has been carried out, and nobody hears of it.
+  test('case 4: releases a lock that a hanging Redis acquired anyway, as soon as Redis replies', async () => {
+    // Only the replies hang: Redis runs the command, but the client doesn't learn of it.
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     proxy.hold('answers', 'messages');
     expect(await rejection(client.acquire('order', { ttl: '1m', wait: 0 }))).toBeInstanceOf(LockUnavailableError);
@@ -100,7 +100,7 @@ describeWithRedisServer('Obtaining: Redis is out of reach', () => {
     expect(await fixture.redis.exists(`${fixture.prefix}:fence`)).toBe(1);
   });
 
-  test('case 4: Redis wakes up after the deadline of what it had received → it takes nothing', async () => {
+  test("case 4: acquires nothing when Redis wakes up after the command's deadline", async () => {
     const client = fixture.client({ commandTimeout: 300 });
     await connected(client);
     fixture.server.pause();
@@ -109,15 +109,15 @@ describeWithRedisServer('Obtaining: Redis is out of reach', () => {
     await waitFor(() => performance.now() - givenUp > 500);
     fixture.server.resume();
     await fixture.expectNothingLeft();
-    // Not even a token was minted.
+    // Redis hasn't even issued a token.
     expect(await fixture.redisKeys()).toEqual([]);
   });
 
-  test('Redis was never there, and the client is closed → whoever asked something is told at once, not after its time limit', async () => {
+  test('rejects pending calls at once on close if Redis was never reachable, without waiting for their timeouts', async () => {
     const client = fixture.client({ connection: `redis://127.0.0.1:${await freePort()}`, commandTimeout: '1m' });
-    const asked = [rejection(client.isLocked('order')), rejection(client.acquire('order', { wait: '1h' }))];
+    const pending = [rejection(client.isLocked('order')), rejection(client.acquire('order', { wait: '1h' }))];
     await client.close();
-    const { result, ms } = await timed(async () => Promise.all(asked));
+    const { result, ms } = await timed(async () => Promise.all(pending));
     expect(result).toMatchObject([{ code: 'LOCK_UNAVAILABLE' }, { code: 'LOCK_SHUTDOWN' }]);
     expect(ms).toBeLessThan(6_000);
   });

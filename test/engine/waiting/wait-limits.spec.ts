@@ -6,10 +6,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Obtaining: how long it takes, and what is got then', () => {
+describeWithRedisServer('Acquiring: how long a caller waits, and the lease that it gets', () => {
   const fixture = LockFixture.use();
 
-  test('case 3: wait 0 on a free key → one command, and the lock', async () => {
+  test('case 3: wait 0 acquires a free key with one command', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
     const lock = await client.acquire('order', { wait: 0 });
@@ -18,7 +18,7 @@ describeWithRedisServer('Obtaining: how long it takes, and what is got then', ()
     await fixture.expectNothingLeft();
   });
 
-  test('case 3: wait 0 on a key that another process holds → one command, and busy', async () => {
+  test('case 3: wait 0 gets busy after one command if another process holds the key', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const lock = await holder.acquire('order', { ttl: '1m' });
     const log = await fixture.commandLog();
@@ -35,7 +35,7 @@ describeWithRedisServer('Obtaining: how long it takes, and what is got then', ()
     await fixture.expectNothingLeft();
   });
 
-  test('case 3: wait 0 on a key that the own process holds → no command, and busy', async () => {
+  test('case 3: wait 0 gets busy without a command if its own process holds the key', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
     const log = await fixture.commandLog();
@@ -45,15 +45,15 @@ describeWithRedisServer('Obtaining: how long it takes, and what is got then', ()
     await fixture.expectNothingLeft();
   });
 
-  test('case 3: wait 100 on a held key, 200 times → over within 100 ms and a round trip each time', async () => {
+  test('case 3: wait 100 on a held key ends within 100 ms plus a round trip, 200 times', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const keys = Array.from({ length: 20 }, (_, n) => `order-${n}`);
     const locks = await Promise.all(keys.map(async (key) => holder.acquire(key, { ttl: '5m' })));
-    // A busy machine delays all timers alike, so each call races one.
+    // A busy machine delays all timers alike, so each call races against a timer.
     const refusal = async (key: string) =>
       Promise.race([rejection(client.acquire(key, { wait: 100 })), sleep(100).then(async () => sleep(50, 'late'))]);
 
-    // Twenty rows of ten, side by side, so that it takes one second and not twenty.
+    // Twenty parallel sequences of ten calls, so that the test takes one second instead of twenty.
     const rows = await Promise.all(
       keys.map(async (key) => {
         const row: { result: unknown; ms: number }[] = [];
@@ -64,7 +64,7 @@ describeWithRedisServer('Obtaining: how long it takes, and what is got then', ()
 
     const all = rows.flat();
     expect(all).toHaveLength(200);
-    // On a busy machine it may be Redis that is not heard in time, now and then.
+    // On a busy machine, a reply from Redis may occasionally come too late.
     expect(all.filter(({ result }) => result instanceof LockTimeoutError).length).toBeGreaterThan(190);
     expect(all.filter(({ result }) => result === 'late')).toEqual([]);
     // A timer of Node may fire a millisecond early.
@@ -73,7 +73,7 @@ describeWithRedisServer('Obtaining: how long it takes, and what is got then', ()
     await fixture.expectNothingLeft();
   });
 
-  test('case 5: obtained after a wait longer than its lease → the whole lease is ahead, here and in Redis', async () => {
+  test('case 5: a caller that waited longer than its lease still gets the whole lease, locally and in Redis', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '1m' });
     const acquired = await untilItWaited(client.acquire('order', { ttl: 1_500, wait: '1m' }), 1_800, () =>
@@ -86,7 +86,7 @@ describeWithRedisServer('Obtaining: how long it takes, and what is got then', ()
     expect(await acquired.lock.release()).toBe('released');
   });
 
-  /** The scenario itself: somebody waits so long, and only then what it waits for happens. */
+  /** The scenario: a caller waits this long, and only then is the lock released. */
   async function untilItWaited<T>(
     acquiring: Promise<T>,
     ms: number,

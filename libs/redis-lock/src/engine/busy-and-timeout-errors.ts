@@ -11,12 +11,12 @@ import type { LockRequest } from './waiting/request.js';
 /** A healthy Redis can take this long to receive a command, in ms. */
 const HEALTHY_MS = 250;
 
-/** Used while nobody knows who holds the key. */
+/** The reason in the error while the holder of the key is still unknown. */
 const LOCAL_CALLER_AHEAD = 'another caller in this process is acquiring it';
 
 /**
- * The error for a caller that can't queue, because it doesn't want to or because too many already do. Undefined means
- * that it may.
+ * Returns the error for a caller that can't queue, because its `wait` is 0 or `maxWaiters` is reached. Returns
+ * undefined if the caller can queue.
  */
 export function errorIfCannotQueue(request: LockRequest, queue: KeyQueue): LockError | undefined {
   const { key, settings } = request;
@@ -32,7 +32,7 @@ export function errorIfCannotQueue(request: LockRequest, queue: KeyQueue): LockE
   return tooManyWaitersError(key, queue.waiterCount, settings, holder);
 }
 
-/** The error for a caller that finds the queue as long as `maxWaiters` allows. */
+/** Creates the error for a caller that finds `maxWaiters` callers in the queue. */
 export function tooManyWaitersError(
   { text }: KeyName,
   waiting: number,
@@ -48,16 +48,16 @@ export function tooManyWaitersError(
   return new LockBusyError(text, why, holder, remedy);
 }
 
-/** The error for a caller whose only attempt found the lock held, or that can't wait for it. */
+/** Creates the error for a caller whose single attempt found the lock held, or whose contender was refused. */
 export function toRefusalError(
-  { key, isHeldByCaller: holdsIt }: LockRequest,
+  { key, isHeldByCaller }: LockRequest,
   reason: HeldReply | LockUnavailableError | LockBusyError,
 ): LockError {
   if (reason instanceof LockUnavailableError || reason instanceof LockBusyError) return reason;
-  return new LockBusyError(key.text, undefined, reason, holdsIt ? ALREADY_HELD_REMEDY : undefined);
+  return new LockBusyError(key.text, undefined, reason, isHeldByCaller ? ALREADY_HELD_REMEDY : undefined);
 }
 
-/** The error for a caller whose deadline passed while it was queued. */
+/** Creates the error for a caller whose deadline passed while it was queued. */
 export function queueTimeoutError(
   queue: KeyQueue,
   request: LockRequest,
@@ -83,13 +83,16 @@ export function queueTimeoutError(
   );
 }
 
-/** Points a caller to a transaction that it may be part of, without the library knowing, and may warn of it. */
+/**
+ * Explains a timeout by a transaction that keeps the lock: the caller may be part of that transaction without the
+ * library knowing. May also log a warning.
+ */
 export function explainKeptByTransaction(hold: Hold | undefined): TimeoutCause | undefined {
   if (!hold?.keptBy || hold.keptBy === 'callback') return undefined;
   const text =
     'A transaction that this process started by hand keeps the lock until it ends. If this call is part of that ' +
     'transaction, wrap the transaction in holdLocks().';
-  // No call can re-enter it, and a 429 wouldn't show why.
+  // No call can re-enter such a lock, and a 429 wouldn't show why.
   if (hold.keptBy === 'statement') {
     hold.owner.warnings.warn('KEPT_BY_TRANSACTION', `Lock "${hold.key.text}": a call timed out. ${text}`, {
       once: labelOf(hold.key),
@@ -106,17 +109,20 @@ export interface TimedOutRequest {
   readonly keys?: readonly KeyName[];
 }
 
-/** The error for a caller that waited in vain. `around` lists the locks that it's inside of. */
+/**
+ * Creates the error for a caller whose `wait` has expired. `enclosingHolds` lists the locks that the caller runs
+ * inside.
+ */
 export function lockTimeoutError(
   { key, settings, keys = [key] }: TimedOutRequest,
-  around: readonly Hold[],
+  enclosingHolds: readonly Hold[],
   waitedMs: number,
   holder: LockHolder | undefined,
   waiting: number,
   likelyCause?: TimeoutCause,
 ): LockTimeoutError {
   // A caller that may re-enter its own lock is waiting for a parallel call there, not for itself.
-  const holds = around.filter((hold) => !settings.reentrant || hold.key.text !== key.text);
+  const holds = enclosingHolds.filter((hold) => !settings.reentrant || hold.key.text !== key.text);
   const holding = holds.map((hold) => hold.key.text);
   const areOfOneKind = [settings, ...holds.map((hold) => hold.settings)].every((each) => !each.share && !each.internal);
   const together = areOfOneKind ? [...new Set([...holding, ...keys.map(({ text }) => text)])] : [];

@@ -11,20 +11,20 @@ describe('The health of a client', () => {
     return (client as unknown as { engine: { health: EngineHealth } }).engine.health;
   }
 
-  test('of a store that does not know its own is whether it answers', async () => {
+  test('depends only on a reply if the store has no health check', async () => {
     const { client, link } = fixture.client();
     expect(await client.health()).toEqual({ status: 'up', roundTripMs: expect.any(Number), problems: [] });
     link.inspect = never;
-    const asked = outcomeOf(client.health({ timeout: 300 }));
+    const check = outcomeOf(client.health({ timeout: 300 }));
     await fixture.pass(290);
-    expect(asked).toEqual({});
+    expect(check).toEqual({});
     await fixture.pass(20);
-    expect(asked.value).toMatchObject({ status: 'down', problems: [{ reason: 'unreachable' }] });
+    expect(check.value).toMatchObject({ status: 'down', problems: [{ reason: 'unreachable' }] });
     link.inspect = async () => Promise.reject(new Error('redis://me:secret@there is away'));
     expect(JSON.stringify(await client.health())).not.toContain('secret');
   });
 
-  test('says by how much a renewal is late while renewals fail, and recovers with the first that does not', async () => {
+  test('reports the renewal lag while renewals fail, and recovers with the first success', async () => {
     const { client, link } = fixture.client();
     const lock = await client.acquire('order', { ttl: '30s' });
     link.faults.lostCommands = Infinity;
@@ -42,12 +42,12 @@ describe('The health of a client', () => {
     expect(lock.held).toBe(true);
   });
 
-  test('sees a renewal that is late because the event loop was blocked', async () => {
+  test('detects a renewal that is late because the event loop was blocked', async () => {
     const { client } = fixture.client();
     const lock = await client.acquire('order', { ttl: '30s' });
     await client.acquire('fixed', { ttl: '1h', renew: false });
     await fixture.pass(1);
-    // Time goes by, and no timer runs.
+    // Time passes, but no timer runs.
     const clock = jest.spyOn(performance, 'now');
     const at = performance.now();
     clock.mockReturnValue(at + 19_000);

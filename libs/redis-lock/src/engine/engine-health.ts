@@ -4,7 +4,7 @@ import type { WithCommandTimeout } from './commands/command-timeout.js';
 import type { RenewalLag } from './holding/renewal-lag.js';
 import { time } from '../shared/time.js';
 
-/** Free, as long as nobody has a lock of this name. It doesn't matter if somebody does. */
+/** The key to inspect on a store without `ping`. It doesn't matter whether a lock of this name exists. */
 const PROBE_KEY = 'nestjs-redis-lock:health';
 
 const UNREACHABLE: LockProblem = {
@@ -12,22 +12,22 @@ const UNREACHABLE: LockProblem = {
   message: 'The lock store did not respond. Check the store and the network.',
 };
 
-/** Knows what is wrong with the locks of a client. */
+/** Checks the health of a client's store and renewals. */
 export class EngineHealth {
   constructor(
     private readonly store: LockStore,
-    private readonly inTime: WithCommandTimeout,
+    private readonly withCommandTimeout: WithCommandTimeout,
     private readonly measureLag: () => RenewalLag,
   ) {}
 
-  /** Asks the store. Never rejects, and resolves after `timeoutMs` at the latest. */
+  /** Pings the store. Never rejects, and resolves after `timeoutMs` at the latest. */
   async check(timeoutMs: number): Promise<LockHealth> {
     const { roundTripMs, problems } = await this.ping(timeoutMs);
     const all = [...problems, ...this.renewalProblems()];
     return { status: statusOf(all), roundTripMs, problems: all };
   }
 
-  /** Returns what is wrong right now, as far as it's known. Doesn't ask the store. */
+  /** Returns the problems that are known right now, without sending a command. */
   problems(): readonly LockProblem[] {
     return [...(this.store.problems?.() ?? []), ...this.renewalProblems()];
   }
@@ -44,7 +44,10 @@ export class EngineHealth {
       await this.store.inspect(PROBE_KEY);
       return { roundTripMs: time.now() - sentAt, problems: [] };
     };
-    return this.inTime(PROBE_KEY, send(), timeoutMs).catch(() => ({ roundTripMs: undefined, problems: [UNREACHABLE] }));
+    return this.withCommandTimeout(PROBE_KEY, send(), timeoutMs).catch(() => ({
+      roundTripMs: undefined,
+      problems: [UNREACHABLE],
+    }));
   }
 
   private renewalProblems(): readonly LockProblem[] {

@@ -4,7 +4,7 @@ import type { ClientSettings } from './model/settings.js';
 import type { Standby } from './holding/standby.js';
 import type { Observers } from './observing/create-monitor.js';
 
-/** What a {@link LockEngine} is made with. */
+/** The options of a {@link LockEngine}. */
 export interface EngineOptions {
   readonly store: LockStore;
   readonly settings: ClientSettings;

@@ -44,7 +44,7 @@ const SCENARIOS: Record<string, Scenario> = {
   },
 };
 
-describe('Ten times the callers cost about ten times the steps through lists', () => {
+describe('Ten times as many callers cost about ten times as many list iterations', () => {
   beforeEach(() => void jest.useFakeTimers());
   afterEach(() => void jest.useRealTimers());
 

@@ -34,10 +34,13 @@ import { Enlistment, guardsRows } from './holding/enlistment.js';
 import { PoolWaiters } from './pool-waiters.js';
 import { BackgroundReleases } from './holding/background-releases.js';
 
-/** Lets callers into locks: into one that they're already inside of, or into one of their own. */
+/**
+ * Acquires locks for the callers of one client: re-enters a lock that the caller already holds, or queues for a new
+ * one.
+ */
 export class LockEngine {
   readonly health: EngineHealth;
-  /** How the names of this client's members begin. */
+  /** The prefix of the names of this client's members. */
   readonly instance = `${processName()}-${time.randomBytes(16).toString('hex')}`;
   private members = 0;
   private readonly deps: ContenderDeps;
@@ -57,8 +60,8 @@ export class LockEngine {
   ) {
     const { store, settings, warnings, observers, standby } = options;
     const deadlines = new Deadlines();
-    const inTime = createCommandTimeout(deadlines, settings.commandTimeoutMs);
-    const releases = new Releases({ store, settings, inTime });
+    const withCommandTimeout = createCommandTimeout(deadlines, settings.commandTimeoutMs);
+    const releases = new Releases({ store, settings, withCommandTimeout });
     const inbox = new Inbox(
       store,
       this.instance,
@@ -67,19 +70,19 @@ export class LockEngine {
     );
     const memberPrefix = this.instance + memberSeparator(store);
     const newMember = (): string => `${memberPrefix}${++this.members}`;
-    this.deps = { store, settings, deadlines, inTime, releases, inbox, newMember };
+    this.deps = { store, settings, deadlines, withCommandTimeout, releases, inbox, newMember };
     this.queues = new KeyQueues(this.deps, settings.enabled);
     this.permanentErrors = new PermanentErrorLog(warnings);
-    this.health = new EngineHealth(store, inTime, () => this.keeper.renewalLag());
+    this.health = new EngineHealth(store, withCommandTimeout, () => this.keeper.renewalLag());
     this.monitor = createMonitor(observers, { store, deadlines, settings, warnings, client: this.health });
     const openInbox = (): void => inbox.open();
     this.keeper = new HoldKeeper({ ...this.deps, events, warnings, monitor: this.monitor, openInbox, standby });
     this.reentry = new Reentry(this.keeper);
     const { queues, keeper, monitor, background } = this;
-    const refused = (request: ObservedRequest, error: LockError, waitedMs: number): unknown =>
+    const reportRefusal = (request: ObservedRequest, error: LockError, waitedMs: number): unknown =>
       this.reportRefusal(request, error, waitedMs);
     this.poolWaiters = new PoolWaiters(warnings);
-    this.requests = new PendingRequests({ queues, keeper, monitor, refused, poolWaiters: this.poolWaiters });
+    this.requests = new PendingRequests({ queues, keeper, monitor, reportRefusal, poolWaiters: this.poolWaiters });
     this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests });
   }
 
@@ -90,7 +93,7 @@ export class LockEngine {
 
   /**
    * Acquires a lock; rejects with a LockError.
-   * @param quiet emits no event if that fails, because the lock is part of something else.
+   * @param quiet emits no event on failure, because the lock is part of a larger operation.
    */
   acquire(key: KeyName, settings: LockSettings, quiet = false): Promise<ScopeHandle> {
     // A single attempt must not find the key busy because of a call that has already returned.
@@ -126,14 +129,14 @@ export class LockEngine {
     return handle;
   }
 
-  /** Call this while Redis is being asked, so that no lock waits for it. */
+  /** Call this while the acquire command is in flight, so that starting the thread doesn't delay the lock. */
   private startStandby({ renew }: LockSettings): void {
     if (renew !== false) this.options.standby?.start();
   }
 
   private startRequest(key: KeyName, settings: LockSettings, isNested: boolean, quiet: boolean): Promise<ScopeHandle> {
-    const around = isNested ? holdsAround(this.keeper) : undefined;
-    const request = new LockRequest(key, settings, this.deps.deadlines, around, quiet);
+    const enclosingHolds = isNested ? holdsAround(this.keeper) : undefined;
+    const request = new LockRequest(key, settings, this.deps.deadlines, enclosingHolds, quiet);
     this.requests.add(request);
     const scope = isNested && this.options.settings.enabled ? this.reentry.scopeFor(key, settings) : undefined;
     const handle = scope ? this.reenter(request, scope) : this.requests.enqueue(request);
@@ -144,7 +147,10 @@ export class LockEngine {
     return presumedTransactions().length > 0 && this.options.settings.enabled && guardsRows(settings);
   }
 
-  /** Ties a lock to the caller's transaction. If a parallel call there has it first, the caller re-enters it. */
+  /**
+   * Ties a lock to the caller's transaction. If a parallel call in that transaction gets the lock first, the caller
+   * re-enters it.
+   */
   private async enlist(request: LockRequest, acquiring: Promise<ScopeHandle>): Promise<ScopeHandle> {
     const { key, settings, quiet } = request;
     const transactions = presumedTransactions();
@@ -192,12 +198,12 @@ export class LockEngine {
   }
 
   /**
-   * Asks the store something that isn't part of an acquisition.
-   * @param once never resends the question, and gives up after `commandTimeout`.
-   * @throws LockUnavailableError. Lasting problems are logged as well.
+   * Sends a command that isn't part of an acquisition, with a timeout and retries.
+   * @param once never resends the command, and gives up after `commandTimeout`.
+   * @throws LockUnavailableError. Permanent errors are also logged.
    */
   async send<T>(key: string, command: (store: LockStore) => Promise<T>, once = false): Promise<T> {
-    const send = (): Promise<T> => this.deps.inTime(key, command(this.deps.store));
+    const send = (): Promise<T> => this.deps.withCommandTimeout(key, command(this.deps.store));
     try {
       return await (once ? send() : withRetries(this.deps.settings.commandTimeoutMs, send));
     } catch (error) {
@@ -206,7 +212,10 @@ export class LockEngine {
     }
   }
 
-  /** What the callers of this process do now. One that has the lock at once isn't among those who wait. */
+  /**
+   * Lists the callers of this process that hold or wait for a lock. A caller only counts as waiting once it has found
+   * the lock taken.
+   */
   *activities(): Generator<ObservedCaller> {
     for (const { key } of this.keeper.visibleHolds())
       yield { key: key.text, template: labelOf(key), waitedMs: undefined };
@@ -216,7 +225,7 @@ export class LockEngine {
     }
   }
 
-  /** See LockRunner.askAgain. */
+  /** Makes all callers that wait for permits of a key poll the store, for example after the limit has changed. */
   pollWaiters(key: KeyName): void {
     this.queues.pollWaiters(key.text);
   }
@@ -226,7 +235,7 @@ export class LockEngine {
     return this.keeper.holdsOf(key.text);
   }
 
-  /** This client's locks that the caller is inside of. */
+  /** This client's locks that the caller runs inside. */
   holdsAround(): readonly Hold[] {
     return holdsAround(this.keeper)();
   }
@@ -251,13 +260,13 @@ export class LockEngine {
   }
 
   /**
-   * Enters a lock that the caller is inside of. If it ends while the caller waits for its turn, the caller gets its
-   * own.
+   * Re-enters a lock that the caller runs inside. If that lock ends while the caller waits for its turn, the caller
+   * acquires a new one.
    */
-  private async reenter(request: LockRequest, around: LockScope): Promise<ScopeHandle> {
+  private async reenter(request: LockRequest, parent: LockScope): Promise<ScopeHandle> {
     const { key, settings } = request;
     try {
-      for (let scope: LockScope | undefined = around; scope; scope = this.reentry.scopeFor(key, settings)) {
+      for (let scope: LockScope | undefined = parent; scope; scope = this.reentry.scopeFor(key, settings)) {
         const handle = await this.reentry.enter(request, scope);
         if (handle) return handle;
       }

@@ -17,7 +17,7 @@ interface Deps {
   readonly monitor: Monitor;
   readonly poolWaiters: PoolWaiters;
   /** Reports an acquisition that ended without a lock. */
-  readonly refused: (request: ObservedRequest, error: LockError, waitedMs: number) => void;
+  readonly reportRefusal: (request: ObservedRequest, error: LockError, waitedMs: number) => void;
 }
 
 /** All callers of a client that are waiting, or are entering a lock right now. */
@@ -37,7 +37,7 @@ export class PendingRequests implements Iterable<LockRequest> {
     request.registration = this.all.add(request);
   }
 
-  /** Acquires a lock of the caller's own, through the queue of its key. */
+  /** Acquires a new lock through the queue of its key. */
   enqueue(request: LockRequest): Promise<ScopeHandle> {
     const { key, settings } = request;
     request.report = this.deps.monitor.onRequest(key, settings);
@@ -67,22 +67,22 @@ export class PendingRequests implements Iterable<LockRequest> {
     });
   }
 
-  /** The caller has its lock, or leaves with an error. */
+  /** Ends a request, with a lock or with an error. */
   finish(request: LockRequest, error?: LockError): void {
     request.dispose();
     if (!request.registration?.remove()) return;
     if (error && (request.quiet || request.isRestarted)) request.report?.onDropped();
-    else if (error) this.deps.refused(request, error, request.elapsedMs);
+    else if (error) this.deps.reportRefusal(request, error, request.elapsedMs);
     this.onEnded?.();
     if (this.all.size === 0) this.onEmpty?.();
   }
 
   /** Rejects callers because the client is shutting down. */
-  reject(which: (request: LockRequest) => boolean): void {
-    for (const request of this.all) if (which(request)) request.stop(new LockShutdownError(request.key.text));
+  reject(shouldReject: (request: LockRequest) => boolean): void {
+    for (const request of this.all) if (shouldReject(request)) request.stop(new LockShutdownError(request.key.text));
   }
 
-  /** Waits until nobody waits. Rejected callers may have something to release first. */
+  /** Waits until no request is pending. Rejected callers may have something to release first. */
   async untilEmpty(): Promise<void> {
     if (this.all.size > 0) await new Promise<void>((resolve) => (this.onEmpty = resolve));
   }

@@ -2,10 +2,13 @@ import { LockUnavailableError } from '../shared/lock.errors.js';
 import { isLogged } from '../shared/logger.js';
 import type { Warnings } from '../shared/warnings.js';
 
-/** The most different warnings to log. A reason may name a key, so there could be any number of them. */
+/** How many different warnings are logged. A reason may name a key, so there could be any number of them. */
 const MAX_WARNINGS = 20;
 
-/** Logs problems that won't go away by themselves, once each. Over HTTP, nobody sees the message of an error. */
+/**
+ * Logs each error that a retry won't fix, once. An HTTP response doesn't show the error's message, so it would go
+ * unnoticed.
+ */
 export class PermanentErrorLog {
   private readonly logged: string[] = [];
 

@@ -35,7 +35,10 @@ export class PoolWaiters {
     if (onKey?.size === 0) this.byKey.delete(request.key.text);
   }
 
-  /** What they have to do with a timeout on a key. Warns if they hold a whole pool, which a 429 wouldn't show. */
+  /**
+   * Explains how these callers may have caused a timeout on a key. Warns if they hold a whole pool, which a 429
+   * wouldn't show.
+   */
   explainTimeout(key: KeyName): TimeoutCause | undefined {
     const onKey = this.byKey.get(key.text);
     for (const database of this.byDatabase.keys()) {

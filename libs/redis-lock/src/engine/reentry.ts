@@ -16,13 +16,13 @@ import { covers, deadlockReason } from './model/shares.js';
 import type { LockRequest } from './waiting/request.js';
 import type { LockScope } from './holding/lock-scope.js';
 
-/** Lets callers re-enter locks that they're already inside of. */
+/** Lets callers re-enter locks that they already hold. */
 export class Reentry {
   constructor(private readonly keeper: HoldKeeper) {}
 
   /**
-   * The nearest scope around the caller that covers what it wants. Undefined means that it has to acquire a lock of its
-   * own.
+   * Returns the nearest scope around the caller that covers the share it wants, or undefined if the caller has to
+   * acquire a new lock.
    */
   scopeFor(key: KeyName, { reentrant, share }: LockSettings): LockScope | undefined {
     if (!reentrant) return undefined;
@@ -30,7 +30,8 @@ export class Reentry {
   }
 
   /**
-   * Refuses a call that would wait forever for permits which its own caller holds. Undefined means that it may wait.
+   * Returns the error for a call that would wait forever for permits that its own caller holds, or undefined if it can
+   * wait.
    */
   deadlockError(key: KeyName, settings: LockSettings): LockArgumentError | undefined {
     const nearest = findScopeToEnter(key.text, ({ hold }) => this.isHoldOn(hold, key));
@@ -41,26 +42,27 @@ export class Reentry {
   }
 
   /**
-   * Enters a lock that the caller is inside of. Returns undefined if the lock ended while the caller waited for its
+   * Re-enters a lock that the caller runs inside. Returns undefined if the lock ended while the caller waited for its
    * turn.
    */
-  async enter(request: LockRequest, around: LockScope): Promise<ScopeHandle | undefined> {
+  async enter(request: LockRequest, parent: LockScope): Promise<ScopeHandle | undefined> {
     request.throwIfStopped();
-    const { hold, inner } = around;
+    const { hold } = parent;
+    const mutex = parent.getNestedMutex();
     hold.throwIfLost();
-    await this.takeTurn(inner, hold, request);
-    if (!around.running) {
-      inner.leave();
+    await this.takeTurn(mutex, hold, request);
+    if (!parent.running) {
+      mutex.leave();
       return undefined;
     }
     // The writer may have become a reader while this call waited for its turn.
     const refusal = hold.lease.share ? this.deadlockError(request.key, request.settings) : undefined;
     if (refusal) {
-      inner.leave();
+      mutex.leave();
       throw refusal;
     }
-    // Enter first, so that the hold stays ours while we ask Redis, even if everybody else leaves it.
-    const handle = this.keeper.openScope(hold, around);
+    // Enter first, so that the lock stays held during the command, even if all other scopes end.
+    const handle = this.keeper.openScope(hold, parent);
     try {
       hold.throwIfLost();
       await this.adjustLease(hold, request);
@@ -75,7 +77,7 @@ export class Reentry {
     return hold.owner === this.keeper && hold.key.text === key.text;
   }
 
-  /** A fixed lease starts again, and a longer `minHold` applies. */
+  /** Restarts a fixed lease, and applies a longer `minHold`. */
   private async adjustLease(hold: Hold, request: LockRequest): Promise<void> {
     const { minHoldMs } = request.settings;
     const isLonger = minHoldMs > hold.minHoldMs;
@@ -87,21 +89,21 @@ export class Reentry {
   }
 
   /** Waits for a turn among the parallel calls in one scope. */
-  private async takeTurn(turns: Mutex, hold: Hold, request: LockRequest): Promise<void> {
+  private async takeTurn(mutex: Mutex, hold: Hold, request: LockRequest): Promise<void> {
     const { key, settings } = request;
     const { holder } = hold.lease;
-    if (turns.isLocked && settings.waitMs === 0) throw new LockBusyError(key.text, undefined, holder);
-    if (turns.isLocked && turns.waiterCount >= settings.maxWaiters)
-      throw tooManyWaitersError(key, turns.waiterCount, settings, holder);
+    if (mutex.isLocked && settings.waitMs === 0) throw new LockBusyError(key.text, undefined, holder);
+    if (mutex.isLocked && mutex.waiterCount >= settings.maxWaiters)
+      throw tooManyWaitersError(key, mutex.waiterCount, settings, holder);
     const createTimeoutError = (waitedMs: number): LockError =>
       lockTimeoutError(
         request,
         request.enclosingHolds?.() ?? [],
         waitedMs,
         holder,
-        Math.max(1, turns.waiterCount),
+        Math.max(1, mutex.waiterCount),
         explainKeptByTransaction(hold),
       );
-    await turns.enter(request, createTimeoutError);
+    await mutex.enter(request, createTimeoutError);
   }
 }

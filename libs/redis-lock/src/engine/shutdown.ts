@@ -16,10 +16,10 @@ interface Deps {
   readonly background: BackgroundReleases;
 }
 
-/** How often a stopping client looks for callers that have waited too long, in ms. */
+/** How often a stopping client checks for callers that have waited too long, in ms. */
 const SWEEP_MS = 50;
 
-/** Ends the locks of a client. All its waits together take `shutdown.drain` at most. */
+/** Shuts down the locks of a client. All waiting together takes `shutdown.drain` at most. */
 export class Shutdown {
   /** `stopping` still grants every lock, `draining` only those inside another lock, and `closed` none. */
   state: 'open' | 'stopping' | 'draining' | 'closed' = 'open';
@@ -31,7 +31,10 @@ export class Shutdown {
     this.budgetMs = deps.settings.drainMs;
   }
 
-  /** From now on, no caller waits longer than `shutdown.drain`: it could keep a server or a worker from closing. */
+  /**
+   * Starts the shutdown. From now on, no caller waits longer than `shutdown.drain`, because it could keep a server or a
+   * worker from closing.
+   */
   begin(): void {
     if (this.state !== 'open') return;
     this.state = 'stopping';
@@ -39,10 +42,10 @@ export class Shutdown {
   }
 
   /**
-   * Waits until the callers that had asked by `cutoff` have released their locks or given up. Later ones don't count,
-   * because a busy application is never without them.
-   * @param early the application hasn't been told to stop yet. It may still release the handles that it keeps, abort
-   * endless waits and end its loops. So this skips the first two, and leaves half of the time for later.
+   * Waits until the callers that requested a lock by `cutoff` have released it or given up. Later callers don't count,
+   * because a busy application always has some.
+   * @param early the application hasn't been told to stop yet. Once it is, it may release the handles that it keeps,
+   * abort endless waits and end its loops. So this skips such handles and waits, and leaves half of the time for later.
    */
   async waitForCallers(cutoff: Moment, { early = false } = {}): Promise<void> {
     const { keeper, requests } = this.deps;
@@ -54,7 +57,7 @@ export class Shutdown {
     let awaited: (LockRequest | Hold)[] = [];
     const isDone = (): boolean => {
       while (awaited.length > 0 && hasEnded(awaited.at(-1) as LockRequest | Hold)) awaited.pop();
-      // Looking at all callers each time one ends would be quadratic. Those that waited may be holders by now.
+      // Scanning all callers each time one ends would be quadratic. Rescan now, since waiters may have become holders.
       if (awaited.length === 0) awaited = [...requests, ...keeper.holds].filter(isAwaited);
       return awaited.length === 0;
     };
@@ -66,7 +69,7 @@ export class Shutdown {
     const { keeper, requests, releases, background } = this.deps;
     this.state = 'draining';
     time.clearTimeout(this.sweeper);
-    requests.reject(({ enclosingHolds: around }) => around === undefined);
+    requests.reject(({ enclosingHolds }) => enclosingHolds === undefined);
     await this.waitUntil(() => keeper.holds.size === 0);
     this.state = 'closed';
     requests.reject(() => true);
@@ -78,7 +81,7 @@ export class Shutdown {
   private sweep(began: Moment): void {
     const { settings, requests } = this.deps;
     this.sweeper = time.setTimeout(() => this.sweep(began), SWEEP_MS).unref();
-    // A caller whose key may be free gets the time that Redis needs to answer.
+    // A caller whose key may be free gets the time that Redis needs to reply.
     requests.reject(
       ({ elapsedMs, waitsFor }) =>
         Math.min(elapsedMs, elapsedSince(began)) >= settings.drainMs + (waitsFor ? 0 : settings.commandTimeoutMs),

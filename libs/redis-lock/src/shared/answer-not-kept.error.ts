@@ -13,9 +13,9 @@ const NOT_KEPT: Record<AnswerNotKeptReason, string> = {
 };
 
 /**
- * An idempotent call is done, but its result couldn't be stored. The work doesn't run again until `keep` is over. Later
- * calls get this error. The call that did the work gets it only if JSON can't represent the result, which is then in
- * `result`.
+ * An idempotent call is done, but its result couldn't be stored. The work doesn't run again until `keep` has passed.
+ * Later calls get this error. The call that did the work gets it only if JSON can't represent the result, which is then
+ * in `result`.
  */
 export class LockAnswerNotKeptError extends LockError {
   readonly code = 'LOCK_ANSWER_NOT_KEPT';

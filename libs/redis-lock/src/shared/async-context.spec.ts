@@ -1,13 +1,13 @@
 import { expect, jest, test } from '@jest/globals';
 import { asyncContext, checkAsyncContext } from './async-context.js';
 
-test('this version of Node gets no warning', () => {
+test('logs no warning on this version of Node', () => {
   const warn = jest.fn();
   checkAsyncContext({ warn });
   expect(warn.mock.calls).toEqual([]);
 });
 
-test('a Node that has renamed the key of its contexts gets one', () => {
+test('logs a warning if Node has renamed the key of its contexts', () => {
   const warn = jest.fn();
   const key: unknown = Reflect.get(asyncContext, 'kResourceStore');
   Reflect.deleteProperty(asyncContext, 'kResourceStore');

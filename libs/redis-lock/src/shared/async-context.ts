@@ -3,24 +3,24 @@ import { types } from 'node:util';
 import { warnOfChangedDependency } from './changed-dependency.js';
 import type { Notices } from './warnings.js';
 
-/** The locks that the running code is inside of, as frames; see `engine/holding/scope-context.ts`. */
+/** The locks that the running code runs inside, as frames; see `engine/holding/scope-context.ts`. */
 export const asyncContext = new AsyncLocalStorage<object>();
 
 /**
- * Whether the caller is in a context that {@link runOutsideContext} would leave. Where every lock passes, look first: a
- * function that is made anew each time costs as much as the rest of a step.
+ * Whether the caller is in a context that {@link runOutsideContext} would leave. On hot paths, check this first:
+ * allocating the closure costs as much as the rest of the step.
  */
 export function isInContext(): boolean {
   return asyncContext.getStore() !== undefined;
 }
 
-/** Runs what must not belong to the caller's context: timers and sockets that outlive it. */
+/** Runs work outside the caller's context. Use it to create timers and sockets that outlive the caller. */
 export function runOutsideContext<T>(work: () => T): T {
   // `exit` would turn context tracking off and on again.
   return asyncContext.getStore() ? asyncContext.run(undefined as never, work) : work();
 }
 
-/** Undoes what {@link enterContext} has done in this step, oldest first. */
+/** The functions that undo the calls of {@link enterContext} since the last microtask, oldest first. */
 const entered: (() => void)[] = [];
 
 /** Sets the context for the rest of the caller's work, but not for the next event of the socket or timer it runs in. */
@@ -29,7 +29,7 @@ export function enterContext(context: object): void {
   const before = asyncContext.getStore();
   asyncContext.enterWith(context);
   const resource = key && (executionAsyncResource() as Record<symbol, unknown>);
-  // A promise runs only once.
+  // A promise runs only once, so its context can't leak into a later event.
   if (!key || !resource || types.isPromise(resource)) return;
   const undo = (): void => {
     if (resource[key] === context) resource[key] = before;

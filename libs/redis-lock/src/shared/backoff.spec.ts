@@ -4,12 +4,12 @@ import { backoffDelay } from './backoff.js';
 describe('backoffDelay', () => {
   const range = { initialMs: 50, maxMs: 1_000 };
 
-  test('doubles up to the longest pause', () => {
+  test('doubles up to the longest delay', () => {
     const longest = [0, 1, 2, 3, 4, 5, 6].map((attempt) => backoffDelay(attempt, range, () => 1));
     expect(longest).toEqual([50, 100, 200, 400, 800, 1_000, 1_000]);
   });
 
-  test('half of a pause is fixed, so that nobody spins, and half is random, so that waiters spread out', () => {
+  test('fixes half of a delay to avoid tight loops, and randomizes the other half to spread waiters out', () => {
     expect(backoffDelay(2, range, () => 0)).toBe(100);
     expect(backoffDelay(2, range, () => 0.5)).toBe(150);
     const pauses = Array.from({ length: 100 }, () => backoffDelay(2, range));
@@ -18,7 +18,7 @@ describe('backoffDelay', () => {
     expect(new Set(pauses).size).toBeGreaterThan(50);
   });
 
-  test('a thousand attempts do not make it NaN or Infinity', () => {
+  test('stays finite after a thousand attempts', () => {
     expect(backoffDelay(5_000, range, () => 1)).toBe(1_000);
   });
 });

@@ -7,7 +7,7 @@ export interface BackoffRange {
 
 /**
  * Exponential backoff with equal jitter: half of each step is fixed and half is random, so that waiters that started
- * together spread out and nobody spins.
+ * together spread out and none retries in a tight loop.
  * @see https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/
  */
 export function backoffDelay(attempt: number, range: BackoffRange, random: () => number = time.random): number {

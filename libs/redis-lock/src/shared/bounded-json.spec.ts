@@ -4,7 +4,7 @@ import { boundedJson, TOO_LARGE } from './bounded-json.js';
 
 const ignore = (): void => {};
 
-test('JSON fits into exactly its bytes', () => {
+test('accepts JSON that is exactly as large as the limit', () => {
   const values = fc.anything({ withDate: true, withMap: true, withTypedArray: true, stringUnit: 'binary' });
   fc.assert(
     fc.property(values, (value) => {
@@ -16,14 +16,14 @@ test('JSON fits into exactly its bytes', () => {
   );
 });
 
-test('it stops at the limit', () => {
+test('stops at the limit', () => {
   const visit = jest.fn();
   const rows = Array.from({ length: 900 }, () => 'x'.repeat(100));
   expect(boundedJson({ rows }, 1_000, visit)).toBe(TOO_LARGE);
   expect(visit.mock.calls.length).toBeLessThan(15);
 });
 
-test("a Buffer past the limit isn't turned into an array", () => {
+test('does not turn a Buffer beyond the limit into an array', () => {
   const toJSON = jest.fn();
   const file = Object.assign(Buffer.alloc(1_001), { toJSON });
   for (const value of [file, [file], { a: { file } }]) expect(boundedJson(value, 1_000, ignore)).toBe(TOO_LARGE);

@@ -1,7 +1,7 @@
-/** Takes the place of JSON that would be larger than its limit. */
+/** Returned instead of JSON that would exceed its limit. */
 export const TOO_LARGE = Symbol('too large');
 
-/** Sees a value before it's written, both as it is and as its `toJSON` has it. It may throw. */
+/** Receives each value before it's written, both the original and the result of its `toJSON`. It may throw. */
 export type JsonVisitor = (name: string, original: unknown, value: unknown) => void;
 
 class LimitReached extends Error {}
@@ -15,7 +15,7 @@ export function boundedJson(
   maxBytes: number,
   visit: JsonVisitor,
 ): string | undefined | typeof TOO_LARGE {
-  /** Never more than the bytes that were written so far. */
+  /** A lower bound of the bytes written so far. */
   let written = 0;
   const expectMore = (bytes: number): void => {
     if (written + bytes > maxBytes) throw new LimitReached();

@@ -10,7 +10,7 @@ export interface ReliedOn {
   readonly consequence: string;
 }
 
-/** Says that the installed version of a dependency lacks a member, or has it in another shape. */
+/** Warns that the installed version of a dependency lacks a member, or has it in another shape. */
 export function warnOfChangedDependency(warnings: Notices, { dependency, member, consequence }: ReliedOn): void {
   warnings.warn(
     'DEPENDENCY_CHANGED',

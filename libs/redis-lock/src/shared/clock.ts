@@ -19,21 +19,21 @@ export function elapsedSince(moment: Moment): number {
 }
 
 /**
- * The same until a moment that is already known. To read a clock costs more than most of what a lock needs in this
- * process, so what happens in one go reads it once.
+ * Like {@link elapsedSince}, up to a known moment. Reading a clock costs more than most of a lock's work in this
+ * process, so synchronous steps read it only once.
  */
 export function elapsedUntil(at: Moment, moment: Moment): number {
   return Math.max(at.monotonic - moment.monotonic, at.wall - moment.wall);
 }
 
-/** The moment so many ms after another. */
+/** Returns the moment `ms` after another. */
 export function laterBy(ms: number, { monotonic, wall }: Moment): Moment {
   return { monotonic: monotonic + ms, wall: wall + ms };
 }
 
 /**
- * The moment when something began that was over `at` this one. If the wall clock was set back in between, it counts from
- * there: otherwise nobody would notice that it's set forward later on.
+ * Returns the moment to count from, for a command that was sent at `from` and finished at `at`. If the wall clock was
+ * set back in between, its new time is used. Otherwise, a later jump forward would go unnoticed.
  */
 export function beginOf(from: Moment, at: Moment): Moment {
   return at.wall < from.wall ? { monotonic: from.monotonic, wall: at.wall } : from;

@@ -14,7 +14,7 @@ describe('Deadlines', () => {
     return { calls, call: (name) => () => calls.push(name) };
   };
 
-  test('each is called at its own time, in the order of time', () => {
+  test('fire at their own times, in order', () => {
     const deadlines = new Deadlines();
     const { calls, call } = record();
     deadlines.schedule(100, call('a'));
@@ -29,7 +29,7 @@ describe('Deadlines', () => {
     expect(calls).toEqual(['c', 'a', 'b']);
   });
 
-  test('one that is cancelled is never called, also by another one', () => {
+  test('never fire once cancelled, even if another deadline cancels them', () => {
     const deadlines = new Deadlines();
     const { calls, call } = record();
     const gone = deadlines.schedule(50, call('gone'));
@@ -41,7 +41,7 @@ describe('Deadlines', () => {
     expect(calls).toEqual(['last']);
   });
 
-  test('those of one length have one timer, which ends by itself', () => {
+  test('share one timer per length, which ends by itself', () => {
     const deadlines = new Deadlines();
     for (let n = 0; n < 1_000; n++) deadlines.schedule(50, () => undefined).cancel();
     expect(jest.getTimerCount()).toBe(1);
@@ -49,7 +49,7 @@ describe('Deadlines', () => {
     expect(jest.getTimerCount()).toBe(0);
   });
 
-  test('a new one after the timer has ended is called as well', () => {
+  test('fire when they are added after the timer has ended', () => {
     const deadlines = new Deadlines();
     const { calls, call } = record();
     deadlines.schedule(50, call('a')).cancel();
@@ -59,7 +59,7 @@ describe('Deadlines', () => {
     expect(calls).toEqual(['b']);
   });
 
-  test('a rejection that is due as well counts more than that there was none', async () => {
+  test('prefer a rejection that is due at the same time to the timeout error', async () => {
     const reasoned = new Promise((_, reject) => void Promise.resolve().then(() => rejectIn(50, reject)));
     const limited = new Deadlines()
       .withTimeout(reasoned, 50, () => new Error('late'))
@@ -68,7 +68,7 @@ describe('Deadlines', () => {
     expect(await limited).toBe('a reason');
   });
 
-  test('after clear nothing is called, and no timer is left', () => {
+  test('neither fire nor leave a timer after clear()', () => {
     const deadlines = new Deadlines();
     const { calls, call } = record();
     deadlines.schedule(50, call('a'));

@@ -19,7 +19,7 @@ export class Deadline {
     readonly callback: () => void,
   ) {}
 
-  /** From now on, the process doesn't end before it's over. */
+  /** Keeps the process alive until this deadline fires or is cancelled. */
   keepAlive(): void {
     if (this.keepsAlive || !this.link) return;
     this.keepsAlive = true;
@@ -32,18 +32,19 @@ export class Deadline {
 }
 
 /**
- * The time limits of commands and callers. Every lock needs several, and nearly all are cancelled right away. A timer
- * for each would cost as much as the rest of the client, so deadlines of the same length share one. That timer isn't
- * cleared with its last deadline, but ends within a second. It keeps the process alive only while somebody asks for
- * that: a command has its connection, and to tell Node each time would make every lock 5 % slower.
+ * Timers for command timeouts and wait deadlines. Every lock needs several, and nearly all are cancelled right away. A
+ * Node timer for each would cost as much as the rest of the client, so deadlines of the same length share one. That
+ * timer isn't cleared with its last deadline, but ends within a second. It keeps the process alive only after
+ * {@link Deadline.keepAlive}: a command's connection already does so, and calling `ref()` each time would make every
+ * lock 5 % slower.
  *
- * An answer that has arrived by the deadline counts, even if nobody has read it yet: after a stall of the event loop,
+ * A reply that has arrived by the deadline counts, even if it hasn't been read yet: after a stall of the event loop,
  * timers run before the sockets are read.
  */
 export class Deadlines {
   private readonly lists = new Map<number, DeadlineList>();
 
-  /** Calls back after `ms`, counted from `since`, the time now in ms of the monotonic clock. */
+  /** Calls back after `ms`, counted from `since`, the current time in ms of the monotonic clock. */
   schedule(ms: number, callback: () => void, since = time.now()): Deadline {
     const length = Math.ceil(ms);
     let list = this.lists.get(length);
@@ -57,8 +58,8 @@ export class Deadlines {
   }
 
   /**
-   * Settles like the promise, or rejects with `late()` after `ms`. If the promise is about to reject as well, its own
-   * error wins, because it knows the reason.
+   * Settles like the promise, or rejects with `createError()` after `ms`. If the promise is about to reject as well,
+   * its own error wins, because it knows the reason.
    */
   withTimeout<T>(promise: Promise<T>, ms: number, createError: () => Error): Promise<T> {
     return new Promise<T>((resolve, reject) => {

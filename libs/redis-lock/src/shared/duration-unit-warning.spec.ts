@@ -14,7 +14,7 @@ const DURATIONS = Object.entries({ ...CLIENT_OPTIONS, ...LOCK_OPTIONS }).flatMap
   'setting' in option && option.setting.endsWith('Ms') && name !== 'shutdown' ? name : [],
 );
 
-test.each([...DURATIONS, 'renew', 'keep', 'catchUp', 'every', 'timeout'])('%s: 2 gets a warning', (name) => {
+test.each([...DURATIONS, 'renew', 'keep', 'catchUp', 'every', 'timeout'])('warns about %s: 2', (name) => {
   const line = `[DURATION_TOO_SHORT] Lock "pay": ${name}: 2 means 2 ms. If you meant seconds, write '2s'; otherwise '2ms'.`;
   expect([logged({ [name]: 2 }), logged({ [name]: ' 2' }), logged({ [name]: '2ms' })]).toEqual([[line], [line], []]);
 });
@@ -26,7 +26,7 @@ test.each([
   [{ replicas: { ack: 1, timeout: 1 } }, 'replicas.timeout: 1'],
   [{ wait: 60 }, 'wait: 60'],
   [{ keep: 86_400 }, 'keep: 86400'],
-])('so does %j', (options, text) => {
+])('warns about %j', (options, text) => {
   expect(logged(options)).toEqual([expect.stringContaining(`${text} means`)]);
 });
 
@@ -35,10 +35,10 @@ test.each([
   { wait: 0, minHold: '0', shutdown: { drain: 0 } },
   { wait: 50, nodeTimeout: 5, renew: true, replicas: false },
   { keep: 3_600_000, maxHold: Infinity },
-])('plausible values get none: %j', (options) => {
+])('accepts the plausible values %j', (options) => {
   expect(logged(options)).toEqual([]);
 });
 
-test('each option is logged once', () => {
+test('logs each option once', () => {
   expect(logged({ ttl: 30, wait: 5 }, { ttl: 10 }, { wait: 1 })).toHaveLength(2);
 });

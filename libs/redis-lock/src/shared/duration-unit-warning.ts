@@ -28,8 +28,8 @@ const OPTIONS = Object.entries(PLAUSIBLE_FROM).map(([name, plausibleFrom]) => {
 });
 
 /**
- * Warns of each duration among the options that has no unit and was probably meant in seconds. Each option is logged
- * once per client. Call it after the options have been validated.
+ * Warns about each duration option that has no unit and was probably meant in seconds. Each option is logged once per
+ * client. Call it after the options have been validated.
  * @param owner the key, or the name of what was configured.
  * @throws LockWarningError
  */
@@ -52,7 +52,10 @@ export function warnIfMeantAsSeconds(warnings: Warnings, options: object | undef
   }
 }
 
-/** Whole hours, such as 86,400, but no whole number of seconds in ms. Or a minute, unless a few ms are usual. */
+/**
+ * Whether a number looks like seconds: whole hours such as 86,400, unless it's also whole seconds in ms; or 60, unless
+ * a few ms are usual for the option.
+ */
 function isRoundInSeconds(value: number, plausibleFrom: number): boolean {
   return (value === 60 && plausibleFrom >= 50) || (value % 3_600 === 0 && value % 1_000 !== 0);
 }

@@ -18,7 +18,7 @@ describe('parseDuration', () => {
     ['100', 100],
     [MAX_DURATION_MS, MAX_DURATION_MS],
     ['24d', 2_073_600_000],
-  ])('%p is %p ms', (value, ms) => {
+  ])('parses %p as %p ms', (value, ms) => {
     expect(parse(value)).toBe(ms);
   });
 
@@ -36,18 +36,18 @@ describe('parseDuration', () => {
     'x'.repeat(200),
     null,
     true,
-  ])('%p is refused', (value) => {
+  ])('rejects %p', (value) => {
     expect(() => parse(value)).toThrow(LockArgumentError);
     expect(() => parse(value)).toThrow(/Lock "order": option "ttl"/);
   });
 
-  test('the smallest value is kept to', () => {
+  test('enforces the minimum', () => {
     expect(parse(1, 1)).toBe(1);
     expect(() => parse(0, 1)).toThrow('from 1 ms');
     expect(() => parse('0s', 1)).toThrow(LockArgumentError);
   });
 
-  test('Infinity only where it may be asked for', () => {
+  test('accepts Infinity only where the rule allows it', () => {
     expect(parse(Infinity, 0, true)).toBe(Infinity);
     expect(parse('Infinity', 0, true)).toBe(Infinity);
     expect(() => parse('Infinity')).toThrow(LockArgumentError);

@@ -21,16 +21,16 @@ test.each([
   ['abc', 'a.c', false],
   ['a\nb', 'a*b', true],
   ['[a]', '[a]', true],
-])('%j looks like %j: %p', (text, pattern, expected) => {
+])('%j matches %j: %p', (text, pattern, expected) => {
   expect(matchesGlob(text, pattern)).toBe(expected);
 });
 
-test('a pattern that makes regular expressions hang takes no time', () => {
+test('matches quickly with a pattern that makes regular expressions hang', () => {
   const started = performance.now();
   expect(matchesGlob('a'.repeat(1_024), `${'*a'.repeat(200)}*b`)).toBe(false);
   expect(performance.now() - started).toBeLessThan(2_000);
 });
 
-test('the longest part without wildcards', () => {
+test('finds the longest part of a pattern without wildcards', () => {
   expect(['order:*:paid?', '*', '?a*', 'order:7'].map(longestLiteralOf)).toEqual(['order:', '', 'a', 'order:7']);
 });

@@ -1,6 +1,6 @@
 /**
- * Whether a text looks like a pattern, in which `*` stands for any text and `?` for one character. The time grows with
- * the product of both lengths at most, whatever the pattern is.
+ * Whether a text matches a pattern, in which `*` stands for any text and `?` for one character. The time is at most
+ * proportional to the product of both lengths, for any pattern.
  */
 export function matchesGlob(text: string, pattern: string): boolean {
   const [chars, wanted] = [Array.from(text), Array.from(pattern)];
@@ -23,7 +23,7 @@ export function matchesGlob(text: string, pattern: string): boolean {
   return wanted.slice(next).every((char) => char === '*');
 }
 
-/** The longest part of a pattern without wildcards. Whatever looks like the pattern has it inside. */
+/** Returns the longest part of a pattern without wildcards. Every match contains this part. */
 export function longestLiteralOf(pattern: string): string {
   return pattern.split(/[*?]/).reduce((longest, part) => (part.length > longest.length ? part : longest), '');
 }

@@ -1,14 +1,14 @@
 /**
  * What is wrong with a client's locks. The status is `down` if it's one of these:
- * - `unreachable`: Redis is out of reach, or doesn't answer in time
- * - `refusing`: Redis answers but can't keep locks, such as a replica, or a server without memory or permissions
+ * - `unreachable`: Redis can't be reached, or doesn't reply in time
+ * - `refusing`: Redis replies but can't keep locks, such as a replica, or a server without memory or permissions
  * - `shutdown`: the client is shutting down or closed
  *
  * With these, locks still work, but not as well as they should:
- * - `polling`: Redis can't tell waiting callers that it's their turn, so they ask again and again (`backoff`). Known
- *   once a caller has had to wait
- * - `renewal_overdue`: a lease isn't renewed in time, because Redis doesn't answer or the event loop is blocked
- * - `node_away`: some of the servers are out of reach. With Redlock, a majority is left. In a Cluster, the locks of the
+ * - `polling`: Redis can't tell waiting callers that it's their turn, so they poll (`backoff`). Known once a caller has
+ *   had to wait
+ * - `renewal_overdue`: a lease isn't renewed in time, because Redis doesn't reply or the event loop is blocked
+ * - `node_away`: some of the servers can't be reached. With Redlock, a majority is left. In a Cluster, the locks of the
  *   missing masters can't be acquired
  * - `replicas_missing`: fewer replicas work than locks with `replicas` wait for, or Redis doesn't let them wait
  */
@@ -22,11 +22,11 @@ export interface LockProblem {
   readonly message: string;
 }
 
-/** How a client's locks are; see `LockClient.health`. */
+/** The health of a client's locks; see `LockClient.health`. */
 export interface LockHealth {
-  /** `degraded`: locks work, but there are problems. `down`: nobody gets a lock. */
+  /** `degraded`: locks work, but there are problems. `down`: no lock can be acquired. */
   readonly status: 'up' | 'degraded' | 'down';
-  /** How long Redis took to answer, in ms. With several servers, it's the slowest. Undefined if none answered. */
+  /** How long Redis took to reply, in ms. With several servers, it's the slowest. Undefined if none replied. */
   readonly roundTripMs: number | undefined;
   /** What is wrong. Empty if the status is `up`. */
   readonly problems: readonly LockProblem[];

@@ -1,9 +1,9 @@
 import { inspect } from 'node:util';
 
-/** The holder of a key that has been released but stays locked until `minHold` is over. */
+/** The holder that is reported for a key in its cooldown: released, but locked until `minHold` has passed. */
 export const COOLDOWN_HOLDER = 'minHold';
 
-/** Who holds a key, according to the store's last answer. */
+/** Who holds a key, according to the store's last reply. */
 export interface LockHolder {
   /**
    * The acquisition that holds the key, as `<hostname>-<pid>-<random>#<n>`; or `minHold` if the work is done and only
@@ -12,7 +12,7 @@ export interface LockHolder {
   readonly holder: string;
   /** When it was acquired, in ms since the epoch by the store's clock; undefined if unknown. */
   readonly heldSince: number | undefined;
-  /** How long the lease lasts if nobody renews it, in ms. */
+  /** How long the lease lasts without a renewal, in ms. */
   readonly remainingMs: number;
 }
 
@@ -33,7 +33,7 @@ export const ALREADY_HELD_REMEDY =
 /** Why a caller timed out, and what to do about it. */
 export interface TimeoutCause {
   readonly text: string;
-  /** If so, the usual advice would mislead. */
+  /** Whether this is certainly the cause. If so, the usual advice would mislead. */
   readonly isCertain: boolean;
 }
 

@@ -1,10 +1,12 @@
 import { inspect } from 'node:util';
 import { LockArgumentError } from './lock.errors.js';
 
-/** What takes options without being a lock: the client, a module, `health()`, `guard()` or a decorator. */
+/** The owners of options that aren't locks: the client, a module, `health()`, `guard()` or a decorator. */
 const NOT_A_KEY = /^(createLockClient|RedisLockModule( ".*")?|LockDashboardModule|health|guard\(".*"\)|@\w+ on .+)$/;
 
-/** How a message about an option starts: `Lock "order:7"` for a key, or else the name of what was configured. */
+/**
+ * Returns the start of a message about an option: `Lock "order:7"` for a key, or else the name of what was configured.
+ */
 export function subjectOf(owner: string): string {
   return NOT_A_KEY.test(owner) ? owner : `Lock "${owner}"`;
 }
@@ -17,7 +19,10 @@ export function throwInvalidOption(option: string, value: unknown, expected: str
   );
 }
 
-/** A sentence to append to a message, if a value looks like what code makes of an unset or empty variable. */
+/**
+ * Returns a sentence to append to a message if the value looks like it came from an unset or empty environment
+ * variable.
+ */
 export function unsetHint(value: unknown): string {
   const isUnset =
     typeof value === 'string'

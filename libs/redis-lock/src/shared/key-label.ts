@@ -2,12 +2,12 @@
 const VALUE =
   /(?<![a-z0-9])(?:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?=[a-z]*\d)[a-z0-9]{8,}|\d+(?:[-._]\d+)*)(?![a-z0-9])/gi;
 
-/** The only number in a key, at its end: `order:7`. It's found without the rest of {@link VALUE}, which takes longer. */
+/** A fast path for keys whose only number is at the end, such as `order:7`. {@link VALUE} is slower. */
 const LAST = /^(\D*[^\da-z])\d+$/i;
 
 /**
- * Returns a key without its values, for keys whose template nobody knows because they were passed as plain strings:
- * `order:7` becomes `order:<>`. Every lock needs this, so it must be quick.
+ * Returns a key without its values, for keys whose template is unknown because they were passed as plain strings:
+ * `order:7` becomes `order:<>`. Every lock needs this, so it must be fast.
  */
 export function stripKeyValues(key: string): string {
   if (!hasDigit(key)) return key;

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { LeanMap } from './lean-map.js';
 
 describe('LeanMap', () => {
-  test('knows what was set last under a name, until it is deleted', () => {
+  test('returns the last value set for a name, until it is deleted', () => {
     const registry = new LeanMap<{ of: string }>();
     registry.set('a', { of: 'first' });
     registry.set('a', { of: 'second' });

@@ -11,7 +11,7 @@ describe('LinkedList', () => {
     return { chain, take, rest: () => [...chain].flat().join('') };
   };
 
-  test('keeps the order of arrival, whichever is taken out', () => {
+  test('keeps the order of arrival, whichever element is removed', () => {
     for (const [name, rest] of Object.entries({ a: 'bcd', b: 'acd', c: 'abd', d: 'abc' })) {
       const scene = of('a', 'b', 'c', 'd');
       expect(scene.take(name)).toBe(true);
@@ -20,7 +20,7 @@ describe('LinkedList', () => {
     }
   });
 
-  test('an element is taken out once', () => {
+  test('removes an element only once', () => {
     const { take, rest, chain } = of('a', 'b');
     expect([take('a'), take('a'), rest(), chain.size]).toEqual([true, false, 'b', 1]);
     expect([take('b'), take('b'), rest(), chain.size, chain.first]).toEqual([true, false, '', 0, undefined]);
@@ -28,7 +28,7 @@ describe('LinkedList', () => {
     expect([rest(), chain.first]).toEqual(['c', ['c']]);
   });
 
-  test('what is taken out while they are gone through is not met, what is added neither', () => {
+  test('skips elements that are removed or added during an iteration', () => {
     const { chain, take } = of('a', 'b', 'c', 'd');
     const met: string[] = [];
     for (const [name = ''] of chain) {

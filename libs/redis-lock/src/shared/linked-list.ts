@@ -74,7 +74,7 @@ export class LinkedList<T extends object> implements Iterable<T> {
   *[Symbol.iterator](): Generator<T> {
     const links: Link<T>[] = [];
     for (let link = this.head; link; link = link.next) links.push(link);
-    // Read each value only when it's its turn: it may have been removed by then.
+    // Read each value only when the iteration reaches it, because it may have been removed by then.
     for (const link of links) if (link.value !== undefined) yield link.value;
   }
 }

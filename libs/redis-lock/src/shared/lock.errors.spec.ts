@@ -17,7 +17,7 @@ const holder: LockHolder = { holder: 'web1-214-c7dd#1', heldSince: Date.UTC(2026
  * do.
  */
 describe('The message of an error', () => {
-  test('of a busy lock', () => {
+  test('describes a busy lock', () => {
     expect(new LockBusyError('order:7', undefined, holder).message).toBe(
       'Lock "order:7" is busy: web1-214-c7dd#1 has held it since 2026-12-09T03:00:00.000Z, with 28993 ms of its ' +
         'lease left. Try again later, or set "wait" to queue for it.',
@@ -27,21 +27,21 @@ describe('The message of an error', () => {
   test.each([
     [undefined, ''],
     [{ ...holder, heldSince: undefined }, 'web1-214-c7dd#1 holds it, with 28993 ms of its lease left; '],
-  ])('of a lock that too many wait for, held by %j', (by, who) => {
+  ])('describes a lock with too many waiters, held by %j', (by, who) => {
     const { message } = new LockBusyError('order:7', '3 callers wait for it', by, 'Raise "maxWaiters".');
     expect(message).toBe(`Lock "order:7" is busy: ${who}3 callers wait for it. Raise "maxWaiters".`);
   });
 
-  test('of a lock that rests', () => {
-    const rests = { holder: 'minHold', heldSince: undefined, remainingMs: 4_999 };
+  test('describes a lock in its cooldown', () => {
+    const cooldown = { holder: 'minHold', heldSince: undefined, remainingMs: 4_999 };
     const why = ': it is in its "minHold" cooldown for another 4999 ms';
-    expect(new LockBusyError('order:7', undefined, rests).message).toContain(`is busy${why}. Try`);
-    expect(new LockTimeoutError('order:7', 50, rests, 1).message).toContain(
+    expect(new LockBusyError('order:7', undefined, cooldown).message).toContain(`is busy${why}. Try`);
+    expect(new LockTimeoutError('order:7', 50, cooldown, 1).message).toContain(
       `within 50 ms${why}; 1 caller is waiting for it.`,
     );
   });
 
-  test('of a lock that was not obtained in time', () => {
+  test('describes a lock that was not acquired in time', () => {
     expect(new LockTimeoutError('order:7', 2_001.6, holder, 3).message).toBe(
       'Lock "order:7" was not acquired within 2002 ms: web1-214-c7dd#1 has held it since ' +
         '2026-12-09T03:00:00.000Z, with 28993 ms of its lease left; 3 callers are waiting for it. Raise "wait", ' +
@@ -55,7 +55,7 @@ describe('The message of an error', () => {
     [['a', 'b', 'c', 'd', 'e'], undefined, '"a" and "b" and "c" and 2 more. Take all at once with run([…], …): '],
     [['a'], ['a', 'c', "it's"], `"a". Take all at once with run(['a', 'c', "it's"], …): `],
     [['a'], [], '"a". Always take them in the same order: '],
-  ])('of one that was not obtained by a caller that holds %j, and can take %j at once', (holding, together, says) => {
+  ])('describes a timeout of a caller that holds %j, and could take %j at once', (holding, together, says) => {
     const error = new LockTimeoutError("it's", 2_000, undefined, 1, holding, together);
     expect(error.holding).toEqual(holding);
     expect(error.message).toBe(
@@ -70,7 +70,7 @@ describe('The message of an error', () => {
     ['taken', 'Check for a failover'],
     ['maxHold', 'raise "maxHold"'],
     ['shutdown', 'raise "shutdown.drain"'],
-  ])('of a lock that was lost (%s)', (reason, remedy) => {
+  ])('describes a lost lock (%s)', (reason, remedy) => {
     const { message } = new LockLostError('order:7', reason, 1_796_790_650_993_662);
     for (const part of [
       'Lock "order:7" (fencing token 1796790650993662) was lost: ',
@@ -84,7 +84,7 @@ describe('The message of an error', () => {
   test.each([
     [true, 'then retry.'],
     [false, 'Retrying will not help until this is fixed.'],
-  ])('of a store that cannot be asked (retryable: %s)', (retryable, remedy) => {
+  ])('describes an unavailable store (retryable: %s)', (retryable, remedy) => {
     const { message } = new LockUnavailableError('order:7', 'Redis is unreachable (ECONNREFUSED)', { retryable });
     expect(message.startsWith('Lock "order:7": Redis is unreachable (ECONNREFUSED). ')).toBe(true);
     expect(message.endsWith(remedy)).toBe(true);
@@ -94,12 +94,12 @@ describe('The message of an error', () => {
     [new Error('The client closed the connection.'), 'The client closed the connection.'],
     ['enough', 'enough'],
     [undefined, 'undefined'],
-  ])('of a caller that went away (%s)', (reason, why) => {
+  ])('describes an aborted wait (%s)', (reason, why) => {
     const { message } = new LockAbortedError('order:7', reason);
     expect(message).toBe(`Waiting for lock "order:7" was aborted by the caller's signal: ${why}`);
   });
 
-  test('of a shutdown', () => {
+  test('describes a shutdown', () => {
     expect(new LockShutdownError('order:7').message).toMatch(
       /^Lock "order:7" was refused: .* Retry on another node\.$/,
     );

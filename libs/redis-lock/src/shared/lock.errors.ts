@@ -33,7 +33,7 @@ export abstract class LockError extends Error {
     readonly key: string,
     options?: { cause?: unknown },
   ) {
-    // A key often comes from a request, and whoever catches the error logs its message.
+    // A key often comes from a request, and the code that catches the error usually logs its message.
     super(printable(message), options);
     this.name = new.target.name;
     Object.defineProperty(this, BRAND, { value: true });
@@ -119,7 +119,7 @@ export class LockTimeoutError extends LockError {
 /** The caller's AbortSignal aborted while it was waiting. `cause` is the signal's reason. */
 export class LockAbortedError extends LockError {
   readonly code = 'LOCK_ABORTED';
-  /** Nobody is there to receive it. 499 is what proxies log when a client closes its request. */
+  /** The client has usually gone by now. 499 is what proxies log when a client closes its request. */
   readonly httpStatus = 499;
 
   constructor(key: string, reason: unknown) {
@@ -138,7 +138,7 @@ export class LockShutdownError extends LockError {
   }
 }
 
-/** Redis couldn't be reached, or didn't answer in time. This says nothing about who holds the key. */
+/** Redis couldn't be reached, or didn't reply in time. This says nothing about who holds the key. */
 export class LockUnavailableError extends LockError {
   readonly code = 'LOCK_UNAVAILABLE';
   readonly httpStatus = 503;
@@ -149,12 +149,12 @@ export class LockUnavailableError extends LockError {
   /** Whether the store is available, but received the command too late to run it. */
   readonly late: boolean;
   /**
-   * Whether the store refused because of a restart or a failover, which is usually over in a moment.
+   * Whether the store refused because of a restart or a failover, which usually takes only a moment.
    * @internal
    */
   readonly recovering: boolean;
   /**
-   * Whether the caller's time ended before anything pointed to a fault.
+   * Whether the caller's deadline passed before there was any sign of a fault.
    * @internal
    */
   readonly premature: boolean;
@@ -189,13 +189,13 @@ export class LockUnavailableError extends LockError {
   }
 }
 
-/** The lock ended before its holder released it. Somebody else may have worked at the same time. */
+/** The lock ended before its holder released it. Another caller may have worked at the same time. */
 export class LockLostError extends LockError {
   readonly code = 'LOCK_LOST';
   readonly httpStatus = 500;
   /** What the work returned; undefined if it hasn't returned. */
   readonly result: unknown;
-  /** Who took the lock away; undefined unless `reason` is `forced`. */
+  /** Who forced the release; undefined unless `reason` is `forced`. */
   readonly by: string | undefined;
 
   constructor(

@@ -2,7 +2,7 @@
 export interface LockLogger {
   /** Logs one warning. */
   warn(message: string): void;
-  /** Logs one line about the life of a lock, if the client has the option `debug`. */
+  /** Logs one line about a step of a lock, if the client has the option `debug`. */
   debug?(message: string): void;
 }
 

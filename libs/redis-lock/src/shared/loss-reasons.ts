@@ -2,16 +2,16 @@
 export type LockLossReason =
   /** The lease ended before it was renewed, because Redis was unreachable or the process was paused. */
   | 'expired'
-  /** The key was deleted, or somebody else owns it. */
+  /** The key was deleted, or another holder owns it. */
   | 'taken'
-  /** Somebody took the lock away with `forceRelease`. */
+  /** The lock was released with `forceRelease`. */
   | 'forced'
-  /** `maxHold` was over, and the lock was released while the work was still running. */
+  /** `maxHold` had passed, and the lock was released while the work was still running. */
   | 'maxHold'
-  /** `shutdown.drain` was over, and the lock was released while the work was still running. */
+  /** `shutdown.drain` had passed, and the lock was released while the work was still running. */
   | 'shutdown';
 
-/** What an error says about each reason, and what to do about it. */
+/** The explanation and the remedy that the error message gives for each reason. */
 export const LOSS_MESSAGES: Record<LockLossReason, readonly [what: string, remedy: string]> = {
   expired: [
     'its lease expired before it could be renewed',

@@ -3,7 +3,7 @@ import { getEventListeners } from 'node:events';
 import { onAbort } from './on-abort.js';
 
 describe('onAbort', () => {
-  test('however many callers share a signal, it carries one listener, and none when they have left', () => {
+  test('adds one listener to a signal for any number of callers, and removes it with the last one', () => {
     const { signal } = new AbortController();
     const forget = Array.from({ length: 100 }, () => onAbort(signal, () => {}));
     expect(getEventListeners(signal, 'abort')).toHaveLength(1);
@@ -11,7 +11,7 @@ describe('onAbort', () => {
     expect(getEventListeners(signal, 'abort')).toHaveLength(0);
   });
 
-  test('calls back everybody who is still there, once', () => {
+  test('calls each remaining callback once', () => {
     const controller = new AbortController();
     const called: string[] = [];
     onAbort(controller.signal, () => called.push('a'));

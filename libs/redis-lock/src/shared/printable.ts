@@ -1,12 +1,12 @@
 /**
- * Characters that a terminal obeys instead of showing: control characters, also those of 8 bits, separators of lines,
- * and marks that change the direction of what follows.
+ * Characters that a terminal interprets instead of displaying: control characters (including the 8-bit ones), line
+ * separators, and marks that change the text direction.
  */
 export const CONTROL_CHARACTERS = /[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
 const SHORT: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/** Makes a text safe for a terminal and a log: what it would obey is written as an escape, such as `\x1b`. */
+/** Makes a text safe for a terminal or a log, by writing control characters as escapes such as `\x1b`. */
 export function printable(text: string): string {
   return text.replace(CONTROL_CHARACTERS, (char) => {
     const code = char.charCodeAt(0).toString(16);

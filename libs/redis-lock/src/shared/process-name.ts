@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
 
-/** `<hostname>-<pid>`: what the names of this process' members begin with. */
+/** Returns `<hostname>-<pid>`, the prefix of the names of this process's members. */
 export function processName(): string {
   return `${hostname().replace(/[^\w.-]/g, '_')}-${process.pid}`;
 }
 
-/** The process that a member belongs to. Undefined if a store's own name doesn't say. */
+/** Returns the process that a member belongs to. The fields are undefined if the name has another format. */
 export function processOf(member: string): { readonly host: string | undefined; readonly pid: number | undefined } {
   const [, host, pid] = /^(.+)-(\d+)-[0-9a-f]{32}#\d+$/.exec(member) ?? [];
   return { host, pid: pid === undefined ? undefined : Number(pid) };

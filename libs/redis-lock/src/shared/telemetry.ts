@@ -2,12 +2,15 @@ import type { LockProblem } from './health.js';
 import type { LockError, LockErrorCode, LockLostError } from './lock.errors.js';
 
 /**
- * Passes what a client's locks do to a monitoring system. `openTelemetry` from `nestjs-redis-lock/otel` is one; write
- * your own for another. All methods are called on the way to a lock, so they must be quick. If one throws, a warning is
+ * Passes a client's lock activity to a monitoring system. `openTelemetry` from `nestjs-redis-lock/otel` is one; write
+ * your own for another. All methods are called on the hot path, so they must be fast. If one throws, a warning is
  * logged, and the lock isn't affected.
  */
 export interface LockTelemetry {
-  /** A client starts. Returns what hears about its locks. An error is thrown to whoever creates the client. */
+  /**
+   * Called when a client starts. Returns the listener for its locks. An error is thrown to the code that creates the
+   * client.
+   */
   observe(client: ObservedClient): ClientTelemetry;
 }
 
@@ -15,21 +18,21 @@ export interface LockTelemetry {
 export interface ObservedClient {
   /** The name from `RedisLockModule.forRoot({ name })`; `default` for a client without one. */
   readonly name: string;
-  /** Returns what is wrong right now, as far as the client knows. Doesn't ask Redis. */
+  /** Returns the problems that the client knows of right now, without sending a command. */
   problems(): readonly LockProblem[];
   /** Returns how overdue the most urgent renewal is, in ms; 0 if none is. */
   renewalLag(): number;
 }
 
-/** Hears about the locks of one client. Implement what you need. */
+/** Receives the events of one client's locks. Implement the methods that you need. */
 export interface ClientTelemetry {
   /** The application has a locked method. Called once for each at startup, so that its counters can start at 0. */
   expected?(lock: ExpectedLock): void;
-  /** A caller asks for a lock. Returns what hears the outcome; undefined if nobody wants to know. */
+  /** A caller requests a lock. Return a listener for the outcome, or undefined to ignore this request. */
   acquiring?(lock: ObservedLock): AcquireTelemetry | undefined;
   /** A call with `coalesce` has joined the run of another call, so its own work doesn't run. */
   coalesced?(lock: ObservedLock): void;
-  /** A lease was renewed, or that failed and is tried again. */
+  /** A lease was renewed, or the renewal failed with `error` and will be retried. */
   renewed?(lock: ObservedLock, error: unknown): void;
   /** A scheduled task was due on this node. */
   taskDue?(run: TaskRun): void;
@@ -37,7 +40,7 @@ export interface ClientTelemetry {
   taskProblem?(problem: TaskProblemCount): void;
   /** This node has read or written the record of a task. */
   taskRecorded?(history: TaskHistory): void;
-  /** The store has answered a command, or failed to. */
+  /** The store has replied to a command, or the command has failed. */
   answered?(command: StoreCommand): void;
   /** The client has closed. Nothing is reported any more. */
   closed?(): void;
@@ -46,9 +49,9 @@ export interface ClientTelemetry {
 /** The kind of a lock: a plain lock, permits of a semaphore, or a reader or writer of a read/write lock. */
 export type LockMode = 'lock' | 'semaphore' | 'read' | 'write';
 
-/** A lock that somebody wants or holds. */
+/** A lock that a caller wants or holds. */
 export interface ObservedLock {
-  /** The key. There can be any number of them, so it's no good as an attribute of a metric. */
+  /** The key. There can be any number of them, so don't use it as a metric attribute. */
   readonly key: string;
   /** The key without its values, such as `order:<>`. There are only a few. */
   readonly template: string;
@@ -62,17 +65,18 @@ export interface ExpectedLock extends Omit<ObservedLock, 'key'> {
 }
 
 /**
- * One caller that asks for a lock. Exactly one of `acquired`, `refused` and `dropped` ends it. They may be called in the
- * async context of somebody else, so take what you need from the caller's context in `acquiring`.
+ * Receives the events of one request for a lock. Exactly one of `acquired`, `refused` and `dropped` ends the request.
+ * They may be called in the async context of another caller, so take what you need from the caller's context in
+ * `acquiring`.
  */
 export interface AcquireTelemetry {
-  /** The caller has to wait, because somebody else holds the lock or comes first. Called once at most. */
+  /** The caller has to wait, because another caller holds the lock or is ahead in the queue. Called once at most. */
   waiting?(): void;
-  /** The caller has the lock. Returns what hears about the time it's held; undefined if nobody wants to know. */
+  /** The caller has acquired the lock. Return a listener for the hold, or undefined to ignore it. */
   acquired?(how: Acquired): HoldTelemetry | undefined;
   /** The caller doesn't get the lock. */
   refused?(how: Refused): void;
-  /** This was a step of a larger request, such as one for several keys, which goes on in another way. */
+  /** This was a step of a larger request, such as one for several keys, which continues in another way. */
   dropped?(): void;
 }
 
@@ -80,14 +84,14 @@ interface Waited {
   readonly waitedMs: number;
   /**
    * The {@link HoldTelemetry.trace} of the holder that the caller waited for, in this process or another one. Resolves
-   * to undefined if nobody knows it, and never rejects. Undefined if the caller didn't wait.
+   * to undefined if the trace is unknown, and never rejects. Undefined if the caller didn't wait.
    */
   readonly behind: Promise<string | undefined> | undefined;
 }
 
 /**
  * How a caller got its lock:
- * - `immediate`: nobody else had it
+ * - `immediate`: the lock was free
  * - `queued`: after waiting for others
  * - `handed_over`: from another caller of the same process, without Redis
  */
@@ -102,17 +106,17 @@ export interface Acquired extends Waited {
 /** A lock that wasn't acquired. */
 export interface Refused extends Waited {
   readonly error: LockError;
-  /** Whether the caller counts on that, as with `tryAcquire`, `onBusy: 'skip'` and scheduled tasks. */
+  /** Whether the caller expects that this can happen, as with `tryAcquire`, `onBusy: 'skip'` and scheduled tasks. */
   readonly isExpected: boolean;
 }
 
-/** The time during which a caller holds a lock. */
+/** Receives the events of one hold: the time during which a caller has a lock. */
 export interface HoldTelemetry {
   /** Identifies this hold to callers that wait for it, in other processes too: a W3C `traceparent`. */
   readonly trace?: string | undefined;
   /**
-   * Runs work under the lock, so that what happens inside belongs to this hold. Must call it once. The work may come in
-   * several parts, as that of an async iterable does.
+   * Runs work under the lock, so that what happens inside belongs to this hold. Call `work` exactly once. The work may
+   * come in several parts, as that of an async iterable does.
    */
   run?<T>(work: () => T): T;
   /** A renewal failed. Nothing is lost yet. */
@@ -152,7 +156,7 @@ export interface TaskHistory {
   readonly lastSuccess: number | undefined;
   /** The latest report of missed ticks. */
   readonly missed?: { readonly tick: number; readonly count: number } | undefined;
-  /** The last few, the latest first. */
+  /** The last few runs, newest first. */
   readonly runs: readonly RecordedRun[];
   /** Set while the task is paused: until when, in ms since 1970, or Infinity. */
   readonly pausedUntil?: number;
@@ -173,7 +177,7 @@ export interface RecordedRun {
   readonly pid: number;
   /** The name and the first line of its error. */
   readonly error?: string;
-  /** Who started it by hand. */
+  /** Who started the run manually. */
   readonly by?: string;
   /** Absent for a run that belongs to no tick, as is `attempt`. */
   readonly tick?: number;
@@ -185,6 +189,6 @@ export interface StoreCommand {
   /** The name of its script, such as `acquire`. */
   readonly script: string;
   readonly durationMs: number;
-  /** What the store answered instead of a result. */
+  /** The error, if the command has failed. */
   readonly error: unknown;
 }

@@ -2,15 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 
 /**
- * The library's only way to time and chance; lint keeps it so. Everything is looked up at each call, because fake timers
- * replace the globals at any moment, and because `npm run simulate` replaces the members of this object.
+ * The library's only source of time, timers and randomness, which lint enforces. Everything is looked up at each call,
+ * because fake timers replace the globals at any moment, and because `npm run simulate` replaces the members of this
+ * object.
  */
 export const time = {
-  /** Ms on the monotonic clock. Only differences mean anything. */
+  /** The monotonic clock, in ms. Only differences are meaningful. */
   now: (): number => performance.now(),
-  /** The same clock as all threads and processes of this machine read it. */
+  /** The monotonic clock that all threads and processes of this machine share, in ms. */
   machineNow: (): number => Number(process.hrtime.bigint()) / 1e6,
-  /** Ms since 1970 on the wall clock, which somebody may set. */
+  /** The wall clock, in ms since 1970. It can jump when the system time is set. */
   wallNow: (): number => Date.now(),
 
   get setTimeout(): typeof setTimeout {
@@ -33,6 +34,6 @@ export const time = {
 
   /** From 0 to 1, for jitter. */
   random: (): number => Math.random(),
-  /** For names that nobody else may have. */
+  /** For names that must be unique. */
   randomBytes: (size: number): Buffer => randomBytes(size),
 };

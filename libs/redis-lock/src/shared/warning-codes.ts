@@ -1,6 +1,7 @@
 /**
  * Every warning of the library, by code. A `misuse` means that the app's code or configuration is wrong, and the option
- * `warnings` can make it throw. A `notice` never throws: it reports what happened at runtime, or no call is there to fail.
+ * `warnings` can make it throw. A `notice` never throws: it reports what happened at runtime, or there is no call that
+ * could fail.
  */
 export const WARNING_CODES = {
   // Configuration

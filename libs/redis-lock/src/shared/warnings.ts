@@ -22,23 +22,28 @@ export class LockWarningError extends LockArgumentError {
   }
 }
 
-/** Takes the warnings that never throw. It's all that a store needs. */
+/** Receives the warnings that never throw, which is all that a store needs. */
 export interface Notices {
   warn(code: NoticeCode, message: string): void;
 }
 
 export interface WarnOptions {
-  /** Logs and emits only the first warning with this code and string. Each one still makes its error. */
+  /**
+   * Logs and emits only the first warning with this code and string. Later ones still throw if the code is set to
+   * `'throw'`.
+   */
   readonly once?: string;
 }
 
 /** How many `once` strings are remembered per code; further ones aren't logged. They may contain keys. */
 const MAX_ONCE = 200;
 
-/** The way out for all warnings of one client: the log, the `warning` event, and an error where the app wants one. */
+/**
+ * Handles all warnings of one client: logs them, emits the `warning` event, and throws if the app has configured that.
+ */
 export class Warnings implements Notices {
-  private readonly seen = new Map<LockWarningCode, Set<string>>();
-  /** Those from the client's construction, when nobody can be listening yet. */
+  private readonly logged = new Map<LockWarningCode, Set<string>>();
+  /** The warnings from the client's construction, when no listener can exist yet. */
   private readonly early: LockWarning[] = [];
   private emit = (warning: LockWarning): void => void this.early.push(warning);
 
@@ -77,7 +82,7 @@ export class Warnings implements Notices {
     if (this.actions[code] !== 'off') safely(() => this.logger?.warn(`[${code}] ${inOneLine(message)}`));
   }
 
-  /** Logs a line about the life of a lock. */
+  /** Logs a line about a step of a lock, for the option `debug`. */
   debug(message: string): void {
     safely(() => this.logger?.debug?.(printable(message)));
   }
@@ -93,9 +98,9 @@ export class Warnings implements Notices {
   }
 
   private isFirst(code: LockWarningCode, once: string): boolean {
-    const seen = this.seen.get(code) ?? new Set<string>();
-    if (seen.has(once) || seen.size >= MAX_ONCE) return false;
-    this.seen.set(code, seen.add(once));
+    const logged = this.logged.get(code) ?? new Set<string>();
+    if (logged.has(once) || logged.size >= MAX_ONCE) return false;
+    this.logged.set(code, logged.add(once));
     return true;
   }
 }
@@ -109,7 +114,10 @@ function safely(log: () => void): void {
   }
 }
 
-/** A key often comes from a request, and must not write lines of its own into the log. Those of a stack at the end stay. */
+/**
+ * Escapes line breaks: a key often comes from a request, and must not add lines to the log. A trailing stack trace
+ * keeps its lines.
+ */
 function inOneLine(message: string): string {
   if (!/(:\d+:\d+|<anonymous>|index \d+|native)\)?$/.test(message)) return printable(message);
   return message

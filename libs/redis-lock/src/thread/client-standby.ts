@@ -8,10 +8,13 @@ import type { ClientSource } from './messages.js';
 import { FIELD, type Slot } from './slots.js';
 import { StandbyThread } from './standby-thread.js';
 
-/** From here on, we say that the event loop was blocked. Its heart beats at least this often while a lock is held, in ms. */
+/**
+ * The event loop counts as blocked after this long without a heartbeat, in ms. While a lock is held, the watchdog sends
+ * one every `LINGER_MS`.
+ */
 const BLOCKED_MS = 3 * LINGER_MS;
 
-/** What stands by for the locks of one client. If the thread can't run, it warns once, and everything goes on without. */
+/** Connects one client to the standby thread. If the thread can't run, this warns once, and locks work without it. */
 export class ClientStandby implements Standby {
   private joined: { readonly thread: StandbyThread; readonly client: number } | undefined;
   private isDisabled = false;
@@ -35,7 +38,7 @@ export class ClientStandby implements Standby {
   }
 
   watch({ key, member, token, share }: WatchedLease): StandbyLease | undefined {
-    // Nobody may have held a lock for a long time.
+    // The last heartbeat may be old, because there are none while no lock is held.
     this.heartbeat();
     const { thread, client } = this.joined ?? {};
     const slot = thread?.slotFor(JSON.stringify({ client, key, member, token, share }));
@@ -74,7 +77,7 @@ export class ClientStandby implements Standby {
 
 class SlotLease implements StandbyLease {
   private isHeld = false;
-  /** What the slot said when the lease ended. It may be another lease's by now. */
+  /** The slot's state when the lease ended. The slot may belong to another lease by now. */
   private last: { readonly until: Moment | undefined; readonly isGone: boolean } | undefined;
 
   constructor(

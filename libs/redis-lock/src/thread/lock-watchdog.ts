@@ -8,16 +8,16 @@ import { RedlockLockStore } from '../store/redlock/redlock.store.js';
 import { PULSE, type ClientNode, type ClientSource, type Pulse, type ThreadMessage } from './messages.js';
 import { FIELD, slotsIn, type Slot } from './slots.js';
 
-/** How long the thread waits before it looks at the slots again, in ms. */
+/** How long the thread waits before it checks the slots again, in ms. */
 const CHECK_MS = { min: 5, max: 1_000 };
 
-/** How long a failed renewal rests, as a part of the lease, and at most, in ms. */
+/** The delay before a failed renewal is retried: a fraction of the lease, and an upper limit in ms. */
 const RETRY = { part: 1 / 15, maxMs: 1_000 };
 
 interface Client {
   readonly store: LockStore;
   readonly maxBlockedMs: number;
-  /** The owner has sent the newest secret of a server. */
+  /** Receives the newest secret of a server from the owner, the thread that holds the locks. */
   readonly receive: (node: number, secret: Secret) => void;
 }
 
@@ -41,14 +41,14 @@ checkSlots();
 
 function open(client: number, source: ClientSource, secrets: (Secret | undefined)[]): Client {
   const { connection, nodes, hasCredentials, maxBlockedMs, ...options } = source;
-  // The owner has the same connections, and reports what is wrong with them.
+  // The owner has the same connections, and reports their problems.
   const warnings = { warn: (): void => undefined };
   const awaited: ((secret: Secret) => void)[] = [];
   const receive: Client['receive'] = (node, secret) => {
     secrets[node] = secret;
     awaited[node]?.(secret);
   };
-  // The owner may be blocked, so only the first secret is waited for. A later answer serves the next attempt.
+  // The owner may be blocked, so wait only for the first secret. A later secret is used for the next attempt.
   const secretOf = async (node: number): Promise<Secret | undefined> => {
     parentPort?.postMessage({ client, node } satisfies ClientNode);
     if (secrets[node] || !hasCredentials) return secrets[node];
@@ -67,11 +67,12 @@ function checkBy(at: number): void {
   timer = time.setTimeout(checkSlots, Math.max(CHECK_MS.min, at - time.machineNow()));
 }
 
-/** Renews what is late, and looks again when the next renewal would be. */
+/** Renews the leases that are late, and schedules the next check for when another one would be. */
 function checkSlots(): void {
   const at = time.machineNow();
   let next = at + CHECK_MS.max;
-  // The owner may hold another slot while we look at them. From here on, it tells us.
+  // The owner may fill another slot during this loop. Once this time is stored, it sends a message if that slot is due
+  // earlier.
   Atomics.store(pulse, PULSE.lookAt, BigInt(Math.floor(next)));
   const blockedMs = at - Number(Atomics.load(pulse, PULSE.beat));
   const due = new Map<Client, [Slot, RenewCommand][]>();
@@ -114,7 +115,7 @@ function renew(store: LockStore, batch: readonly [Slot, RenewCommand][]): void {
         Atomics.add(pulse, PULSE.renewals, 1n);
       }
       const isGone = reply.status === 'gone';
-      // The owner finds out by itself that its lease has ended. Then nobody took the lock away.
+      // A lease that had already expired wasn't taken away. The owner detects the expiry by itself.
       const hasExpired = isGone && Math.max(slot.get(FIELD.ends), slot.get(FIELD.until)) <= sentAt;
       if (hasExpired) retryIn(Infinity);
       slot.settle(isGone && !hasExpired);

@@ -2,7 +2,7 @@ import type { Secret } from '../store/redis/ioredis/login.js';
 import type { RedisConnectionSource } from '../store/redis/ioredis/open-connection.js';
 import type { Page } from './slots.js';
 
-/** What the standby thread needs to renew the leases of a client. It must be possible to clone it. */
+/** What the standby thread needs to renew the leases of a client. It must support structured cloning. */
 export interface ClientSource {
   readonly connection: RedisConnectionSource | undefined;
   readonly nodes: readonly RedisConnectionSource[] | undefined;
@@ -15,13 +15,13 @@ export interface ClientSource {
   readonly maxBlockedMs: number;
 }
 
-/** One server of a client. The standby thread sends this to ask for its newest secret. */
+/** One server of a client. The standby thread sends this to request the server's newest secret. */
 export interface ClientNode {
   readonly client: number;
   readonly node: number;
 }
 
-/** What the standby thread is told. Everything else is in the memory that the threads share. */
+/** The messages to the standby thread. Everything else is in shared memory. */
 export type ThreadMessage =
   | { readonly opened: number; readonly source: ClientSource; readonly secrets: (Secret | undefined)[] }
   | (ClientNode & { readonly secret: Secret })
@@ -29,15 +29,15 @@ export type ThreadMessage =
   | { readonly page: Page }
   | { readonly lookAt: number };
 
-/** The places in {@link Pulse}. */
+/** The indexes into {@link Pulse}. */
 export const PULSE = {
   /** When the owner last ran, in ms of `time.machineNow()`. */
   beat: 0,
   /** How many leases the standby thread has renewed since then. */
   renewals: 1,
-  /** When the standby thread looks at the slots again, on the same clock. */
+  /** When the standby thread checks the slots next, on the same clock. */
   lookAt: 2,
 } as const;
 
-/** What the threads tell each other about themselves. */
+/** The shared memory in which the threads publish their own state. */
 export type Pulse = BigInt64Array;

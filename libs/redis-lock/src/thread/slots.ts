@@ -5,29 +5,29 @@ export interface SlotText extends Pick<RenewCommand, 'key' | 'member' | 'token' 
   readonly client: number;
 }
 
-/** What both threads know about a lease, in ms. The times are those of `time.machineNow()`, except for `untilWall`. */
+/** The fields of a slot, in ms. The times are those of `time.machineNow()`, except for `untilWall`. */
 export const FIELD = {
   /** When a renewal by the owner is late. */
   late: 1,
-  /** When it must not be renewed any more. */
+  /** When the lease must not be renewed any more. */
   maxHold: 2,
-  /** The length to renew it to. */
+  /** The length to renew the lease to. */
   leaseMs: 3,
-  /** Until when the standby thread has renewed it; 0 if it hasn't. */
+  /** Until when the standby thread has renewed the lease; 0 if it hasn't. */
   until: 4,
   /** The same by the wall clock. */
   untilWall: 5,
   textBytes: 6,
-  /** When the lease ends that the owner has set. */
+  /** When the lease that the owner has set ends. */
   ends: 7,
 } as const;
 
 const STATE = 0;
 
 /**
- * Who may write a slot. The standby thread takes a held one while it renews the lease, and gives it back. Whatever the
- * owner does in the meantime, the slot isn't used for another lease before that, because a late answer would be taken
- * for one about the new lease.
+ * The states of a slot, which decide who may write it. The standby thread claims a held slot while it renews the lease.
+ * Even if the owner releases the slot meanwhile, it isn't reused until the renewal has settled, because a late reply
+ * would be applied to the new lease.
  */
 const FREE = 0n;
 const HELD = 1n;
@@ -77,7 +77,7 @@ export class Slot {
     Atomics.store(this.fields, field, BigInt(Math.floor(Math.min(ms, Number.MAX_SAFE_INTEGER))));
   }
 
-  /** The owner describes a lease in a free slot. The other thread doesn't look at it before {@link hold}. */
+  /** Called by the owner to describe a lease in a free slot. The standby thread ignores the slot until {@link hold}. */
   describe(text: string): void {
     this.set(FIELD.textBytes, this.text.write(text));
     this.set(FIELD.until, 0);
@@ -99,20 +99,20 @@ export class Slot {
     return Atomics.load(this.fields, STATE) === FREE;
   }
 
-  /** The owner is done with the lease. Returns whether the slot is free at once. */
+  /** Called by the owner when the lease has ended. Returns whether the slot can be reused at once. */
   release(): boolean {
     if (this.change(RENEWING, RELEASED)) return false;
     Atomics.store(this.fields, STATE, FREE);
     return true;
   }
 
-  /** The standby thread is about to renew the lease. Returns undefined if the slot has none. */
+  /** Called by the standby thread before it renews the lease. Returns undefined if the slot holds none. */
   claim(): SlotText | undefined {
     if (!this.change(HELD, RENEWING)) return undefined;
     return JSON.parse(this.text.toString('utf8', 0, this.get(FIELD.textBytes))) as SlotText;
   }
 
-  /** The renewal is over. */
+  /** Called by the standby thread when the renewal has settled. */
   settle(isGone: boolean): void {
     if (!this.change(RENEWING, isGone ? GONE : HELD)) Atomics.store(this.fields, STATE, FREE);
   }

@@ -6,7 +6,10 @@ import { moduleUrl } from './module-url.js';
 import { PULSE, type ClientNode, type ClientSource, type Pulse, type ThreadMessage } from './messages.js';
 import { newPage, slotsIn, type Slot } from './slots.js';
 
-/** How long the descriptions in the two kinds of slots may be, in bytes. Few keys are so long that they need the second. */
+/**
+ * The size limits of a lease's description in the two kinds of slots, in bytes. Few keys are long enough to need the
+ * second.
+ */
 const TEXT_BYTES = [448, 4_032] as const;
 
 interface User {
@@ -18,11 +21,11 @@ interface User {
 export class StandbyThread {
   private static current: StandbyThread | undefined;
   private static clients = 0;
-  /** Why it doesn't run any more. */
+  /** Why the thread has stopped. */
   failure: Error | undefined;
   private readonly pulse: Pulse = new BigInt64Array(new SharedArrayBuffer(24));
   private readonly free = new Map<number, Slot[]>(TEXT_BYTES.map((bytes) => [bytes, []]));
-  /** Those that were released during a renewal. */
+  /** Slots that were released during a renewal, and can't be reused yet. */
   private readonly leaving = new Map<number, Slot[]>(TEXT_BYTES.map((bytes) => [bytes, []]));
   private readonly worker: Worker;
   private readonly users = new Map<number, User>();
@@ -43,14 +46,14 @@ export class StandbyThread {
         ?.logins[node]?.fresh()
         .catch(() => undefined);
     });
-    // After the listener, which would keep the process alive again.
+    // Call this after adding the listener, which would keep the process alive again.
     this.worker.unref();
     this.worker.on('error', (error: Error) => this.fail(error));
     this.worker.on('exit', () => this.fail(new Error('it has exited')));
   }
 
   /**
-   * Starts the thread, unless it runs, and tells it about a client.
+   * Registers a client, and starts the thread if it isn't running.
    * @param onFailure called if the thread ends by itself.
    * @throws if it can't be started, or if the source can't be cloned.
    */
@@ -75,7 +78,7 @@ export class StandbyThread {
     return { thread, client };
   }
 
-  /** The last client ends the thread. */
+  /** Unregisters a client. The thread ends when the last client leaves. */
   async leave(client: number): Promise<void> {
     if (!this.users.delete(client)) return;
     this.post({ closed: client });
@@ -84,7 +87,7 @@ export class StandbyThread {
     await this.worker.terminate();
   }
 
-  /** A slot for a lease that is described like this. Undefined if that is too long. */
+  /** Allocates a slot for a lease with this description. Returns undefined if the description is too long. */
   slotFor(text: string): Slot | undefined {
     const length = Buffer.byteLength(text);
     const textBytes = TEXT_BYTES.find((bytes) => bytes >= length);
@@ -106,14 +109,20 @@ export class StandbyThread {
     slots.get(slot.textBytes)?.push(slot);
   }
 
-  /** Makes the thread look at the slots by then, in ms of `time.machineNow()`. It does so once a second by itself. */
+  /**
+   * Makes the thread check the slots by this time, in ms of `time.machineNow()`. It also checks once a second by
+   * itself.
+   */
   checkBy(lookAt: number): void {
     if (lookAt >= Number(Atomics.load(this.pulse, PULSE.lookAt))) return;
     Atomics.store(this.pulse, PULSE.lookAt, BigInt(Math.floor(lookAt)));
     this.post({ lookAt });
   }
 
-  /** This thread runs. Returns how long it hadn't said so, in ms, and how many leases were renewed in the meantime. */
+  /**
+   * Signals that this thread is running. Returns the time since the last heartbeat, in ms, and how many leases the
+   * standby thread has renewed since.
+   */
   heartbeat(): { readonly silentMs: number; readonly renewals: number } {
     const at = BigInt(Math.floor(time.machineNow()));
     const before = Atomics.exchange(this.pulse, PULSE.beat, at);
@@ -142,7 +151,10 @@ export class StandbyThread {
   }
 }
 
-/** In a user's bundle, `here` is undefined or another folder, where a file with a common name may be another program. */
+/**
+ * In a user's bundle, `moduleUrl` is undefined or points to another folder, where a file with a common name may be
+ * another program.
+ */
 function threadFile(): URL {
   const file = URL.canParse(moduleUrl) ? new URL('./lock-watchdog.js', moduleUrl) : undefined;
   if (file && existsSync(file)) return file;

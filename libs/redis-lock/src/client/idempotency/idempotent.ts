@@ -9,7 +9,7 @@ type Work<T> = (lock: LockHandle) => T | PromiseLike<T>;
 
 /** One idempotent call. */
 interface IdempotentCall<T> {
-  /** The client is shutting down. Calls inside a lock carry on; `acquire` rejects all others. */
+  /** Whether the client is shutting down. Calls inside a lock continue, and `acquire` rejects all others. */
   readonly isClosing: boolean;
   /** Acquires the lock; rejects with a LockError. */
   readonly acquire: () => Promise<ScopeHandle>;
@@ -25,7 +25,7 @@ export async function runIdempotent<T>(
   settings: ResultSettings,
   { isClosing, acquire, complete, work }: IdempotentCall<T>,
 ): Promise<T> {
-  // This call is part of another one with the same key, as with `super.pay(…)`. Only the outer result is stored.
+  // This call is part of an outer call with the same key, as with `super.pay(…)`. Only the outer result is stored.
   if (results.isInside(key)) return complete(await acquire(), work);
   const stored = isClosing ? undefined : await results.find(key).catch(ignoreRetryable);
   if (stored) return stored.value as T;
@@ -40,8 +40,8 @@ export async function runIdempotent<T>(
 }
 
 /**
- * If Redis is briefly unreachable, the caller goes on to wait for the lock, and gets its error there. Lasting errors
- * are thrown at once.
+ * Ignores a brief outage: the caller goes on to wait for the lock, and fails there if the outage lasts. Rethrows
+ * permanent errors.
  */
 function ignoreRetryable(error: unknown): undefined {
   if (!(error instanceof LockUnavailableError && error.retryable)) throw error;

@@ -22,7 +22,7 @@ export interface StoredResultsDeps {
   readonly warnings: Warnings;
 }
 
-/** The pause between two attempts to store a result, in ms. */
+/** The delay between two attempts to store a result, in ms. */
 const RETRY_MS = 50;
 
 const exempt = new WeakSet<object>();
@@ -35,10 +35,10 @@ export function exemptFromMaxBytes<T extends object>(result: T): T {
 
 /** The stored results of a client's idempotent calls. */
 export class StoredResults {
-  /** The locks under which idempotent calls are working right now. */
+  /** The locks under which idempotent calls are running. */
   private readonly activeLocks = new WeakSet<LockHandle>();
-  /** The results that wait for a commit, which later calls in the same transaction already get. */
-  private readonly uncommitted = new WeakMap<Hold, { readonly scope: LockScope; readonly answer: string }>();
+  /** Results that wait for a commit. Later calls in the same transaction can already read them. */
+  private readonly uncommitted = new WeakMap<Hold, { readonly scope: LockScope; readonly storedText: string }>();
 
   constructor(
     private readonly deps: StoredResultsDeps,
@@ -61,12 +61,13 @@ export class StoredResults {
   }
 
   /**
-   * The stored result for a key, in an object because it may be undefined. Returns undefined if there is none.
+   * Returns the stored result for a key, or undefined if there is none. The result is wrapped, because it may itself be
+   * undefined.
    * @throws LockUnavailableError, LockAnswerNotKeptError
    */
   async find({ text }: LockKey): Promise<{ readonly value: unknown } | undefined> {
-    const answer = this.findUncommitted(text) ?? (await this.send(text, (answers) => answers.read(text)));
-    return answer === undefined ? undefined : { value: fromStoredText(answer, text) };
+    const storedText = this.findUncommitted(text) ?? (await this.send(text, (answers) => answers.read(text)));
+    return storedText === undefined ? undefined : { value: fromStoredText(storedText, text) };
   }
 
   /** Runs the work of an idempotent call under its lock, and stores its result. */
@@ -87,14 +88,14 @@ export class StoredResults {
   }
 
   private async storeResult(lock: ScopeHandle, value: unknown, { keepMs, maxBytes }: ResultSettings): Promise<void> {
-    let answer: string | typeof TOO_LARGE;
+    let storedText: string | typeof TOO_LARGE;
     try {
-      answer = toStoredText(value, exempt.has(value as object) ? Infinity : maxBytes);
+      storedText = toStoredText(value, exempt.has(value as object) ? Infinity : maxBytes);
     } catch (cause) {
       await this.writeAfterCommit(lock, notStoredText('notJson'), keepMs);
       throw new LockAnswerNotKeptError(lock.key, 'notJson', { cause, result: value });
     }
-    if (answer !== TOO_LARGE) return this.writeAfterCommit(lock, answer, keepMs);
+    if (storedText !== TOO_LARGE) return this.writeAfterCommit(lock, storedText, keepMs);
     await this.writeAfterCommit(lock, notStoredText('tooLarge'), keepMs);
     this.deps.warnings.warn(
       'RESULT_TOO_LARGE',
@@ -103,13 +104,13 @@ export class StoredResults {
     );
   }
 
-  private async writeAfterCommit(lock: ScopeHandle, answer: string, keepMs: number): Promise<void> {
+  private async writeAfterCommit(lock: ScopeHandle, storedText: string, keepMs: number): Promise<void> {
     const { hold, scope } = lock;
-    const result = { scope, answer };
+    const result = { scope, storedText };
     this.uncommitted.set(hold, result);
     await recordAfterCommit(scope, async (isCommitted) => {
       try {
-        if (isCommitted) await this.write(lock, answer, keepMs);
+        if (isCommitted) await this.write(lock, storedText, keepMs);
       } finally {
         if (this.uncommitted.get(hold) === result) this.uncommitted.delete(hold);
       }
@@ -119,18 +120,20 @@ export class StoredResults {
   private findUncommitted(key: string): string | undefined {
     const own = findScopeToEnter(key, ({ hold }) => hold.key.text === key && this.uncommitted.has(hold));
     const result = own && this.uncommitted.get(own.hold);
-    return result && !isRolledBack(result.scope) ? result.answer : undefined;
+    return result && !isRolledBack(result.scope) ? result.storedText : undefined;
   }
 
   /**
-   * Retries for as long as the lock is held. A call that has lost its lock stores nothing, and finds out when it
-   * releases.
+   * Stores a text, and retries for as long as the lock is held. A call that has lost its lock stores nothing, and
+   * learns of the loss when it releases.
    */
-  async write({ key, hold }: ScopeHandle, answer: string, keepMs: number): Promise<void> {
+  async write({ key, hold }: ScopeHandle, storedText: string, keepMs: number): Promise<void> {
     const { member, token } = hold.lease;
     while (!hold.checkLoss()) {
       try {
-        const isKept = await this.send(key, (answers) => answers.keep({ key, member, token, answer, keepMs }));
+        const isKept = await this.send(key, (answers) =>
+          answers.keep({ key, member, token, answer: storedText, keepMs }),
+        );
         if (isKept === false) hold.lose('taken');
         return;
       } catch (error) {
@@ -140,7 +143,7 @@ export class StoredResults {
     }
   }
 
-  /** Returns undefined if nothing is ever stored (`enabled: false`). */
+  /** Sends a command to the result store. Returns undefined if there is none (`enabled: false`). */
   private async send<T>(key: string, command: (answers: LockAnswers) => Promise<T>): Promise<T | undefined> {
     return this.engine.send(key, async ({ answers }) => answers && command(answers));
   }

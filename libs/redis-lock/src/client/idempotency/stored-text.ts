@@ -3,25 +3,28 @@ import { LockAnswerNotKeptError, type AnswerNotKeptReason } from '../../shared/a
 import { boundedJson, type TOO_LARGE } from '../../shared/bounded-json.js';
 import { foreignDataError } from '../../store/store-errors.js';
 
-/** Starts a stored text that isn't a result, but the reason why there's none. JSON never starts with it. */
+/** The prefix of a stored text that gives the reason for a missing result. JSON never starts with this character. */
 const NOT_KEPT = '!';
 
 const REASONS: readonly AnswerNotKeptReason[] = ['tooLarge', 'notJson'];
 
 /**
- * The text that is stored for a result: its JSON, or an empty text for undefined.
+ * Serializes a result: as JSON, or as an empty string for undefined.
  * @throws TypeError that names the part of the result that JSON can't represent.
  */
 export function toStoredText(value: unknown, maxBytes = Infinity): string | typeof TOO_LARGE {
   return boundedJson(value, maxBytes, assertJsonValue) ?? '';
 }
 
-/** The text that is stored if the result can't be. */
+/** Returns the text that is stored instead of a result that can't be stored. */
 export function notStoredText(reason: AnswerNotKeptReason): string {
   return NOT_KEPT + reason;
 }
 
-/** @throws LockAnswerNotKeptError if the result wasn't stored, LockUnavailableError if the text isn't one of ours. */
+/**
+ * @throws LockAnswerNotKeptError if the result wasn't stored, LockUnavailableError if the text wasn't written by this
+ * library.
+ */
 export function fromStoredText(text: string, key: string): unknown {
   if (text === '') return undefined;
   const reason = REASONS.find((each) => text === notStoredText(each));
@@ -34,7 +37,7 @@ export function fromStoredText(text: string, key: string): unknown {
   }
 }
 
-/** JSON can't represent these values: it turns them into null or {}, or leaves them out. */
+/** Throws for values that JSON would turn into null or {}, or would leave out. */
 function assertJsonValue(name: string, original: unknown, value: unknown): void {
   const isLost =
     typeof value === 'function' ||

@@ -19,7 +19,9 @@ import {
 } from './task-record.js';
 import { NO_SETTINGS, parseSettings, type TaskSettings } from './task-settings.js';
 
-/** A lock that is held for a few commands. If its node dies, it delays the task no longer than this lease. */
+/**
+ * The settings of a lock that is held for only a few commands. A node that dies delays the task by this lease at most.
+ */
 export const BRIEF_LOCK = {
   ttlMs: 4_000,
   waitMs: 0,
@@ -30,7 +32,7 @@ export const BRIEF_LOCK = {
   internal: true,
 } satisfies Partial<LockSettings>;
 
-/** All that a store has about a task. */
+/** Everything that is stored about a task. */
 export interface TaskState {
   readonly record: TaskRecord;
   readonly settings: TaskSettings;
@@ -38,9 +40,12 @@ export interface TaskState {
 
 export const NO_STATE: TaskState = { record: NO_RECORD, settings: NO_SETTINGS };
 
-/** Reads and writes what is stored about one task. Like the result of an idempotent call, it's written under a lock. */
+/**
+ * Reads and writes the stored state of one task. Like the result of an idempotent call, the state is written under a
+ * lock.
+ */
 export class TaskLedger {
-  /** Stands in for the record where the store keeps none. */
+  /** Replaces the record on stores that can't keep one. */
   private local: TaskRecord | undefined;
 
   constructor(
@@ -59,16 +64,17 @@ export class TaskLedger {
   }
 
   /**
-   * Retries for as long as the lock is held. If it's lost, the record stays as it is, and `lock.lost` says so.
-   * @param neededMs how long from now the record is needed at least.
-   * @throws LockUnavailableError if the store refuses for good.
+   * Writes the record, and retries for as long as the lock is held. If the lock is lost, the record stays unchanged and
+   * `lock.lost` is set.
+   * @param neededMs the minimum time to keep the record, from now.
+   * @throws LockUnavailableError if the store fails permanently.
    */
   async write(lock: ScopeHandle, record: TaskRecord, neededMs: number): Promise<void> {
     const { deps, engine } = this.locks;
     await new StoredResults(deps, engine).write(lock, JSON.stringify(record), retentionFor(neededMs));
   }
 
-  /** Like {@link write}, for a task that runs without its record too. Returns whether it was written. */
+  /** Like {@link write}, for a task that can run without its record. Returns whether the record was written. */
   async tryWrite({ key, hold, remainingMs }: ScopeHandle, record: TaskRecord, neededMs: number): Promise<boolean> {
     const { engine, deps } = this.locks;
     const { answers } = deps.store;
@@ -76,7 +82,7 @@ export class TaskLedger {
     if (!answers) return this.writeHistory(record, keepMs);
     const command = { key, member: hold.lease.member, token: hold.lease.token, answer: JSON.stringify(record), keepMs };
     const writing = engine.send(key, async () => answers.keep(command));
-    // Work that has finished in time must not lose its lock over this.
+    // Work that has finished in time must not lose its lock because this write is slow.
     const late = (): Error => new LockUnavailableError(key, 'the record was not written in time');
     return withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late).catch(() => false);
   }
@@ -115,7 +121,7 @@ export class TaskLedger {
     return answers && engine.send(key, async () => answers.read(key));
   }
 
-  /** The runs that are stored without a record. No decision depends on them, so a failure only leaves them out. */
+  /** Reads the runs that are stored without a record. No decision depends on them, so a failure returns undefined. */
   async readHistory(): Promise<TaskRecord | undefined> {
     const { engine, deps } = this.locks;
     if (!deps.store.readTrace) return undefined;
@@ -123,7 +129,9 @@ export class TaskLedger {
     return parseHistory(await engine.send(key, async (store) => store.readTrace?.(key), true).catch(() => undefined));
   }
 
-  /** Nothing orders these writes, so they leave out a run until it has ended. */
+  /**
+   * Stores the runs without a record. These writes can arrive in any order, so a run is only written once it has ended.
+   */
   private writeHistory(record: TaskRecord, keepMs: number): boolean {
     if (record.runs.some(isRunning)) return true;
     const { runs, lastSuccess, lastFailure } = record;
@@ -134,7 +142,7 @@ export class TaskLedger {
   }
 }
 
-/** The latest that any node has told about the schedule. Nodes of earlier releases only tell the record's own. */
+/** Returns the newest schedule that any node has declared. Nodes of earlier releases only set `record.schedule`. */
 export function latestDeclared({ record, settings }: TaskState): Declared | undefined {
   const [one, other] = [record.declared, settings.declared];
   const latest = (one?.at ?? 0) >= (other?.at ?? 0) ? one : other;

@@ -2,8 +2,8 @@ import type { Deadlines } from '../../shared/deadlines.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 
 /**
- * The store's answer, or LockUnavailableError after `limitMs`, which defaults to `commandTimeout`. The command may have
- * run anyway.
+ * Resolves with the store's reply, or rejects with LockUnavailableError after `limitMs`, which defaults to
+ * `commandTimeout`. The command may have run anyway.
  */
 export type WithCommandTimeout = <T>(key: string, reply: Promise<T>, limitMs?: number) => Promise<T>;
 
@@ -17,6 +17,6 @@ export function commandTimeoutError(key: string, limitMs: number): LockUnavailab
 }
 
 /**
- * The store counts as unreachable when a command has been unanswered for more than this part of the command timeout.
+ * The store counts as unreachable when a command has had no reply for more than this fraction of the command timeout.
  */
 export const UNREACHABLE_FRACTION = 0.5;

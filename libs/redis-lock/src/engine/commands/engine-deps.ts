@@ -4,13 +4,13 @@ import type { WithCommandTimeout } from './command-timeout.js';
 import type { Releases } from './releases.js';
 import type { ClientSettings } from '../model/settings.js';
 
-/** What all locks of a client share. */
+/** The dependencies that all locks of a client share. */
 export interface EngineDeps {
   readonly store: LockStore;
   readonly settings: ClientSettings;
-  /** The time limits of commands. */
+  /** The timers for command timeouts and wait deadlines. */
   readonly deadlines: Deadlines;
-  readonly inTime: WithCommandTimeout;
+  readonly withCommandTimeout: WithCommandTimeout;
   readonly releases: Releases;
   /** Returns the name of a new member of this client. */
   readonly newMember: () => string;

@@ -10,8 +10,8 @@ import type { ClientSettings } from '../model/settings.js';
 const HOUR = 3_600_000;
 const lease = { key: 'order', member: 'a#1', token: 1, leaseMs: HOUR, remainingAt: () => HOUR };
 
-/** A store that is away, and how often it was asked. */
-function away(commandTimeoutMs: number): { releases: Releases; attempts: () => number } {
+/** An unreachable store that counts its commands. */
+function unreachableStore(commandTimeoutMs: number): { releases: Releases; attempts: () => number } {
   let attempts = 0;
   const store = {
     release: async () => {
@@ -20,12 +20,12 @@ function away(commandTimeoutMs: number): { releases: Releases; attempts: () => n
     },
   } as unknown as LockStore;
   const settings = { commandTimeoutMs, backoff: { initialMs: HOUR, maxMs: HOUR } } as ClientSettings;
-  const inTime = createCommandTimeout(new Deadlines(), commandTimeoutMs);
-  return { releases: new Releases({ store, settings, inTime }), attempts: () => attempts };
+  const withCommandTimeout = createCommandTimeout(new Deadlines(), commandTimeoutMs);
+  return { releases: new Releases({ store, settings, withCommandTimeout }), attempts: () => attempts };
 }
 
-test('a release is tried again before its time is over, however long the back-off is', async () => {
-  const { releases, attempts } = away(100);
+test('retries a release before its timeout, however long the backoff is', async () => {
+  const { releases, attempts } = unreachableStore(100);
   const outcomes: string[] = [];
   expect(await releases.release(lease, 0, undefined, (outcome) => (outcomes.push(outcome), outcome))).toBe('unknown');
   expect(outcomes).toEqual(['unknown']);
@@ -33,8 +33,8 @@ test('a release is tried again before its time is over, however long the back-of
   await releases.stop();
 });
 
-test('what stops does not wait for a back-off', async () => {
-  const { releases, attempts } = away(HOUR);
+test('stop() does not wait for a backoff', async () => {
+  const { releases, attempts } = unreachableStore(HOUR);
   const released = releases.release(lease, 0, undefined, (outcome) => outcome);
   await waitFor(() => attempts() === 1);
   await releases.stop();
@@ -42,8 +42,8 @@ test('what stops does not wait for a back-off', async () => {
   expect(attempts()).toBe(1);
 });
 
-test('what stops during an attempt starts no back-off after it', async () => {
-  const { releases, attempts } = away(HOUR);
+test('stop() during an attempt prevents the next backoff', async () => {
+  const { releases, attempts } = unreachableStore(HOUR);
   releases.releaseInBackground({ key: 'order', member: 'a#1', minHoldMs: 0, leaseMs: HOUR });
   await releases.stop();
   expect(attempts()).toBe(1);

@@ -25,14 +25,14 @@ interface HeldLease {
   remainingAt(at: Moment): number;
 }
 
-/** A caller that is queued in the same step that releases the lease. It hears the answer, however late. */
+/** A waiter that is queued by the same command that releases the lease. It receives the reply, even a late one. */
 export interface QueuedSuccessor {
   readonly successor: Successor;
-  /** The store's answer; undefined if the release queued nobody. */
-  onReply(reply: AcquireReply | undefined): void;
-  /** The answer is overdue, but may still come. */
+  /** Receives the store's reply; undefined if the release didn't queue the successor. */
+  onReply(pendingReply: AcquireReply | undefined): void;
+  /** The command has timed out. The reply may still arrive. */
   onTimeout(error: unknown): void;
-  /** The command failed, so there won't be an answer. */
+  /** The command has failed, so no reply will arrive. */
   onFailure(error: unknown): void;
 }
 
@@ -41,15 +41,15 @@ interface Leftover extends Omit<ReleaseCommand, 'successor'> {
   readonly leaseMs: number;
 }
 
-/** The first attempt of a release, which came to nothing. */
+/** The failed first attempt of a release. */
 interface FailedRelease {
   readonly error: unknown;
   readonly sentAt: Moment;
-  /** Whether the lease was still running then. */
+  /** Whether the lease was still valid when the command was sent. */
   readonly wasRunning: boolean;
 }
 
-/** Releases leases in the store, and retries until it answers. */
+/** Releases leases in the store, and retries until the store replies. */
 export class Releases {
   private readonly pendingRetries = new Set<Promise<ReleaseOutcome>>();
   private readonly pauses = new Set<() => void>();
@@ -59,16 +59,17 @@ export class Releases {
     private readonly deps: {
       readonly store: LockStore;
       readonly settings: ClientSettings;
-      readonly inTime: WithCommandTimeout;
+      readonly withCommandTimeout: WithCommandTimeout;
     },
   ) {}
 
   /**
-   * Releases a lease. Takes at most `commandTimeout` and never rejects. Without an answer by then, the outcome is
+   * Releases a lease. Takes at most `commandTimeout` and never rejects. Without a reply by then, the outcome is
    * `unknown` and the release is retried in the background.
    * @param getSuccessor returns the caller to queue in the same step.
-   * @param onOutcome hears the outcome before the successor hears the answer, and returns what it means to the holder.
-   * @param sentAt the time now.
+   * @param onOutcome is called before the successor receives the reply, and returns the outcome to report to the
+   * holder.
+   * @param sentAt the current time.
    */
   release(
     lease: HeldLease,
@@ -80,22 +81,22 @@ export class Releases {
     const { key, member, token, share } = lease;
     const wasRunning = lease.remainingAt(sentAt) > 0;
     const successor = getSuccessor?.();
-    const { store, settings, inTime } = this.deps;
-    const reply = store.release({ key, member, token, share, minHoldMs, successor: successor?.successor });
-    return inTime(key, reply).then(
-      (answer) => {
-        const outcome = onOutcome(answer.status);
-        successor?.onReply(answer.successor);
+    const { store, settings, withCommandTimeout } = this.deps;
+    const pendingReply = store.release({ key, member, token, share, minHoldMs, successor: successor?.successor });
+    return withCommandTimeout(key, pendingReply).then(
+      (reply) => {
+        const outcome = onOutcome(reply.status);
+        successor?.onReply(reply.successor);
         return outcome;
       },
       async (error: unknown) => {
-        if (successor) forwardLateReply(successor, reply, error);
+        if (successor) forwardLateReply(successor, pendingReply, error);
         const retried = this.retry(
           { key, member, token, share, minHoldMs, leaseMs: lease.leaseMs },
           { error, sentAt, wasRunning },
         );
         const leftMs = settings.commandTimeoutMs - elapsedSince(sentAt);
-        return onOutcome(leftMs > 0 ? await inTime(key, retried, leftMs).catch(unknown) : 'unknown');
+        return onOutcome(leftMs > 0 ? await withCommandTimeout(key, retried, leftMs).catch(unknown) : 'unknown');
       },
     );
   }
@@ -105,7 +106,7 @@ export class Releases {
     void this.retry(leftover);
   }
 
-  /** Waits for the attempts that are under way, and starts no more. */
+  /** Waits for the retries that are in flight, and starts no new ones. */
   async stop(): Promise<void> {
     this.stopped = true;
     for (const end of this.pauses) end();
@@ -120,14 +121,14 @@ export class Releases {
   }
 
   /**
-   * Retries until the store answers or the lease must have ended. *Lost* counts as released if an earlier attempt,
-   * whose answer never came, may have freed a lease that was still running.
+   * Retries until the store replies or the lease must have expired. A `lost` reply counts as `released` if an earlier
+   * attempt, whose reply never arrived, may have released a lease that was still valid.
    */
   private async retryUntilReply(
     { leaseMs, ...command }: Leftover,
     first: FailedRelease | undefined,
   ): Promise<ReleaseOutcome> {
-    const { store, settings, inTime } = this.deps;
+    const { store, settings, withCommandTimeout } = this.deps;
     const since = first?.sentAt ?? now();
     let failure = first?.error;
     let mayHaveReleased = false;
@@ -135,14 +136,14 @@ export class Releases {
       if (failure !== undefined) {
         if (failure instanceof LockUnavailableError && !failure.retryable) return 'unknown';
         mayHaveReleased ||= !(failure instanceof LockUnavailableError) || failure.mayHaveRun;
-        // Somebody still waits for the outcome until `commandTimeout` is over.
+        // The holder waits for the outcome until `commandTimeout` has passed, so retry before then.
         const leftMs = settings.commandTimeoutMs - elapsedSince(since);
         const pauseMs = backoffDelay(attempt, settings.backoff);
         await this.pause(leftMs > 0 ? Math.min(leftMs, pauseMs) : pauseMs);
         if (this.stopped) return 'unknown';
       }
       try {
-        const { status } = await inTime(command.key, store.release(command));
+        const { status } = await withCommandTimeout(command.key, store.release(command));
         return status === 'lost' && mayHaveReleased && first?.wasRunning ? 'released' : status;
       } catch (error) {
         failure = error;
@@ -151,7 +152,7 @@ export class Releases {
     return 'unknown';
   }
 
-  /** Ends early when everything stops. */
+  /** Waits for `ms`, or until {@link stop} is called. */
   private pause(ms: number): Promise<void> {
     if (this.stopped) return Promise.resolve();
     return new Promise((resolve) => {
@@ -166,9 +167,9 @@ export class Releases {
   }
 }
 
-/** The successor hears the answer, however late. */
-function forwardLateReply(next: QueuedSuccessor, reply: Promise<ReleaseReply>, error: unknown): void {
-  reply.then(
+/** Reports a failed or timed-out release to the successor, and forwards the reply if it still arrives. */
+function forwardLateReply(next: QueuedSuccessor, pendingReply: Promise<ReleaseReply>, error: unknown): void {
+  pendingReply.then(
     ({ successor }) => next.onReply(successor),
     (failure: unknown) => next.onFailure(failure),
   );

@@ -4,20 +4,20 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import { UNREACHABLE_FRACTION } from './command-timeout.js';
 
-/** For how many command timeouts a command is resent. It takes two to find out that a connection is dead. */
+/** How many command timeouts the retries may take in total. Detecting a dead connection takes two. */
 const MAX_TIMEOUTS = 3;
 
 const BACKOFF = { initialMs: 20, maxMs: 250 };
 
-/** Decides whether a call that doesn't wait for a lock sends its failed command again. */
+/** Decides whether and when to resend a failed command, for calls that don't queue for a lock. */
 export class RetryPolicy {
   private failures = 0;
   /** When the last command was sent, in ms since the start. */
   private sentMs = 0;
 
   /**
-   * @param retryForMs how long to retry whatever may pass. Without it, a store that is there and refuses, as a full one
-   * does, is asked only twice.
+   * @param retryForMs how long to retry any retryable error. Without it, a store that is reachable but rejects the
+   * command (because it's full, for example) gets only one retry.
    */
   constructor(
     private readonly commandTimeoutMs: number,
@@ -25,7 +25,7 @@ export class RetryPolicy {
     private readonly retryForMs?: number,
   ) {}
 
-  /** The pause before the next command, in ms. Undefined if the caller gets this error. */
+  /** Returns the delay before the next attempt, in ms, or undefined if the caller should get this error. */
   nextDelayMs(error: unknown): number | undefined {
     if (!isRetryable(error)) return undefined;
     const { commandTimeoutMs, retryForMs } = this;
@@ -35,18 +35,18 @@ export class RetryPolicy {
     if (isRefusal && this.failures > 0 && retryForMs === undefined) return undefined;
     const pauseMs = Math.min(backoffDelay(this.failures++, BACKOFF), commandTimeoutMs / 4);
     this.sentMs = elapsedMs + pauseMs;
-    // A blocked event loop can use up all the time before the first command has even left.
+    // Always allow one retry: a blocked event loop can use up all the time before the first command is even sent.
     if (this.failures === 1 && retryForMs === undefined) return pauseMs;
     return this.sentMs < (retryForMs ?? MAX_TIMEOUTS * commandTimeoutMs) ? pauseMs : undefined;
   }
 }
 
-/** Whether an error is worth another command. Missing replicas aren't: the caller chose how long to wait for them. */
+/** Whether a retry may help. Missing replicas don't count, because the caller chose how long to wait for them. */
 export function isRetryable(error: unknown): error is LockUnavailableError {
   return error instanceof LockUnavailableError && error.retryable && error.acknowledged === undefined;
 }
 
-/** Sends a command that is safe to repeat, through a broken connection or a short outage. */
+/** Sends a command that is safe to repeat, and retries it after a broken connection or a short outage. */
 export async function withRetries<T>(
   commandTimeoutMs: number,
   send: () => Promise<T>,

@@ -5,7 +5,7 @@ import { nextStep } from './logical-clock.js';
 import type { Transaction } from './transaction.js';
 import { warnOfEarlyRecord, warnOfMissingRecord } from './transaction-warnings.js';
 
-/** Stores that work is done, or that a rollback has undone it. */
+/** Records that work is done, or that a rollback has undone it. */
 type Recorder = (isCommitted: boolean) => Promise<void>;
 
 const PARTLY_COMMITTED =
@@ -13,8 +13,8 @@ const PARTLY_COMMITTED =
   'all of the work, call it in locks.detached().';
 
 /**
- * Records the work that has just succeeded under a lock, once no transaction can undo it, and before the lock ends.
- * If a transaction has to end first, it resolves at once, and a later failure to record is logged.
+ * Records the work that has just succeeded under a lock, once no transaction can undo it, and before the lock ends. If
+ * a transaction has to end first, this resolves at once, and a later failure to record is logged.
  * @throws what {@link onWorkReturned} throws, and what `record` throws if it runs at once.
  */
 export async function recordAfterCommit(scope: LockScope, record: Recorder): Promise<void> {
@@ -35,8 +35,8 @@ export async function recordAfterCommit(scope: LockScope, record: Recorder): Pro
 }
 
 /**
- * The work under a lock has returned, so it stands or falls with the transactions that are open now. Call it if there
- * is more to do before {@link recordAfterCommit}.
+ * Notes that the work under a lock has returned, so that it now depends on the transactions that are open. Call this if
+ * there is more to do before {@link recordAfterCommit}.
  * @throws LockWarningError if such a transaction is only watched, and the warning is set to `'throw'`.
  */
 export function onWorkReturned(scope: LockScope): void {
@@ -50,7 +50,7 @@ export function onWorkReturned(scope: LockScope): void {
   }
 }
 
-/** Like {@link onWorkReturned}, where the lock is known to outlast the transactions. */
+/** Like {@link onWorkReturned}, for a lock that is known to outlast the transactions. */
 export function markWorkReturned(scope: LockScope): void {
   const enlistment = Enlistment.find(scope);
   if (enlistment) enlistment.returnedAt ??= nextStep();
@@ -63,8 +63,9 @@ export function isRolledBack(scope: LockScope): boolean {
 }
 
 /**
- * The transactions that can undo the work. If it has written, those are the ones it has changed rows in, and those
- * whose statements nobody sees. Otherwise its result only makes sense together with the transaction around it.
+ * Returns the transactions that can undo the work. If the work has written, these are the transactions in which it
+ * changed rows, and those whose statements the library can't see. Otherwise, its result is only valid together with the
+ * enclosing transaction.
  */
 function transactionsThatCanUndo({ footprint, enclosing }: Enlistment): Transaction[] {
   const innermost = enclosing.findLastIndex(({ mayBeSavepoint }) => !mayBeSavepoint);
@@ -74,7 +75,10 @@ function transactionsThatCanUndo({ footprint, enclosing }: Enlistment): Transact
     : [...footprint.transactions, ...around];
 }
 
-/** The transaction to wait for. One that is only watched can be waited for only while another one keeps the lock. */
+/**
+ * Returns the transaction to wait for. A transaction that is only watched can be awaited only while another transaction
+ * keeps the lock.
+ */
 function transactionToAwait(enlistment: Enlistment): Transaction | undefined {
   const open = transactionsThatCanUndo(enlistment).filter(({ isSettled }) => !isSettled);
   if (open.length === 0) return undefined;
@@ -83,7 +87,7 @@ function transactionToAwait(enlistment: Enlistment): Transaction | undefined {
   );
 }
 
-/** A rollback that began and ended inside the work is the work's own business. */
+/** Whether a rollback has undone the work. A rollback that began and ended inside the work doesn't count. */
 function hasUndone(transaction: Transaction, { scope, returnedAt = 0 }: Enlistment): boolean {
   return transaction.hasRolledBack(scope.enteredAt) || transaction.hasRolledBack(returnedAt);
 }

@@ -1,15 +1,15 @@
 import { time } from '../../shared/time.js';
 import type { LockHandle } from '../model/lock-handle.js';
 
-/** The releases of one key that are under way. */
+/** The pending releases of one key. */
 interface Pending {
   /** Resolves when all of them have ended. */
   readonly ended: Promise<unknown>;
-  /** Whether somebody waits for them. */
+  /** Whether a caller is waiting for them. */
   isAwaited: boolean;
 }
 
-/** The releases whose callers have gone on without the reply. */
+/** Tracks the releases whose callers have continued without waiting for the reply (`release: 'background'`). */
 export class BackgroundReleases {
   private readonly byKey = new Map<string, Pending>();
 
@@ -34,8 +34,8 @@ export class BackgroundReleases {
   }
 
   /**
-   * Resolves once the releases of a key have ended. Undefined if there are none.
-   * @param canQueue the caller needs to wait only if another does, which it must not overtake.
+   * Returns a promise that resolves once the releases of a key have ended, or undefined if there's no need to wait.
+   * @param canQueue whether the caller can queue. If so, it waits only to avoid overtaking another caller that does.
    */
   pendingFor(key: string, canQueue = false): Promise<unknown> | undefined {
     const pending = this.byKey.get(key);
@@ -44,7 +44,7 @@ export class BackgroundReleases {
     return pending.ended;
   }
 
-  /** Waits for those that are under way, which takes `commandTimeout` at most. */
+  /** Waits for all pending releases, which takes `commandTimeout` at most. */
   async waitForAll(): Promise<void> {
     await Promise.all([...this.byKey.values()].map(async ({ ended }) => ended));
   }

@@ -17,23 +17,29 @@ export function guardsRows({ silent, share }: LockSettings): boolean {
   return !silent && modeOf(share) !== 'semaphore';
 }
 
-/** What one entry into a lock has to do with database transactions. Only a scope that meets one has it. */
+/**
+ * Links a scope to the database transactions that it takes part in. Scopes that never meet a transaction have no
+ * enlistment.
+ */
 export class Enlistment {
   footprint = new Footprint();
-  /** The transactions that it was entered in, outermost first: that of a private mark, and those with a callback. */
+  /**
+   * The transactions in which the scope was entered, outermost first: that of a private mark, then those with a
+   * callback.
+   */
   enclosing: readonly Transaction[] = [];
-  /** When its work returned, if that work is to be recorded. */
+  /** The step at which the work returned, if that work is to be recorded. */
   returnedAt: number | undefined;
-  /** Whether a warning has already said that it doesn't outlast its transaction. */
+  /** Whether a warning has already reported that the lock doesn't outlast its transaction. */
   hasWarned = false;
-  /** The transactions in whose callbacks it was entered. */
-  private around: readonly Transaction[] = [];
-  /** The same, with all that marks lead to. */
+  /** The transactions in whose callbacks the scope was entered. */
+  private callbackTransactions: readonly Transaction[] = [];
+  /** Those transactions, and all that the caller's marks point to. */
   private presumed: readonly Transaction[] = [];
   private endedAt = Infinity;
   /** The last call that re-entered the lock through this scope and sent statements. */
   private lastNestedCall: Enlistment | undefined;
-  /** A transaction of the call before it, whose uncommitted changes this call's statements couldn't see. */
+  /** A transaction of the previous nested call, whose uncommitted changes this call's statements couldn't see. */
   private bypassed: Transaction | undefined;
 
   private constructor(readonly scope: LockScope) {}
@@ -48,13 +54,16 @@ export class Enlistment {
     return enlistments.get(scope);
   }
 
-  /** No work was done under the scope, so no transaction keeps it. */
+  /** Removes the enlistment of a scope under which no work was done, so that no transaction keeps the lock. */
   static cancel(scope: LockScope): void {
     for (const { entered } of enlistments.get(scope)?.presumed ?? []) entered.delete(scope);
     enlistments.delete(scope);
   }
 
-  /** Ties a handle that is released inside a later transaction to it. `acquire` sets no context, so no statement has. */
+  /**
+   * Ties a handle to a later transaction in which it's released. No statement has done so, because `acquire` sets no
+   * async context.
+   */
   static beforeRelease(scope: LockScope): void {
     const { hold, enteredAt, isKept } = scope;
     if (isKept || hold.settings.internal || !hold.owner.isEnabled || !guardsRows(hold.settings)) return;
@@ -65,19 +74,19 @@ export class Enlistment {
 
   /** Ties a scope that has just been entered to the transactions around its caller. */
   enter({ onLost }: LockSettings): void {
-    this.around = openTransactions();
+    this.callbackTransactions = openTransactions();
     this.presumed = presumedTransactions();
     for (const { entered } of this.presumed) entered.add(this.scope);
     const newest = openMarks().at(-1);
     const started = newest?.isPrivate ? newest.transaction : undefined;
     if (started) started.isStarterKnown = true;
-    this.enclosing = started ? [started, ...this.around] : this.around;
-    for (const { holdsLocks, requiredHolds: needed } of this.enclosing) {
-      if (holdsLocks && onLost === 'throw') needed.add(this.scope.hold);
+    this.enclosing = started ? [started, ...this.callbackTransactions] : this.callbackTransactions;
+    for (const { holdsLocks, requiredHolds } of this.enclosing) {
+      if (holdsLocks && onLost === 'throw') requiredHolds.add(this.scope.hold);
     }
   }
 
-  /** A statement is being sent under the scope, in a transaction or without one. */
+  /** Records a statement that is sent under the scope, inside or outside a transaction. */
   onStatement(database: Database, transaction: Transaction | undefined, effect: Effect, sql: string): void {
     if (transaction && !this.footprint.has(transaction)) this.join(transaction);
     this.footprint.add(transaction, effect, sql);
@@ -88,11 +97,11 @@ export class Enlistment {
 
   /** Whether another holder of the lock may have committed changes since a step. */
   mayHaveChangedSince(step: number, transaction: Transaction): boolean {
-    const { parent: through, enteredAt } = this.scope;
-    if (!through) return step < enteredAt;
+    const { parent, enteredAt } = this.scope;
+    if (!parent) return step < enteredAt;
     const previous = this.previousNestedCall;
     const isChanged = previous && !previous.isIn(transaction) && step < previous.committedAt;
-    return isChanged || Enlistment.of(through).mayHaveChangedSince(step, transaction);
+    return isChanged || Enlistment.of(parent).mayHaveChangedSince(step, transaction);
   }
 
   /** The transactions that the lock has to outlast. The last one is the easiest for later calls to find. */
@@ -101,21 +110,25 @@ export class Enlistment {
   }
 
   /**
-   * The scope has ended. Returns whether a transaction keeps the lock.
-   * @param reopen enters the hold again, in the place of the scope.
+   * Handles the end of the scope. Returns whether a transaction keeps the lock.
+   * @param reopen enters the hold again, as a replacement for the scope.
    */
   end(reopen: () => LockScope): boolean {
     const { scope, bypassed } = this;
-    const { hold, parent: through } = scope;
+    const { hold, parent } = scope;
     this.endedAt = nextStep();
     for (const { entered } of this.presumed) entered.delete(scope);
-    if (through && this.footprint.hasStatements) Enlistment.of(through).lastNestedCall = this;
+    if (parent && this.footprint.hasStatements) Enlistment.of(parent).lastNestedCall = this;
     if (hold.checkLoss()) return false;
     this.enclosing = this.enclosing.filter((each) => !this.isWrongMark(each));
     if (bypassed && !this.isIn(bypassed)) warnOfEarlyRelease(scope, bypassed, 'passed');
     const keeper = this.keepingTransactions.findLast((each) => !this.isKeptByParent(each));
     if (keeper) {
-      hold.keptBy = this.around.includes(keeper) ? 'callback' : this.presumed.includes(keeper) ? 'mark' : 'statement';
+      hold.keptBy = this.callbackTransactions.includes(keeper)
+        ? 'callback'
+        : this.presumed.includes(keeper)
+          ? 'mark'
+          : 'statement';
       keeper.keep(this.passTo(reopen()));
       return true;
     }
@@ -128,7 +141,8 @@ export class Enlistment {
     const open = footprint.transactions.filter(({ isSettled }) => !isSettled);
     for (const each of open) warnOfEarlyRelease(scope, each, each.beganAt < scope.enteredAt ? 'inside' : 'unawaited');
     if (open.length > 0 || footprint.hasWritten || footprint.readsOutsideTransaction.length === 0) return;
-    // An entity listener has no manager, so it reads through the pool what its transaction is about to write.
+    // An entity listener has no manager, so it uses another connection to read the rows that its transaction is about
+    // to write.
     for (const { releasedReaders } of this.presumed) {
       if (releasedReaders.length < MAX_READERS)
         releasedReaders.push({ scope, reads: footprint.readsOutsideTransaction });
@@ -138,12 +152,15 @@ export class Enlistment {
   private join(transaction: Transaction): void {
     const { hold, enteredAt } = this.scope;
     if (this.returnedAt === undefined) this.footprint.forgetEnded(enteredAt);
-    // `enter` has already gone by the options of the call, which may differ from those of the hold.
+    // `enter` has already applied the options of the call, which may differ from those of the hold.
     if (transaction.beganAt > enteredAt || this.enclosing.includes(transaction)) return;
     if (transaction.holdsLocks && hold.settings.onLost === 'throw') transaction.requiredHolds.add(hold);
   }
 
-  /** Code that has started several transactions has the mark of the last one, whichever of them a call uses. */
+  /**
+   * Whether a mark points to the wrong transaction. Code that has started several transactions carries the mark of the
+   * last one, whichever of them a call uses.
+   */
   private isWrongMark(marked: Transaction): boolean {
     const { footprint, scope } = this;
     const isOther = ({ database, beganAt }: Transaction): boolean =>
@@ -152,34 +169,34 @@ export class Enlistment {
   }
 
   private isIn(transaction: Transaction): boolean {
-    return this.footprint.has(transaction) || this.around.includes(transaction);
+    return this.footprint.has(transaction) || this.callbackTransactions.includes(transaction);
   }
 
-  /** The call that had the turn before this one, if this is a nested call. */
+  /** The nested call that ran before this one, if this is a nested call. */
   private get previousNestedCall(): Enlistment | undefined {
     return this.scope.parent && enlistments.get(this.scope.parent)?.lastNestedCall;
   }
 
-  /** When others could first see all that it has changed. */
+  /** The step from which all changes of this scope were visible to others. */
   private get committedAt(): number {
     const settled = this.footprint.transactions.filter(({ isSettled }) => isSettled);
     return Math.max(this.endedAt, ...settled.map(({ settledAt }) => settledAt));
   }
 
-  /** A parent that was entered in the same transaction sees to it that the lock lasts. */
+  /** Whether the parent scope was entered in the same transaction, and so keeps the lock until the transaction ends. */
   private isKeptByParent(transaction: Transaction): boolean {
-    const { parent: through, hold } = this.scope;
-    if (!through) return false;
-    if (transaction.scopesOf(hold.key.text).includes(through)) return true;
-    const keepers = enlistments.get(through)?.keepingTransactions;
-    return through.running && through.enteredAt > transaction.beganAt && keepers?.includes(transaction) === true;
+    const { parent, hold } = this.scope;
+    if (!parent) return false;
+    if (transaction.scopesOf(hold.key.text).includes(parent)) return true;
+    const keepers = enlistments.get(parent)?.keepingTransactions;
+    return parent.running && parent.enteredAt > transaction.beganAt && keepers?.includes(transaction) === true;
   }
 
   private passTo(scope: LockScope): LockScope {
     this.scope.passTo(scope);
-    const { footprint, enclosing, around, hasWarned } = this;
+    const { footprint, enclosing, callbackTransactions, hasWarned } = this;
     const lastNestedCall = footprint.hasStatements ? this : this.lastNestedCall;
-    Object.assign(Enlistment.of(scope), { footprint, enclosing, around, hasWarned, lastNestedCall: lastNestedCall });
+    Object.assign(Enlistment.of(scope), { footprint, enclosing, callbackTransactions, hasWarned, lastNestedCall });
     return scope;
   }
 }

@@ -7,7 +7,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
   const fixture = MemoryFixture.use();
   const key = 'order';
 
-  test('16 times, and then another process has its turn', async () => {
+  test('16 times, and then gives another process a turn', async () => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key);
     const theirs = outcomeOf(fixture.client().client.acquire(key, { wait: '1h' }));
@@ -29,7 +29,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
   test.each([
     [49, 0],
     [50, 1],
-  ])('%d ms after it was got → %d releases', async (ms, releases) => {
+  ])('%d ms after acquiring it, with %d releases in the store', async (ms, releases) => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key);
     const got = fixture.queue(client, key, times(1));
@@ -42,7 +42,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
   test.each([
     [20, 0],
     [25, 1],
-  ])('%d ms into a lease of 50 ms → %d releases', async (ms, releases) => {
+  ])('%d ms into a lease of 50 ms, with %d releases in the store', async (ms, releases) => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key, { ttl: 50 });
     const got = fixture.queue(client, key, times(1, { ttl: 50 }));
@@ -56,10 +56,10 @@ describe('A holder hands its lock over to the next caller of its process, withou
   test.each<[string, LockOptions, LockOptions]>([
     ['another lease', {}, { ttl: '1m' }],
     ['a fixed lease', {}, { renew: false }],
-    ['a fixed lease before', { renew: false }, {}],
+    ['a renewed lease after a fixed one', { renew: false }, {}],
     ['minHold', {}, { minHold: 10 }],
     ['no minHold, of one that had it', { minHold: 10 }, {}],
-  ])('but not to one that asks for %s', async (_, options, others) => {
+  ])('unless that caller requests %s', async (_, options, others) => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key, options);
     const got = fixture.queue(client, key, [others]);
@@ -69,7 +69,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
     expect(got[0]?.fencingToken).toBeGreaterThan(first.fencingToken + RESERVED_TOKENS);
   });
 
-  test('but not a lock that others may have joined, or whose lease is being extended', async () => {
+  test('unless other processes may have joined the lock, or its lease is being extended', async () => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key);
     const got = fixture.queue(client, key, times(2));
@@ -88,7 +88,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
     expect([got.length, link.releases.length]).toEqual([2, 2]);
   });
 
-  test('maxHold counts from the hand-over, and not from the acquisition before it', async () => {
+  test('and counts maxHold from the hand-over, not from the earlier acquisition', async () => {
     const { client } = fixture.client();
     const first = await client.acquire(key, { maxHold: 60 });
     const got = fixture.queue(client, key, times(1, { maxHold: 500 }));
@@ -100,7 +100,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
     expect(got[0]?.lost).toMatchObject({ reason: 'maxHold' });
   });
 
-  test('the lease that was extended is not for the next one, who asked for a shorter one', async () => {
+  test('unless the lease was extended beyond what the next caller requests', async () => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key);
     const got = fixture.queue(client, key, times(1));

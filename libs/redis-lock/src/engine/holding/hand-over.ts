@@ -8,18 +8,16 @@ import { time } from '../../shared/time.js';
 const HAND_OVER_MS = 50;
 
 /**
- * Whether a holder may hand its lease over to a waiter of its own process, without the store. Both must have asked for
- * the same lease, share and replicas, and neither may use `minHold`. The lease must be renewed, must not have been
- * extended beyond that or be about to, and must not have been offered to others to join. The limits on count and time
- * let other processes in.
+ * Whether a holder can hand its lease over to a waiter of the same process, without the store:
+ * - Both have requested the same lease, share and replicas, and neither uses `minHold`.
+ * - The lease is renewed automatically, and hasn't been extended beyond its `ttl`, nor is an extension in flight.
+ * - The lock hasn't been serialized for other processes to join.
+ * - The limits on count and time, which give other processes a turn, haven't been reached.
  */
-export function canHandOver(
-  { lease, settings: from, minHoldMs, pendingExtensions: extending }: Hold,
-  to: LockSettings,
-): boolean {
+export function canHandOver({ lease, settings: from, minHoldMs, pendingExtensions }: Hold, to: LockSettings): boolean {
   return (
     minHoldMs === 0 &&
-    extending === 0 &&
+    pendingExtensions === 0 &&
     !lease.serialized &&
     isSameShare(lease.share, to.share) &&
     lease.handOvers < reservedAfter(lease) &&
@@ -28,7 +26,7 @@ export function canHandOver(
   );
 }
 
-/** Whether a reader may share the lease of another reader in its process that asked for it before. */
+/** Whether a reader can share the lease that an earlier reader in its process has requested. */
 export function canShareLease(lease: Lease, from: LockSettings, to: LockSettings): boolean {
   return from.minHoldMs === 0 && lease.handOvers < RESERVED_SHARE_TOKENS && isReusable(lease, from, to);
 }
@@ -55,7 +53,7 @@ function isSameDemand(one: ReplicaDemand | undefined, other: ReplicaDemand | und
 
 /**
  * Whether a lease fits the next caller. It may have been requested by a caller that has since left.
- * @param longestRequestedMs the longest lease that anybody requested for it.
+ * @param longestRequestedMs the longest lease that any caller requested from the store.
  */
 export function fitsNextCaller(lease: Lease, next: LockSettings, longestRequestedMs: number): boolean {
   const isAcknowledged = !next.replicas || isSameDemand(lease.replicas, next.replicas);
@@ -63,8 +61,8 @@ export function fitsNextCaller(lease: Lease, next: LockSettings, longestRequeste
 }
 
 /**
- * Whether a lease was requested by somebody else, for longer. A confirmed grant always lasts at least as long as it
- * promised.
+ * Whether another caller requested the lease for longer than this one wants. A confirmed grant always lasts at least
+ * `GRANT_CONFIRM_MS`, so that much is accepted.
  */
 function isTooLong({ confirmed, leaseMs }: Lease, longestRequestedMs: number, wantedMs: number): boolean {
   return confirmed && longestRequestedMs > wantedMs && leaseMs > Math.max(wantedMs, GRANT_CONFIRM_MS);

@@ -2,7 +2,7 @@ import { describe, expect, jest, test } from '@jest/globals';
 import type { LockClient, LockEvents } from 'nestjs-redis-lock';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 
-describe('What a client holds', () => {
+describe('A held lock', () => {
   const fixture = MemoryFixture.use();
   const key = 'order';
 
@@ -15,7 +15,7 @@ describe('What a client holds', () => {
   }
 
   describe('is lost', () => {
-    test('when the store says at a renewal that somebody else has it, and is left alone', async () => {
+    test('when a renewal finds another holder, whose lock stays untouched', async () => {
       const { client, link } = fixture.client();
       const events = eventsOf(client);
       const lock = await client.acquire(key, { ttl: '30s' });
@@ -29,7 +29,7 @@ describe('What a client holds', () => {
       expect([await lock.release(), link.releases]).toEqual(['lost', []]);
     });
 
-    test('before its lease can have ended, when renewals come to nothing, and is given back', async () => {
+    test('before its lease can have expired when renewals keep failing, and is released', async () => {
       const { client, link } = fixture.client();
       const events = eventsOf(client);
       const { signal, fencingToken } = await client.acquire(key, { ttl: '3s' });
@@ -43,7 +43,7 @@ describe('What a client holds', () => {
       expect(link.releases).toMatchObject([{ key, token: fencingToken }]);
     });
 
-    test('at maxHold, and is given back', async () => {
+    test('at maxHold, and is released', async () => {
       const { client } = fixture.client();
       const { signal } = await client.acquire(key, { ttl: '1s', maxHold: '5s' });
       await fixture.pass(4_999);
@@ -53,7 +53,7 @@ describe('What a client holds', () => {
       await fixture.expectFree();
     });
 
-    test('for what ended first, if the lease and maxHold are both over after a pause', async () => {
+    test('for the limit that came first, if both the lease and maxHold expire during a pause', async () => {
       const { client } = fixture.client();
       const [long, short] = [
         await client.acquire('long', { ttl: '10s', maxHold: '5s' }),
@@ -71,7 +71,7 @@ describe('What a client holds', () => {
     });
   });
 
-  test('is renewed for as long as the work runs, and after a minute somebody is told, once', async () => {
+  test('is renewed for as long as the work runs, and is reported once after a minute', async () => {
     const { client } = fixture.client();
     const events = eventsOf(client);
     const lock = await client.acquire(key);
@@ -83,7 +83,7 @@ describe('What a client holds', () => {
     expect(lock.held).toBe(true);
   });
 
-  test('is told for each lock, but many alike are logged as one', async () => {
+  test('emits heldLong for each lock, but logs only one line for similar locks', async () => {
     const { client } = fixture.client();
     const events = eventsOf(client);
     for (let number = 1; number <= 5; number++) await client.acquire(`order:${number}`);
@@ -95,7 +95,7 @@ describe('What a client holds', () => {
     expect(fixture.warnings[1]).toContain('There were 4 more since the last warning.');
   });
 
-  test('stays held when renewals fail for a while: that is told once, and they are tried again', async () => {
+  test('stays held while failed renewals are retried, and reports the failure once', async () => {
     const { client, link } = fixture.client();
     const events = eventsOf(client);
     const lock = await client.acquire(key, { ttl: '3s' });
@@ -118,7 +118,7 @@ describe('What a client holds', () => {
   });
 
   describe('is released', () => {
-    test('once, also when the answer is lost: the repetition finds nothing', async () => {
+    test('once, even if the reply is lost and the retry finds nothing', async () => {
       const { client, link } = fixture.client();
       const events = eventsOf(client);
       const lock = await client.acquire(key);
@@ -131,7 +131,7 @@ describe('What a client holds', () => {
       await fixture.expectFree();
     });
 
-    test('as unknown when the store does not answer within commandTimeout, and given back when it does again', async () => {
+    test('as unknown when the store does not reply within commandTimeout, and is freed once it replies again', async () => {
       const { client, link } = fixture.client({ commandTimeout: 500 });
       const lock = await client.acquire(key);
       link.faults.lostCommands = Infinity;
@@ -145,7 +145,7 @@ describe('What a client holds', () => {
       await fixture.expectFree();
     });
 
-    test('as lost when the lease had ended before', async () => {
+    test('as lost when the lease has already expired', async () => {
       const { client, link } = fixture.client();
       const lock = await client.acquire(key, { ttl: 100, renew: false });
       await fixture.pass(150);
@@ -155,7 +155,7 @@ describe('What a client holds', () => {
     });
 
     test.each([false, true])(
-      'and rests until minHold is over; the next one here comes then, fair: %s',
+      'into a cooldown, and the next local caller enters when minHold ends, fair: %s',
       async (fair) => {
         const { client } = fixture.client();
         const lock = await client.acquire(key, { minHold: 700 });
@@ -170,7 +170,7 @@ describe('What a client holds', () => {
     );
   });
 
-  test('is all that a shutdown waits for', async () => {
+  test('is the only thing that a shutdown waits for', async () => {
     const { client } = fixture.client({ shutdown: { drain: '10s' } });
     const lock = await client.acquire(key);
     const drained = outcomeOf(client.drain().then(() => 'drained'));
@@ -181,7 +181,7 @@ describe('What a client holds', () => {
     expect(drained.value).toBe('drained');
   });
 
-  test('may end within the drain of a shutdown; what is left then is lost, and free for others', async () => {
+  test('can finish within the shutdown drain, after which it is lost and free for others', async () => {
     const { client } = fixture.client({ shutdown: { drain: '10s' } });
     const [quick, slow] = [await client.acquire('quick'), await client.acquire('slow')];
     const drained = outcomeOf(client.drain());

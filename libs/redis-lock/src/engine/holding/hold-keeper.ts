@@ -19,10 +19,10 @@ import { ScopeHandle } from './scope-handle.js';
 import type { Standby } from './standby.js';
 import { Watchdog } from './watchdog.js';
 
-/** Hears how a release ended, and returns what that means to the holder. */
+/** Receives the outcome of a release, and returns the outcome to report to the holder. */
 type OutcomeHandler = (outcome: ReleaseOutcome) => ReleaseOutcome;
 
-/** A caller that has got what it waited for. */
+/** A caller that has just acquired its lock. */
 export interface Waiter extends ObservedRequest {
   readonly started: Moment;
 }
@@ -31,15 +31,15 @@ export interface HoldKeeperDeps extends EngineDeps {
   readonly events: LockEventEmitter;
   readonly warnings: Warnings;
   readonly monitor: Monitor;
-  /** Opens the client's inbox, unless that has already happened. */
+  /** Opens the client's inbox, unless it's already open. */
   readonly openInbox: () => void;
   readonly standby: Standby | undefined;
 }
 
-/** Keeps the locks that this process holds, from their grant until they're released or lost. */
+/** Manages the locks that this process holds, from their acquisition until they're released or lost. */
 export class HoldKeeper implements HoldOwner {
   readonly holds = new LinkedList<Hold>();
-  /** Exists only after a forced release, since others tend to follow and most clients never see one. */
+  /** An index of the holds, built at the first forced release: more tend to follow, but most clients never see one. */
   private byMember: MultiMap<string, Hold> | undefined;
   readonly warnings: Warnings;
   readonly isEnabled: boolean;
@@ -57,14 +57,14 @@ export class HoldKeeper implements HoldOwner {
     this.commands = new LeaseCommands(deps, this.watchdog);
   }
 
-  /** Starts keeping a lock that a caller has just acquired or joined, which was `at`. */
+  /** Registers a lock that a caller has acquired or joined at the moment `at`, and returns its handle. */
   startHold(request: Waiter, lease: Lease, fencingToken: number, at: Moment, successors?: Successors): ScopeHandle {
     const hold = new Hold(this, request.key, lease, fencingToken, request.settings, at, request.started);
     const waitedMs = elapsedUntil(at, request.started);
     const wasHandedOver = lease.hold !== undefined;
     const path = wasHandedOver ? 'handed_over' : request.waitsFor ? 'queued' : 'immediate';
     hold.report = this.deps.monitor.onAcquired(request, lease, { path, waitedMs, fencingToken });
-    // The message of a grant can be read before the reply to the release that made it.
+    // A grant can arrive before the reply to the release that caused it.
     successors?.settleRelease?.('released');
     lease.hold = hold;
     hold.successors = successors;
@@ -77,9 +77,9 @@ export class HoldKeeper implements HoldOwner {
   }
 
   /** Enters a hold, as its first scope or through a scope that is already inside. */
-  openScope(hold: Hold, through?: LockScope): ScopeHandle {
+  openScope(hold: Hold, parent?: LockScope): ScopeHandle {
     hold.entries++;
-    const scope = new LockScope(hold, through);
+    const scope = new LockScope(hold, parent);
     const handle = new ScopeHandle(scope, this.commands, this.leaveScope);
     scope.handle = handle;
     return handle;
@@ -92,7 +92,7 @@ export class HoldKeeper implements HoldOwner {
     hold.entries--;
     if (!scope.isCall) Enlistment.beforeRelease(scope);
     if (Enlistment.find(scope)?.end(() => this.openScope(hold, scope.parent).scope)) return Promise.resolve('kept');
-    scope.parent?.inner.leave();
+    scope.parent?.getNestedMutex().leave();
     if (hold.entries > 0) return Promise.resolve(hold.checkLoss() ? 'lost' : 'released');
     return this.release(hold);
   };
@@ -121,7 +121,7 @@ export class HoldKeeper implements HoldOwner {
     return [...this.holds].filter((hold) => hold.key.text === key && !hold.checkLoss());
   }
 
-  /** Ends what a member holds, because somebody took it away. Returns false if it holds nothing. */
+  /** Marks the holds of a member as lost after `forceRelease`. Returns false if the member holds nothing. */
   onForcedRelease({ member, by }: ForcedNotice): boolean {
     if (!this.byMember) {
       this.byMember = new MultiMap();
@@ -180,7 +180,7 @@ export class HoldKeeper implements HoldOwner {
       if (!hold.link) return hold.isLost ? 'lost' : outcome;
       if (successors) successors.settleRelease = undefined;
       lease.onEnded?.();
-      // Redis didn't answer, so the clock decides.
+      // If Redis didn't reply, the clock decides whether the lock was still held.
       if (outcome === 'lost' || (outcome === 'unknown' && !wasHeld)) {
         hold.lose(hold.remainingMs > 0 ? 'taken' : 'expired');
         return 'lost';
@@ -206,15 +206,15 @@ export class HoldKeeper implements HoldOwner {
     return this.deps.releases.release(lease, minHoldMs, successors?.prepareSuccessor(lease), onOutcome, at);
   }
 
-  /** Leaves the lock closed for others to join. If somebody has already joined, it's released like any other. */
+  /** Keeps the key locked for other processes to join. If one has already joined, this is an ordinary release. */
   private async handOff(hold: Hold, onOutcome: OutcomeHandler, at: Moment): Promise<ReleaseOutcome> {
     const isKept = await this.commands.handOff(hold);
     if (isKept === false) return this.sendRelease(hold, onOutcome, at);
-    // If it couldn't be handed off, it ends with its lease.
+    // If the hand-off has failed, the lock expires with its lease.
     return onOutcome(isKept ? 'kept' : 'unknown');
   }
 
-  /** Other callers in this process still hold what the store granted to all of them. */
+  /** Ends a hold without a command, because other callers in this process still share its lease. */
   private leaveSharedLease(hold: Hold): ReleaseOutcome {
     hold.end();
     this.onHoldEnded(hold);
@@ -222,7 +222,7 @@ export class HoldKeeper implements HoldOwner {
     return 'released';
   }
 
-  /** The hold is over in this process, so the next caller may ask the store. */
+  /** Removes a hold that has ended, so that the next caller can request the lock from the store. */
   private onHoldEnded(hold: Hold): void {
     const { successors } = hold;
     if (!hold.link) return;

@@ -13,93 +13,98 @@ import type { StandbyLease } from './standby.js';
 import { GRANT_CONFIRM_MS, type AcquiredReply, type ReplicaDemand, type Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-rationing.js';
 
-// This file is longer than the others: a hold and its lease know each other.
+// `Hold` and `Lease` share this file because they refer to each other.
 
-/** The callers of this process that wait for a key it holds. */
+/** The callers of this process that wait for a key that the process holds. */
 export interface Successors {
-  /** Set while a release is under way. The next one of them that has the lock knows how that ended, and says so. */
+  /**
+   * Set while a release is in flight. If a successor gets the lock before the reply arrives, the release must have
+   * succeeded, and this function reports that.
+   */
   settleRelease: ((outcome: ReleaseOutcome) => unknown) | undefined;
   /**
-   * Returns a function that hands the lease over to the next caller, without the store. Undefined if that isn't
-   * allowed, or if nobody is waiting.
+   * Returns a function that hands the lease over to the next caller, without the store. Returns undefined if that isn't
+   * allowed, or if no caller is waiting.
    */
   prepareHandOver(hold: Hold): (() => void) | undefined;
   /**
-   * Returns a function that picks the caller to queue in the step that releases the lease. Undefined if nobody is
-   * waiting, or if grants can't be delivered.
+   * Returns a function that picks the caller to queue in the same command that releases the lease. Returns undefined if
+   * no caller is waiting, or if grants can't be delivered.
    */
   prepareSuccessor(lease: Lease): (() => QueuedSuccessor | undefined) | undefined;
   /** The lease has ended. */
   onLeaseEnded(lease: Lease): void;
-  /** The key stays closed for a while, and waiters in the store don't know until when. */
+  /** The key has entered a cooldown, and the waiters in the store don't know when it ends. */
   onCooldown(): void;
 }
 
-/** What the watchdog knows about a lease. Moments are in ms of the monotonic clock. */
+/** The watchdog's state for one lease. Times are in ms of the monotonic clock. */
 export interface Watch extends HeapEntry {
   readonly lease: Lease;
   readonly link: Link<Lease>;
   renewAt: number;
-  /** When the renewal that is under way or is being retried was due. */
+  /** When the renewal that is in flight, or is being retried, was first due. */
   dueAt?: number | undefined;
   isFailing: boolean;
-  /** When the renewal was sent that is under way. */
+  /** When the renewal that is in flight was sent. */
   pendingSince: Moment | undefined;
   warnAt: number;
   giveUpAt: number;
 }
 
 /**
- * What the store has granted to one member, and how long it's certain to be ours. Its deadline is computed from the
- * clock each time, and counts from before the command that set it was sent. If it's handed over, the lease outlives the
- * hold.
+ * The lock that the store has granted to one member, and how long it's certain to last. The deadline is computed from
+ * the clock on each use, counting from before the command that set the lease was sent. A lease that is handed over
+ * outlives its hold.
  */
 export class Lease {
-  /** The hold that uses it now. */
+  /** The hold that currently uses this lease. */
   hold: Hold | undefined;
-  /** What the watchdog knows about it. */
+  /** Set while the watchdog watches this lease. */
   watch: Watch | undefined;
-  /** Renews it while this thread is blocked. */
+  /** Renews this lease while the event loop is blocked. */
   standbyLease: StandbyLease | undefined;
-  /** Set by the contender that acquired it. Called when it's released or lost by the last of its holders. */
+  /** Set by the contender that acquired the lease. Called when its last holder releases or loses it. */
   onEnded: (() => void) | undefined;
   /** What the replicas have confirmed. */
   replicas: ReplicaDemand | undefined;
-  /** Whether it was handed to others as a text, so that its token must stay. */
+  /** Whether the lock was serialized for other processes to join, so that its token must not change. */
   serialized = false;
   /** The holders that share its member and token. */
   group: LeaseGroup | undefined;
-  /** How often it was handed over or shared in this process. */
+  /** How often the lease was handed over or shared in this process. */
   private handOverCount = 0;
-  /** The answer that last set the lease. It tells how many servers hold the lock. */
+  /** The reply that last set the lease. It reports how many servers hold the lock. */
   private reply: { readonly nodes?: () => number } | undefined;
 
   constructor(
     readonly key: string,
     readonly member: string,
-    /** The token under which the store knows it. The numbers after it are used for hand-overs. */
+    /** The token under which the store knows the lease. The numbers after it are used for hand-overs. */
     readonly token: number,
-    /** When the command that set it was sent. The lease can't have begun earlier. */
+    /** When the command that set the lease was sent. The lease can't have begun earlier. */
     private from: Moment,
     /** The length that was last set, in ms. */
     public leaseMs: number,
-    /** When this process acquired it. */
+    /** When this process acquired the lease. */
     readonly acquiredAt: Moment,
-    /** Whether the store keeps it for its whole length. Until then, it's a grant that expires unless it's renewed. */
+    /**
+     * Whether the store keeps the lease for its full length. If not, it's a grant, which expires unless it's renewed.
+     */
     public confirmed = true,
     /** The share of a semaphore or read/write lock; absent for a plain lock. */
     public share?: Share,
   ) {}
 
   /**
-   * The lease of a grant that the inbox received. `from` is when the newest command was sent that the store answered
-   * with *held*.
+   * Creates the lease for a grant that the inbox has received. `from` is the send time of the newest command that got
+   * the reply `held`.
    */
   static ofGrant(key: string, member: string, token: number, from: Moment, at: Moment, share?: Share): Lease {
     return new Lease(key, member, token, beginOf(from, at), GRANT_CONFIRM_MS, at, false, share);
   }
 
-  /** The lease that the store granted in answer to a command sent at `from`. */
+  /** Creates the lease that the store has granted in reply to a command sent at `from`. */
   static ofReply(
     key: string,
     member: string,
@@ -113,18 +118,18 @@ export class Lease {
     return lease;
   }
 
-  /** How often it was handed over or shared in this process. */
+  /** How often the lease was handed over or shared in this process. */
   get handOvers(): number {
     return this.handOverCount;
   }
 
-  /** The fencing token of the next holder in this process. Readers share one if no numbers are reserved. */
+  /** Issues the fencing token for the next holder in this process. Readers share a token if no numbers are reserved. */
   nextToken(): number {
     this.handOverCount++;
     return this.token + Math.min(this.handOverCount, reservedAfter(this));
   }
 
-  /** The same lease for one more holder, who renews it separately. */
+  /** Copies the lease for one more holder, which renews it separately. */
   copy(at: Moment): Lease {
     const { key, member, token, from, leaseMs, confirmed, share } = this;
     const copy = new Lease(key, member, token, from, leaseMs, at, confirmed, share);
@@ -136,7 +141,7 @@ export class Lease {
   }
 
   /**
-   * Called when its holder is done. Returns whether nobody else uses what the store granted. Calling it again has no
+   * Leaves the group when the holder is done. Returns whether no other holder uses the lease. Calling it again has no
    * effect.
    */
   leaveGroup(): boolean {
@@ -145,21 +150,21 @@ export class Lease {
     return group?.leave() ?? true;
   }
 
-  /** Its holder, as errors describe it. */
+  /** The holder, as errors describe it. */
   get holder(): LockHolder {
     return { holder: this.member, heldSince: Math.floor(this.token / 1000), remainingMs: this.remainingMs };
   }
 
-  /** How long it's certain to last, in ms. */
+  /** How long the lease is certain to last, in ms. */
   get remainingMs(): number {
     return this.remainingAt(now());
   }
 
-  /** The same at another moment. */
+  /** Like {@link remainingMs}, at a given moment. */
   remainingAt(at: Moment): number {
     const remainingMs = this.leaseMs - driftOf(this.leaseMs) - elapsedUntil(at, this.from);
     if (remainingMs > 0) return remainingMs;
-    // After a blocked event loop, only the other thread knows.
+    // The standby thread may have renewed the lease while the event loop was blocked.
     const until = this.standbyLease?.until;
     return until ? Math.max(0, Math.min(until.monotonic - at.monotonic, until.wall - at.wall)) : 0;
   }
@@ -168,7 +173,7 @@ export class Lease {
     return this.reply?.nodes?.() ?? 1;
   }
 
-  /** The store has confirmed the lease, in answer to a command sent at `from`. This never shortens it. */
+  /** Applies the reply to a renewal that was sent at `from`. This never shortens the lease. */
   onRenewed(from: Moment, reply: { readonly remainingMs: number; readonly nodes?: () => number }, at = now()): void {
     const { remainingMs: leaseMs } = reply;
     this.confirmed = true;
@@ -180,7 +185,7 @@ export class Lease {
   }
 }
 
-/** Holders in one process that share what the store granted to the first of them. The last one to leave releases it. */
+/** The holders in one process that share the lease of the first of them. The last holder to leave releases it. */
 export class LeaseGroup {
   private holderCount = 1;
 
@@ -203,41 +208,43 @@ export class LeaseGroup {
   }
 }
 
-/** Keeps the holds of a client, and hears what happens to them. */
+/** Manages the holds of a client, and receives their events. */
 export interface HoldOwner {
   readonly warnings: Warnings;
   /** False if the client lets everything through without a lock. */
   readonly isEnabled: boolean;
   /** The hold has just been lost. */
   onLost(hold: Hold, error: LockLostError): void;
-  /** A renewal failed or wasn't answered, and is tried again. Called once until one succeeds. */
+  /** A renewal has failed or timed out, and will be retried. Called only once until a renewal succeeds. */
   onRenewalFailed(hold: Hold, cause: unknown): void;
-  /** It has no `maxHold`, and has been held for a minute. */
+  /** The hold has no `maxHold`, and has lasted for a minute. */
   onHeldLong(hold: Hold): void;
 }
 
 /**
  * A lock that a caller of this process holds, shared by every scope that has entered it. It's valid for as long as its
- * lease, which is computed from the clock each time. So the answer is right even if a blocked event loop hasn't run its
+ * lease, which is computed from the clock each time. So the result is right even if a blocked event loop hasn't run its
  * timers.
  */
 export class Hold {
   /** How many scopes are inside. The last one to end releases the lock. */
   entries = 0;
-  /** Whether it ends with a call. If not, somebody keeps its handle. */
+  /** Whether the hold ends with a call. If not, the application keeps its handle. */
   isCall = false;
-  /** How it's tied to the transaction that keeps it. Only with a callback are later calls sure to re-enter it. */
+  /**
+   * How the hold is tied to the transaction that keeps it. Only with a callback are later calls sure to re-enter it.
+   */
   keptBy: 'callback' | 'mark' | 'statement' | undefined;
   minHoldMs: number;
-  /** How long the key stays closed after its release for others to join, in ms. */
+  /** How long the key stays locked after the release, for other processes to join, in ms. */
   keepMs = 0;
-  /** How many commands that set its lease are under way. */
+  /** How many `extend` commands are in flight. */
   pendingExtensions = 0;
   /** The callers that want the key next, while this process holds it. */
   successors: Successors | undefined;
-  /** Undefined if nobody wants to hear about it. */
+  /** Undefined if no telemetry is listening. */
   report: HoldReport | undefined;
-  /** Its place among all holds. */
+  /** The entry in the list of all holds. */
   link: Link<Hold> | undefined;
   private state: 'held' | 'lost' | 'ended' = 'held';
   private loss: LockLostError | undefined;
@@ -251,7 +258,7 @@ export class Hold {
     readonly token: number,
     readonly settings: LockSettings,
     readonly acquiredAt: Moment,
-    /** When its caller asked for it. */
+    /** When the caller requested the lock. */
     readonly started: Moment,
   ) {
     this.minHoldMs = settings.minHoldMs;
@@ -266,7 +273,7 @@ export class Hold {
     return this.remainingAt(now());
   }
 
-  /** The same at another moment. */
+  /** Like {@link remainingMs}, at a given moment. */
   remainingAt(at: Moment): number {
     if (this.state !== 'held') return 0;
     return Math.max(
@@ -275,11 +282,13 @@ export class Hold {
     );
   }
 
-  /** The loss, once the lock is lost. Looks at the clock, and loses a lease that has ended before any timer does. */
+  /**
+   * Returns the error if the lock is lost. Checks the clock, and marks an expired lease as lost before any timer does.
+   */
   checkLoss(at = now()): LockLostError | undefined {
     if (this.state === 'held' && this.remainingAt(at) === 0) {
       const isTaken = this.lease.standbyLease?.isGone;
-      // After a blocked event loop, both the lease and `maxHold` may be over. The first to end is the reason.
+      // After a blocked event loop, both the lease and `maxHold` may have expired. The first to expire is the reason.
       const reachedMaxHold = this.lease.remainingAt(laterBy(this.settings.maxHoldMs, this.acquiredAt)) > 0;
       this.lose(reachedMaxHold ? 'maxHold' : isTaken ? 'taken' : 'expired');
     }
@@ -297,25 +306,28 @@ export class Hold {
     return this.state === 'lost';
   }
 
-  /** @param by who took it away. */
+  /**
+   * Marks the lock as lost.
+   * @param by who forced the release.
+   */
   lose(reason: LockLossReason, cause?: unknown, by?: string): void {
     if (this.state !== 'held') return;
     this.state = 'lost';
     this.loss = new LockLostError(this.key.text, reason, this.token, { cause, by });
-    // Tell the work about the loss before the lock is released and somebody else can get it.
+    // Notify the work before the lock is released and another caller can acquire it.
     const listeners = this.lossListeners;
     this.lossListeners = undefined;
     for (const listener of listeners ?? []) listener(this.loss);
     this.owner.onLost(this, this.loss);
   }
 
-  /** Nobody uses it any more. The store doesn't know yet. */
+  /** Marks the hold as ended in this process. This doesn't release it in the store. */
   end(): void {
     if (this.state === 'held') this.state = 'ended';
     this.lossListeners = undefined;
   }
 
-  /** Calls back when the lock is lost, or at once if it already is. Returns a function that cancels this. */
+  /** Calls back when the lock is lost, or at once if it already is. Returns a function that removes the listener. */
   onLost(listener: (error: LockLostError) => void): () => void {
     if (this.loss) listener(this.loss);
     else (this.lossListeners ??= new Set()).add(listener);

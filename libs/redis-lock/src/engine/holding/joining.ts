@@ -7,10 +7,10 @@ import type { EngineDeps } from '../commands/engine-deps.js';
 import { withRetries } from '../commands/retries.js';
 import type { LockSettings } from '../model/settings.js';
 
-/** A lock as it's handed over to another process. */
+/** A lock that is handed off to another process. */
 export interface HandedOffLock {
   readonly key: KeyName;
-  /** The token under which the store knows it. */
+  /** The token under which the store knows the lock. */
   readonly token: number;
   readonly fencingToken: number;
 }
@@ -18,7 +18,7 @@ export interface HandedOffLock {
 /** `lock:1:<token>:<fencing token minus token>:<key>` */
 const TEXT = /^lock:1:([1-9]\d{0,15}):(\d{1,2}):(.+)$/s;
 
-/** The text that hands over a lock. */
+/** Serializes a lock for another process to join. */
 export function toHandOffText({ key, token, fencingToken }: HandedOffLock): string {
   return `lock:1:${token}:${fencingToken - token}:${key.text}`;
 }
@@ -38,11 +38,11 @@ export function parseHandOffText(text: string): HandedOffLock {
 }
 
 /**
- * Gets a lease of our own on a lock that somebody else holds.
- * @throws LockLostError if nobody holds it any more, LockUnavailableError.
+ * Acquires a separate lease on a lock that another process holds.
+ * @throws LockLostError if the lock has ended, LockUnavailableError.
  */
 export async function joinLease(
-  { store, settings, inTime, releases, newMember }: EngineDeps,
+  { store, settings, withCommandTimeout, releases, newMember }: EngineDeps,
   { key: { text: key }, token, fencingToken }: HandedOffLock,
   { ttlMs: leaseMs, replicas }: LockSettings,
 ): Promise<Lease> {
@@ -52,10 +52,10 @@ export async function joinLease(
   const join = async (): Promise<RenewReply> => {
     sentAt = now();
     commands++;
-    let reply = await inTime(key, store.join?.({ key, member, token, leaseMs }) ?? GONE);
+    let reply = await withCommandTimeout(key, store.join?.({ key, member, token, leaseMs }) ?? GONE);
     if (reply.status === 'renewed' && replicas) {
       const [confirmed = GONE] = store.renew([{ key, member, token, leaseMs, replicas }]);
-      reply = await inTime(key, confirmed, settings.commandTimeoutMs + replicas.timeoutMs);
+      reply = await withCommandTimeout(key, confirmed, settings.commandTimeoutMs + replicas.timeoutMs);
     }
     return reply;
   };

@@ -12,7 +12,7 @@ import type { Watchdog } from './watchdog.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 import type { Warnings } from '../../shared/warnings.js';
 
-/** The commands to the store about locks that are held. */
+/** Sends the commands for locks that are already held: extend, downgrade and hand off. */
 export class LeaseCommands {
   constructor(
     private readonly deps: EngineDeps & { readonly warnings: Warnings },
@@ -40,13 +40,13 @@ export class LeaseCommands {
     const { key, lease } = hold;
     const sentAt = now();
     const { member, token, share } = lease;
-    const [reply] = this.deps.store.renew([{ key: key.text, member, token, share, leaseMs }]);
+    const [pendingReply] = this.deps.store.renew([{ key: key.text, member, token, share, leaseMs }]);
     hold.pendingExtensions++;
     const settled = (): unknown => hold.pendingExtensions--;
-    reply?.then(settled, settled);
-    const answer = reply && (await this.deps.inTime(key.text, reply));
-    if (answer?.status !== 'renewed') lease.hold?.lose('taken');
-    else lease.onRenewed(sentAt, answer);
+    pendingReply?.then(settled, settled);
+    const reply = pendingReply && (await this.deps.withCommandTimeout(key.text, pendingReply));
+    if (reply?.status !== 'renewed') lease.hold?.lose('taken');
+    else lease.onRenewed(sentAt, reply);
     hold.throwIfLost();
     // A shorter extension doesn't replace the next renewal.
     if (!hold.settings.renew || leaseMs >= hold.settings.ttlMs) this.watchdog.onLeaseChanged(lease);
@@ -62,7 +62,7 @@ export class LeaseCommands {
     // Set this first, so that no call enters as the writer from now on.
     lease.share = READER;
     const reduced = this.deps.store.reduce?.({ key: key.text, member, token, share: WRITER });
-    if ((reduced && (await this.deps.inTime(key.text, reduced))) !== true) lease.hold?.lose('taken');
+    if ((reduced && (await this.deps.withCommandTimeout(key.text, reduced))) !== true) lease.hold?.lose('taken');
     hold.throwIfLost();
   }
 
@@ -71,8 +71,8 @@ export class LeaseCommands {
     const { key, lease } = hold;
     assertKnownOptions(options, ['keep'], `Lock "${key.text}"`);
     const { keep } = options;
-    const why = this.reasonNotToSerialize(hold);
-    if (why) throw new LockArgumentError(`Lock "${key.text}" cannot be handed off: ${why}.`, key.text);
+    const reason = this.reasonNotToSerialize(hold);
+    if (reason) throw new LockArgumentError(`Lock "${key.text}" cannot be handed off: ${reason}.`, key.text);
     if (keep !== undefined) hold.keepMs = parseDuration(keep, 'keep', key.text, { min: 1 });
     warnIfMeantAsSeconds(this.deps.warnings, options, key.text);
     lease.serialized = true;
@@ -80,13 +80,14 @@ export class LeaseCommands {
   }
 
   /**
-   * Leaves a lock closed for others to join. Returns false if somebody already has, and undefined if nobody can tell.
+   * Keeps a key locked for other processes to join. Returns false if one has already joined, and undefined if the
+   * command has failed.
    */
   async handOff({ key, lease, keepMs }: Hold): Promise<boolean | undefined> {
     const { member, token } = lease;
     try {
       const handedOff = this.deps.store.handOff?.({ key: key.text, member, token, keepMs });
-      return handedOff !== undefined && (await this.deps.inTime(key.text, handedOff));
+      return handedOff !== undefined && (await this.deps.withCommandTimeout(key.text, handedOff));
     } catch {
       return undefined;
     }
@@ -99,6 +100,6 @@ export class LeaseCommands {
   }
 }
 
-function downgradeError(key: string, why: string): LockArgumentError {
-  return new LockArgumentError(`Lock "${key}" cannot be downgraded: ${why}.`, key);
+function downgradeError(key: string, reason: string): LockArgumentError {
+  return new LockArgumentError(`Lock "${key}" cannot be downgraded: ${reason}.`, key);
 }

@@ -14,16 +14,16 @@ export class LockScope {
   handle!: LockHandle;
   /** The handle of all locks that were acquired together with this one. */
   multiKeyHandle: LockHandle | undefined;
-  /** Whether it ends with a call. If not, somebody keeps its handle. */
+  /** Whether the scope ends with a call. If not, the application keeps its handle. */
   isCall = false;
   caller: Caller | undefined;
-  /** Whether it has ended while a nested call went on. */
+  /** Whether the scope ended while a nested call was still running. */
   isOutlived = false;
   /** The latest scope that entered the hold through this one. */
   nested: LockScope | undefined;
   /** See LockHandle.misuse. */
   misuse: Error | undefined;
-  /** Whether it only stands in for a scope that has ended, until a transaction ends too. */
+  /** Whether the scope only replaces one that has ended, to keep the lock until a transaction ends. */
   isKept = false;
   enteredAt = nextStep();
 
@@ -35,8 +35,11 @@ export class LockScope {
     if (parent) parent.nested = this;
   }
 
-  /** Calls that enter the hold from within this scope take turns here. */
-  get inner(): Mutex {
+  /**
+   * Returns the mutex on which nested calls take turns. It's created on first use, because most scopes have no nested
+   * calls.
+   */
+  getNestedMutex(): Mutex {
     return (this.mutex ??= new Mutex());
   }
 
@@ -44,10 +47,10 @@ export class LockScope {
     return this.mutex?.isLocked ?? false;
   }
 
-  /** Lets another scope take its place. Nested calls that still run keep their turn. */
+  /** Transfers this scope's state to its replacement. Nested calls that are still running keep their turn. */
   passTo(successor: LockScope): void {
     successor.isKept = true;
-    successor.mutex = this.inner;
+    successor.mutex = this.getNestedMutex();
     successor.caller = this.caller;
     successor.enteredAt = this.enteredAt;
   }

@@ -1,6 +1,9 @@
 let last = 0;
 
-/** A number that orders the locks and transactions of this process. Unlike a clock, it never gives two events a tie. */
+/**
+ * Returns the next *step*: a number that orders the events of this process's locks and transactions. Unlike a real
+ * clock, it never gives two events the same value.
+ */
 export function nextStep(): number {
   return ++last;
 }

@@ -7,16 +7,17 @@ import { LockRequest } from '../waiting/request.js';
 
 describe('Mutex', () => {
   const key = { text: 'order', template: 'order' };
-  const patience = (): LockRequest => new LockRequest(key, { ...DEFAULT_SETTINGS, waitMs: Infinity }, new Deadlines());
-  const late = (): LockAbortedError => new LockAbortedError('order', undefined);
+  const newRequest = (): LockRequest =>
+    new LockRequest(key, { ...DEFAULT_SETTINGS, waitMs: Infinity }, new Deadlines());
+  const timeoutError = (): LockAbortedError => new LockAbortedError('order', undefined);
 
   /** Lets all pending promises settle. */
   const settled = async (): Promise<unknown> => new Promise((resolve) => setImmediate(resolve));
 
-  test('lets one in at a time, in the order of arrival', async () => {
+  test('admits one caller at a time, in order of arrival', async () => {
     const gate = new Mutex();
     const order: number[] = [];
-    const callers = [1, 2, 3].map(async (n) => gate.enter(patience(), late).then(() => order.push(n)));
+    const callers = [1, 2, 3].map(async (n) => gate.enter(newRequest(), timeoutError).then(() => order.push(n)));
     await settled();
     expect(order).toEqual([1]);
     expect(gate).toMatchObject({ busy: true, waiting: 2 });
@@ -31,13 +32,13 @@ describe('Mutex', () => {
     expect(gate).toMatchObject({ busy: false, waiting: 0 });
   });
 
-  test('who gives up is out of the queue, and the next one keeps its place', async () => {
+  test('removes a waiter that gives up, and keeps the place of the next one', async () => {
     const gate = new Mutex();
-    await gate.enter(patience(), late);
-    const impatient = patience();
-    const givesUp = gate.enter(impatient, late);
-    const next = gate.enter(patience(), late);
-    impatient.stop(new LockAbortedError('order', undefined));
+    await gate.enter(newRequest(), timeoutError);
+    const aborted = newRequest();
+    const givesUp = gate.enter(aborted, timeoutError);
+    const next = gate.enter(newRequest(), timeoutError);
+    aborted.stop(new LockAbortedError('order', undefined));
     await expect(givesUp).rejects.toBeInstanceOf(LockAbortedError);
     expect(gate.waiterCount).toBe(1);
     gate.leave();
@@ -45,13 +46,13 @@ describe('Mutex', () => {
     expect(gate).toMatchObject({ busy: true, waiting: 0 });
   });
 
-  test('who gives up in the moment of its turn passes it on', async () => {
+  test('passes the turn on if a waiter gives up just as its turn comes', async () => {
     const gate = new Mutex();
-    await gate.enter(patience(), late);
-    const impatient = patience();
-    const givesUp = gate.enter(impatient, late);
-    const next = gate.enter(patience(), late);
-    impatient.stop(new LockAbortedError('order', undefined));
+    await gate.enter(newRequest(), timeoutError);
+    const aborted = newRequest();
+    const givesUp = gate.enter(aborted, timeoutError);
+    const next = gate.enter(newRequest(), timeoutError);
+    aborted.stop(new LockAbortedError('order', undefined));
     gate.leave();
     await expect(givesUp).rejects.toBeInstanceOf(LockAbortedError);
     await next;
@@ -59,11 +60,11 @@ describe('Mutex', () => {
     expect(gate).toMatchObject({ busy: false, waiting: 0 });
   });
 
-  test('who has no patience left does not get in', async () => {
+  test('rejects a waiter whose deadline has passed', async () => {
     const gate = new Mutex();
-    const impatient = patience();
-    impatient.stop(new LockAbortedError('order', undefined));
-    await expect(gate.enter(impatient, late)).rejects.toBeInstanceOf(LockAbortedError);
+    const aborted = newRequest();
+    aborted.stop(new LockAbortedError('order', undefined));
+    await expect(gate.enter(aborted, timeoutError)).rejects.toBeInstanceOf(LockAbortedError);
     expect(gate.isLocked).toBe(false);
   });
 });

@@ -15,17 +15,16 @@ interface Turn {
   readonly grant: () => void;
 }
 
-/** Lets in one caller at a time, in order of arrival, within this process. */
+/** An in-process mutex that admits one caller at a time, in order of arrival. */
 export class Mutex {
   private taken = false;
   private readonly queue = new LinkedList<Turn>();
 
-  /** How many callers are queued, without the one inside. */
+  /** How many callers are queued, not counting the holder. */
   get waiterCount(): number {
     return this.queue.size;
   }
 
-  /** Whether somebody is inside. */
   get isLocked(): boolean {
     return this.taken;
   }
@@ -52,7 +51,7 @@ export class Mutex {
     }
   }
 
-  /** Lets the next one in. */
+  /** Passes the mutex to the next waiter, or unlocks it. */
   leave(): void {
     const next = this.queue.first;
     if (!next) {

@@ -3,23 +3,23 @@ import { labelOf } from '../model/key-name.js';
 import type { LockScope } from './lock-scope.js';
 
 /**
- * Warns, once for each site, of nested calls that can run beside the call whose lock they have re-entered. If that's to
- * throw, the outer call fails: nobody may be waiting for the nested one.
+ * Warns, once per call site, about nested calls that can run in parallel with the call whose lock they have re-entered.
+ * If the warning is set to `'throw'`, the outer call fails, because the nested call may not be awaited.
  */
 export class OverlapWarnings {
   constructor(private readonly warnings: Warnings) {}
 
-  /** Call it when a scope has ended. */
+  /** Call this when a scope has ended. */
   check(scope: LockScope): void {
-    // When an Observable is unsubscribed from, nested ones end right after it, in the same step.
+    // Check in a microtask: when an Observable is unsubscribed, nested Observables end synchronously right after it.
     if (scope.hasNestedCall) void Promise.resolve().then(() => this.onOutlived(scope));
-    const { parent: parent, caller } = scope;
+    const { parent, caller } = scope;
     if (parent && !scope.isKept && (parent.isOutlived || caller?.isListener?.())) this.report(scope, parent);
   }
 
   private onOutlived(scope: LockScope): void {
     scope.isOutlived = true;
-    // When the nested call ends, it's too late to fail this one.
+    // Report now. By the time the nested call ends, it's too late to fail the outer call.
     const { nested } = scope;
     if (nested?.running && !nested.isKept && this.warnings.throws('NESTED_CALL_NOT_AWAITED'))
       this.report(nested, scope);
@@ -42,7 +42,7 @@ export class OverlapWarnings {
             'Give the listener "reentrant: false", or "reentrant: true" if the event is always awaited.',
           { once },
         );
-    // A timer calls a scheduled task, and wouldn't handle its rejection.
+    // A scheduled task must not fail here: the timer that calls it wouldn't handle the rejection.
     if (error && (parent.parent || !hold.settings.internal)) parent.misuse ??= error;
   }
 }

@@ -5,7 +5,9 @@ import { time } from '../../shared/time.js';
 export interface RenewalLag {
   /** How overdue the most urgent renewal is, in ms; 0 if none is. */
   readonly lagMs: number;
-  /** How many leases are in danger: overdue by more than a third of their length, or their last renewal failed. */
+  /**
+   * How many leases are at risk: their renewal is overdue by more than a third of their length, or the last one failed.
+   */
   readonly endangered: number;
 }
 

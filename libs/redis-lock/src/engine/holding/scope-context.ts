@@ -4,7 +4,7 @@ import type { LockScope } from './lock-scope.js';
 import { currentMarks, withMark, type Mark } from './transaction-marks.js';
 import type { Transaction } from './transaction.js';
 
-/** A scope around the running code, and what was around that when the scope was entered. */
+/** One level of the async context: a scope around the running code, and the frame in which that scope was entered. */
 interface Frame {
   /** Undefined where a transaction begins or a mark is added. */
   readonly scope: LockScope | undefined;
@@ -19,7 +19,9 @@ function innermostFrame(): Frame | undefined {
   return asyncContext.getStore() as Frame | undefined;
 }
 
-/** The innermost frame whose scope is still running. Skipping ended ones keeps the chain from growing forever. */
+/**
+ * Returns the innermost frame whose scope is still running. Skipping ended scopes keeps the chain from growing forever.
+ */
 function runningFrame(): Frame | undefined {
   let frame = innermostFrame();
   while (frame && !frame.scope?.running) frame = frame.outer;
@@ -47,10 +49,11 @@ export function runningScopes(): readonly LockScope[] {
 export function findScopeToEnter(key: string, matches: (scope: LockScope) => boolean): LockScope | undefined {
   let found = findScope(matches);
   for (const transaction of presumedTransactions()) {
-    // A kept scope still has the turn in its parent, so nobody could enter there.
-    const turns = found?.inner;
+    // A kept scope still holds its parent's mutex, so a call must enter through it instead of the parent.
+    const mutex = found?.getNestedMutex();
     found =
-      transaction.scopesOf(key).find((kept) => matches(kept) && (!turns || kept.parent?.inner === turns)) ?? found;
+      transaction.scopesOf(key).find((kept) => matches(kept) && (!mutex || kept.parent?.getNestedMutex() === mutex)) ??
+      found;
   }
   return found;
 }
@@ -61,12 +64,12 @@ export function openTransactions(frame = innermostFrame()): readonly Transaction
   return all.length === 0 ? NONE : all.filter(({ isOpen }) => isOpen);
 }
 
-/** The marks that lead to the caller's transactions. */
+/** The marks that point to the caller's transactions. */
 export function openMarks(frame = innermostFrame()): readonly Mark[] {
   return frame && frame.marks.length > 0 ? currentMarks(frame.marks) : NONE;
 }
 
-/** Like {@link openTransactions}, with those that the caller seems to have started by hand. */
+/** Like {@link openTransactions}, plus those that the caller seems to have started manually. */
 export function presumedTransactions(frame = innermostFrame()): readonly Transaction[] {
   const [around, marks] = [openTransactions(frame), openMarks(frame)];
   if (marks.length === 0) return around;
@@ -74,8 +77,8 @@ export function presumedTransactions(frame = innermostFrame()): readonly Transac
 }
 
 /**
- * The locks of an owner that the caller is inside of, outermost first. Each call of the returned function lists those
- * that are still held.
+ * Returns a function that lists the owner's locks around the caller, outermost first. Each call leaves out the locks
+ * that have ended since.
  */
 export function holdsAround(owner: HoldOwner): () => readonly Hold[] {
   const innermost = innermostFrame();

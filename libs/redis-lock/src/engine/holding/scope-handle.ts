@@ -52,7 +52,7 @@ export class ScopeHandle extends LockHandle {
   override get releasesInBackground(): boolean {
     const { hold } = this.scope;
     const { release, internal } = hold.settings;
-    // Whoever is to join the lock must find it handed off.
+    // With `keep`, wait for the release: a process that joins must find the lock already handed off.
     return release === 'background' && !internal && hold.keepMs === 0 && hold.remainingMs > 0;
   }
 
@@ -65,9 +65,9 @@ export class ScopeHandle extends LockHandle {
   }
 
   override inScope<T>(work: () => T): T {
-    const { hold, parent: through } = this.scope;
-    // A nested call belongs to what is around it.
-    const report = through ? undefined : hold.report;
+    const { hold, parent } = this.scope;
+    // In telemetry, a nested call is part of the enclosing hold.
+    const report = parent ? undefined : hold.report;
     return runInScope(this.scope, report ? () => report.run(work) : work);
   }
 
@@ -77,7 +77,7 @@ export class ScopeHandle extends LockHandle {
     if (!this.scope.parent) this.hold.isCall = true;
   }
 
-  /** Makes it part of several locks that were acquired together. */
+  /** Makes this lock one of several that were acquired together. */
   setMultiKeyHandle(all: LockHandle): void {
     this.scope.multiKeyHandle = all;
   }

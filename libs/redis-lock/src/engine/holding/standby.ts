@@ -1,36 +1,38 @@
 import type { Moment } from '../../shared/clock.js';
 import type { RenewCommand } from '../../store/lock-store.js';
 
-/** A lease that somebody else may renew. */
+/** A lease that the standby thread may renew. */
 export type WatchedLease = Pick<RenewCommand, 'key' | 'member' | 'token' | 'share'>;
 
-/** Renews leases from another thread, whenever this one is late because its event loop is blocked. */
+/** Renews leases from another thread when this thread is late because its event loop is blocked. */
 export interface Standby {
-  /** Gets ready, without waiting for that. Call it while Redis is being asked for a lock. */
+  /** Starts the thread without waiting for it. Call this while an acquire command is in flight. */
   start(): void;
-  /** Begins to stand by for a lease. Undefined if it can't. */
+  /** Registers a lease with the thread. Returns undefined if that isn't possible. */
   watch(lease: WatchedLease): StandbyLease | undefined;
-  /** This thread still runs. If it doesn't say so for `maxBlocked`, no lease is renewed for it any more. */
+  /**
+   * Signals that this thread is running. After `maxBlocked` without a heartbeat, the standby stops renewing its leases.
+   */
   heartbeat(): void;
   close(): Promise<void>;
 }
 
-/** Stands by for one lease. */
+/** One lease that is registered with the standby thread. */
 export interface StandbyLease {
   /**
-   * Until when the lease is certain to last after what the other thread has done for it. Undefined if it has done
-   * nothing, or found that the lock is gone.
+   * When the lease ends at the earliest, after the standby thread's renewals. Undefined if that thread hasn't renewed
+   * it, or has found that the lock is gone.
    */
   readonly until: Moment | undefined;
-  /** Whether the other thread found that the lock is gone. */
+  /** Whether the standby thread found that the lock is gone. */
   readonly isGone: boolean;
   /**
-   * This thread has set the lease.
+   * Updates the standby after this thread has acquired or renewed the lease.
    * @param lateMs when a renewal by this thread is late, in ms from now.
-   * @param leaseMs the length to renew it to.
-   * @param maxHoldMs how much longer it may be held.
+   * @param leaseMs the length to renew the lease to.
+   * @param maxHoldMs how much longer the lock may be held.
    */
   set(lateMs: number, leaseMs: number, maxHoldMs: number): void;
-  /** The lease is over. Call it before the release is sent. */
+  /** Unregisters the lease. Call this before the release is sent. */
   end(): void;
 }

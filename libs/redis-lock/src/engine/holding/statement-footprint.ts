@@ -6,23 +6,23 @@ export type Effect = 'read' | 'query' | 'write';
 /** How many reads outside a transaction are remembered. */
 const MAX_READS = 8;
 
-/** Where the work under a lock has sent its statements. */
+/** Records in which transactions the work under a lock has read and written. */
 export class Footprint {
   hasStatements = false;
-  /** Whether it has written anything, in a transaction or without one. */
+  /** Whether the work has written anything, inside or outside a transaction. */
   hasWritten = false;
-  /** Whether it has written something that no open transaction can undo. */
+  /** Whether the work has written something that no open transaction can undo. */
   hasCommitted = false;
-  /** Its first reads outside a transaction, as SQL. */
+  /** The first reads outside a transaction, as SQL. */
   readonly readsOutsideTransaction: string[] = [];
-  /** Its transactions, and whether it has done more than read in each. */
+  /** The transactions that the work has used, and whether it has done more than read in each. */
   private readonly used = new Map<Transaction, boolean>();
 
   get transactions(): Transaction[] {
     return [...this.used.keys()];
   }
 
-  /** The transactions in which it may have changed rows. */
+  /** The transactions in which the work may have changed rows. */
   get changed(): Transaction[] {
     return this.transactions.filter((each) => this.used.get(each));
   }
@@ -39,7 +39,7 @@ export class Footprint {
     else if (this.readsOutsideTransaction.length < MAX_READS) this.readsOutsideTransaction.push(sql);
   }
 
-  /** Drops the transactions that began after a step and have ended. A leader's work has any number of them. */
+  /** Drops the transactions that began after a step and have ended. A leader's work can start any number of them. */
   forgetEnded(since: number): void {
     for (const [transaction, hasChanged] of this.used) {
       if (!transaction.isSettled || transaction.beganAt < since) continue;

@@ -20,8 +20,12 @@ const EARLY_RELEASES = {
     'read the old rows. Take the lock before the transaction begins, or wrap the transaction in holdLocks().',
 };
 
-export function warnOfEarlyRelease(scope: LockScope, transaction: Transaction, how: keyof typeof EARLY_RELEASES): void {
-  warn(scope, transaction, 'RELEASED_BEFORE_COMMIT', EARLY_RELEASES[how]);
+export function warnOfEarlyRelease(
+  scope: LockScope,
+  transaction: Transaction,
+  details: keyof typeof EARLY_RELEASES,
+): void {
+  warn(scope, transaction, 'RELEASED_BEFORE_COMMIT', EARLY_RELEASES[details]);
 }
 
 export function warnOfStaleSnapshot(scope: LockScope, transaction: Transaction): void {
@@ -42,7 +46,7 @@ export function warnOfEarlyRecord(scope: LockScope, transaction: Transaction): v
   if (error) throw error;
 }
 
-/** Says that work which is done, wholly or in part, will run again. */
+/** Warns that work which is wholly or partly done will run again. */
 export function warnOfMissingRecord(scope: LockScope, what: string): void {
   scope.hold.owner.warnings.report('RESULT_NOT_RECORDED', `${lockOf(scope)} ${what}`, { once: siteOf(scope) });
 }

@@ -5,21 +5,21 @@ import { nextStep } from './logical-clock.js';
 
 /** A caller that waits for a lock inside a transaction. */
 interface Waiter {
-  /** Makes it ask again from the start. */
+  /** Makes the caller request the lock again from the start. */
   restart(): void;
 }
 
 /** A database whose statements the library sees. */
 export interface Database {
-  /** How many connections it can have, if that is known. */
+  /** The size of its connection pool, if known. */
   readonly poolSize: number | undefined;
 }
 
 export interface TransactionOptions {
-  /** Whether it keeps the locks that calls inside it have finished with. If not, it's only watched. */
+  /** Whether the transaction keeps the locks of finished calls until it ends. If not, it's only watched. */
   readonly holdsLocks: boolean;
   readonly database?: Database;
-  /** Whether it may be only a savepoint, which the transaction around it can still roll back. */
+  /** Whether this may be only a savepoint, which the enclosing transaction can still roll back. */
   readonly mayBeSavepoint?: boolean;
 }
 
@@ -29,20 +29,24 @@ export class Transaction {
   readonly database: Database | undefined;
   readonly mayBeSavepoint: boolean;
   readonly beganAt = nextStep();
-  /** When it committed or rolled back. */
+  /** The step at which the transaction committed or rolled back. */
   settledAt = Infinity;
   isCommitted = false;
-  /** Whether it can still keep a lock. It does so a little longer than it's unsettled. */
+  /**
+   * Whether the transaction can still keep a lock. This stays true after it has settled, until its records are stored.
+   */
   isOpen = true;
-  /** Whether a lock was tied to it by the code that started it; see `Mark`. */
+  /** Whether the code that started the transaction has tied a lock to it; see `Mark`. */
   isStarterKnown = false;
-  /** Whether it's known which connection it runs on. */
+  /** Whether the transaction's connection is known. */
   hasConnection = false;
-  /** By key. They would wait forever for a lock that this transaction keeps. */
+  /**
+   * The callers that wait for a lock inside this transaction, by key. They would wait forever for a lock that it keeps.
+   */
   readonly waiters = new MultiMap<string, Waiter>();
-  /** The running scopes that were acquired inside it. */
+  /** The running scopes that were acquired inside this transaction. */
   readonly entered = new Set<LockScope>();
-  /** The locks inside it that have ended after reading on another connection, with the SQL of those reads. */
+  /** The locks inside this transaction that ended after reading on another connection, with the SQL of those reads. */
   readonly releasedReaders: { readonly scope: LockScope; readonly reads: readonly string[] }[] = [];
   /** The locks whose loss must prevent the commit. */
   readonly requiredHolds = new Set<Hold>();
@@ -78,26 +82,26 @@ export class Transaction {
     for (const scopes of this.byKey.values()) yield* scopes;
   }
 
-  /** Runs a step once the transaction has settled, before its locks end. The step must not reject. */
+  /** Runs a callback once the transaction has settled, before its locks are released. The callback must not reject. */
   whenSettled(record: () => Promise<void>): void {
     this.records.push(record);
   }
 
-  /** Like {@link assertCanCommit}, but asks the store first. If it doesn't answer, the clock decides. */
+  /** Like {@link assertCanCommit}, but checks with the store first. If the store doesn't reply, the clock decides. */
   async verify(): Promise<void> {
     const required = [...this.scopes()].filter(({ hold }) => this.requiredHolds.has(hold));
-    // A lease is never shortened, so this only asks.
+    // A lease is never shortened, so extending it by 1 ms only checks that it's still held.
     await Promise.allSettled(required.map(async ({ handle }) => handle.extend(1)));
     this.assertCanCommit();
   }
 
-  /** @throws LockLostError if a lock that it needs was lost, or its {@link misuse}. */
+  /** @throws LockLostError if a required lock was lost, or the error in {@link misuse}. */
   assertCanCommit(): void {
     for (const hold of this.requiredHolds) hold.throwIfLost();
     if (this.misuse) throw this.misuse;
   }
 
-  /** The database has undone everything since a step. */
+  /** Records that the database has undone everything since a step. */
   rolledBackTo(from: number): void {
     this.rollbacks.push({ from, to: nextStep() });
   }
@@ -114,7 +118,10 @@ export class Transaction {
     this.settledAt = nextStep();
   }
 
-  /** Stores what waited for the outcome, then lets go of its locks. Without a commit so far, it counts as rolled back. */
+  /**
+   * Runs the callbacks that waited for the outcome, then releases the locks. A transaction that hasn't committed by now
+   * counts as rolled back.
+   */
   end(): Promise<void> | undefined {
     this.settle(false);
     // Most transactions never meet a lock.

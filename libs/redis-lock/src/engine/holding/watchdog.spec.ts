@@ -1,18 +1,18 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { createLockClient, MemoryLockStore, type RenewCommand, type RenewReply } from '../../index.js';
 
-/** Counts the renewals it's asked for, and answers them after a while. */
+/** Counts the renewals that it receives, and replies after a delay. */
 class SlowStore extends MemoryLockStore {
   readonly renewals: number[] = [];
 
-  constructor(private readonly answersAfterMs: number) {
+  constructor(private readonly replyDelayMs: number) {
     super();
   }
 
   override renew(commands: readonly RenewCommand[]): Promise<RenewReply>[] {
     this.renewals.push(commands.length);
     return super.renew(commands).map(async (reply) => {
-      await new Promise((resolve) => setTimeout(resolve, this.answersAfterMs));
+      await new Promise((resolve) => setTimeout(resolve, this.replyDelayMs));
       return reply;
     });
   }
@@ -23,7 +23,7 @@ describe('Watchdog', () => {
   afterEach(() => void jest.useRealTimers());
 
   test.each(['30s', '1h'] as const)(
-    '1,200 locks for %s are renewed once in each third of it, some at a time',
+    'renews 1,200 locks with a lease of %s once per third of the lease, in batches',
     async (ttl) => {
       const store = new SlowStore(100);
       const client = createLockClient({ store });
@@ -43,7 +43,7 @@ describe('Watchdog', () => {
     },
   );
 
-  test('a renewal that is not answered is sent again after a second, and said once', async () => {
+  test('resends a renewal that has no reply after a second, and reports the failure once', async () => {
     const store = new SlowStore(1_000_000);
     const client = createLockClient({ store });
     const failed = jest.fn();

@@ -12,7 +12,7 @@ import { runOutsideContext } from '../../shared/async-context.js';
 import type { Monitor } from '../observing/monitor.js';
 import { time } from '../../shared/time.js';
 
-/** The shortest and the longest pause before a failed renewal is retried, in ms. */
+/** The shortest and the longest delay before a failed renewal is retried, in ms. */
 const RETRY_MS = { min: 20, max: 1_000 };
 
 /** How many renewals are sent at once. The others follow when the event loop has had time for other work. */
@@ -21,7 +21,9 @@ const MAX_BATCH = 1_000;
 /** The longest time until a grant is confirmed, in ms. */
 const CONFIRM_AFTER_MS = 1_000;
 
-/** How long a lock is held before the client listens for whoever takes it away, in ms. Shorter ones cost nothing. */
+/**
+ * How long a lock is held before the client listens for forced releases, in ms. Shorter locks don't pay for an inbox.
+ */
 const LISTEN_AFTER_MS = 1_000;
 
 /**
@@ -32,14 +34,14 @@ const LISTEN_AFTER_MS = 1_000;
  */
 export class Watchdog {
   private readonly leases = new LinkedList<Lease>();
-  /** The same leases, by when they need a look. */
+  /** The same leases, ordered by when they must be checked next. */
   private readonly byDueTime = new MinHeap<Watch>();
   private timer: NodeJS.Timeout | undefined;
   private wakeAt = Infinity;
   /** The `setTimeout` that started the timer. If a test switches to fake timers or back, the old ones don't fire. */
   private timerSource = time.setTimeout;
 
-  /** @param openInbox called again and again while a lock is held for more than a second. */
+  /** @param openInbox called repeatedly while a lock is held for more than a second. */
   constructor(
     private readonly store: LockStore,
     private readonly monitor: Monitor,
@@ -83,7 +85,7 @@ export class Watchdog {
     time.clearTimeout(this.timer);
   }
 
-  /** The lease has a new holder, who asked for the same length. */
+  /** Updates the limits after a hand-over. The new holder has requested the same lease length. */
   onHandOver(lease: Lease): void {
     const { watch, hold } = lease;
     if (!watch || !hold) return;
@@ -95,7 +97,7 @@ export class Watchdog {
     this.schedule(watch, at);
   }
 
-  /** The lease was set `at` this moment, so the next renewal is due a third of it later. */
+  /** Schedules the next renewal after the lease was set at the moment `at`. */
   onLeaseChanged(lease: Lease, at = now()): void {
     const { watch, hold } = lease;
     if (!watch || !hold) return;
@@ -105,11 +107,11 @@ export class Watchdog {
     this.schedule(watch, at);
   }
 
-  /** Half of a lease is left when a renewal counts as late. That leaves time for two more. */
+  /** The standby thread steps in when half of the lease is left, which leaves time for two more attempts. */
   private updateStandby(lease: Lease, at: Moment): void {
-    const { standbyLease: standIn, watch, hold } = lease;
-    if (!standIn || !watch || !hold) return;
-    standIn.set(lease.remainingAt(at) / 2, renewalLengthMs(lease, hold), watch.giveUpAt - at.monotonic);
+    const { standbyLease, watch, hold } = lease;
+    if (!standbyLease || !watch || !hold) return;
+    standbyLease.set(lease.remainingAt(at) / 2, renewalLengthMs(lease, hold), watch.giveUpAt - at.monotonic);
   }
 
   private schedule(watch: Watch, at: Moment): void {
@@ -141,7 +143,7 @@ export class Watchdog {
     if (this.leases.size > 0) this.checkDueLeases();
   }
 
-  /** Looks at the leases whose time has come. Those that don't fit in one batch are first at the next tick. */
+  /** Checks and renews the leases that are due. Those that don't fit in one batch come first in the next round. */
   private checkDueLeases(): void {
     const at = now();
     const checked: Watch[] = [];
@@ -159,7 +161,7 @@ export class Watchdog {
     if (first) this.wakeBy(due.length < MAX_BATCH ? first.priority : 0);
   }
 
-  /** Ends a hold that is over. Returns whether its lease is to be renewed now. */
+  /** Marks a hold as lost if it has expired or reached `maxHold`. Returns whether its lease must be renewed now. */
   private check(watch: Watch, at: Moment): boolean {
     const { hold } = watch.lease;
     if (!hold || hold.checkLoss(at)) return false;
@@ -230,9 +232,9 @@ export class Watchdog {
   }
 }
 
-/** Renewals due soon are sent along, so that many locks wake the process only a few times in between. */
-function isRenewalDue({ lease: { hold }, pendingSince: pending, renewAt }: Watch, at: Moment): boolean {
-  const soon = pending || !hold?.settings.renew ? 0 : renewalIntervalMs(hold.settings) / 10;
+/** Includes renewals that are due soon, so that many locks share a batch and the process wakes less often. */
+function isRenewalDue({ lease: { hold }, pendingSince, renewAt }: Watch, at: Moment): boolean {
+  const soon = pendingSince || !hold?.settings.renew ? 0 : renewalIntervalMs(hold.settings) / 10;
   return renewAt <= at.monotonic + soon;
 }
 
@@ -257,7 +259,7 @@ function renewalLengthMs({ confirmed }: Lease, hold: Hold | undefined): number {
 }
 
 function longHoldWarningAt({ maxHoldMs }: LockSettings, at: number): number {
-  // To the full second: the process wakes once for those of a whole second.
+  // Round up to a full second, so that the process wakes only once for all warnings in that second.
   return maxHoldMs === Infinity ? Math.ceil((at + LONG_HOLD_MS) / 1_000) * 1_000 : Infinity;
 }
 

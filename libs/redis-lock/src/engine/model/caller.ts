@@ -2,6 +2,6 @@
 export interface Caller {
   /** `OrderService.buy` */
   readonly name: string;
-  /** Whether it's an event listener that doesn't say if it may re-enter. */
+  /** Whether the caller is an event listener that doesn't set `reentrant`. */
   readonly isListener?: () => boolean;
 }

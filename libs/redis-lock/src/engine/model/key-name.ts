@@ -4,11 +4,11 @@ export interface KeyName {
   readonly text: string;
   /** The key without its values (`order:<>:<>`), for metric labels. */
   readonly template: string;
-  /** What telemetry calls it, if that isn't the template. */
+  /** The name for telemetry, if it differs from the template. */
   readonly label?: string;
 }
 
-/** What telemetry and statistics call the lock. */
+/** Returns the name of a lock in telemetry and statistics. */
 export function labelOf({ label, template }: KeyName): string {
   return label ?? template;
 }

@@ -14,8 +14,8 @@ export interface LockEvents {
   /** A lock was acquired. */
   acquired: [LockEvent & { readonly fencingToken: number; readonly waitedMs: number }];
   /**
-   * The holder released the lock. `outcome` is `kept` if `minHold` isn't over yet, and `unknown` if Redis didn't answer
-   * in time.
+   * The holder released the lock. `outcome` is `kept` if `minHold` hasn't passed yet, and `unknown` if Redis didn't
+   * reply in time.
    */
   released: [
     LockEvent & {
@@ -34,7 +34,7 @@ export interface LockEvents {
     },
   ];
   /**
-   * This client has taken a lock away with `forceRelease`. `released` lists the holders that lost it, and `removed` the
+   * This client has released a lock with `forceRelease`. `released` lists the holders that lost it, and `removed` the
    * waiting members that lost their place.
    */
   forced: [
@@ -43,9 +43,9 @@ export interface LockEvents {
   /** A caller didn't get the lock; `code` says why. */
   refused: [LockEvent & { readonly code: LockErrorCode; readonly waitedMs: number }];
   /**
-   * This node skipped a run of a scheduled task, because another one has it or because Redis was unreachable; `code`
-   * says which. `tick` is the tick that was already taken, in ms since 1970, or undefined if an earlier run still holds
-   * the lock. A paused task is skipped with `LOCK_BUSY` and `paused`.
+   * This node skipped a run of a scheduled task, because another node has taken it or because Redis was unreachable;
+   * `code` says which. `tick` is the tick that was already taken, in ms since 1970, or undefined if an earlier run
+   * still holds the lock. A paused task is skipped with `LOCK_BUSY` and `paused`.
    */
   skipped: [LockEvent & { readonly code: LockErrorCode; readonly tick: number | undefined; readonly paused?: true }];
   /**
@@ -61,7 +61,10 @@ export interface LockEvents {
   renewalFailed: [LockEvent & { readonly fencingToken: number; readonly remainingMs: number; readonly cause: unknown }];
   /** A lock without `maxHold` has been held for a minute. The work takes long, or never returns. */
   heldLong: [LockEvent & { readonly fencingToken: number; readonly heldMs: number }];
-  /** A warning was logged. Those about the options are emitted a moment later, once you can be listening. */
+  /**
+   * A warning was logged. Warnings about the options are emitted a moment later, so that you have time to add a
+   * listener.
+   */
   warning: [LockWarning];
 }
 
@@ -95,7 +98,7 @@ export class LockEventEmitter extends EventEmitter<LockEvents> {
   private reportListenerError(name: string, error: unknown): void {
     const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
     const message = `A listener for the lock event "${name}" threw: ${what}`;
-    // Emitting it would call the same listener again.
+    // Emitting this warning would call the same listener again.
     if (name === 'warning') this.warnings.log('LISTENER_FAILED', message);
     else this.warnings.warn('LISTENER_FAILED', message);
   }

@@ -5,18 +5,18 @@ import type { Caller } from './caller.js';
 /**
  * How a release ended:
  * - `released`: the key is free, or the next caller has the lock
- * - `kept`: the work is done, but the key stays locked until `minHold` is over, another process joins the lock, or
+ * - `kept`: the work is done, but the key stays locked until `minHold` has passed, another process joins the lock, or
  *   the transaction around the call ends
  * - `lost`: the lock had already ended
- * - `unknown`: Redis didn't answer in time; the lock is released in the background, or ends with its lease
+ * - `unknown`: Redis didn't reply in time; the lock is released in the background, or ends with its lease
  */
 export type ReleaseOutcome = 'released' | 'kept' | 'lost' | 'unknown';
 
 /** Options of `lock.serialize()`. */
 export interface SerializeOptions {
   /**
-   * How long the key stays locked for other processes to join, if nobody has joined by the time you release this
-   * handle. Without it, the release frees the key.
+   * How long the key stays locked for other processes to join, if none has joined by the time you release this handle.
+   * Without it, the release frees the key.
    * @default none
    */
   keep?: Duration;
@@ -122,7 +122,7 @@ export abstract class LockHandle implements AsyncDisposable {
     return this.remaining > 0;
   }
 
-  /** How long you're certain to hold the lock if nobody renews it, in ms; 0 once it's lost or released. */
+  /** How long you're certain to hold the lock without a renewal, in ms; 0 once it's lost or released. */
   get remaining(): number {
     return this.released || this.lost ? 0 : this.remainingMs;
   }
@@ -146,7 +146,7 @@ export abstract class LockHandle implements AsyncDisposable {
    * @param ttl ms, or a string such as `'10s'`; by default, the `ttl` that the lock was acquired with.
    * @returns how long you can count on the lock now, in ms.
    * @throws LockLostError if the lock is lost (an ended lease is never revived), LockUnavailableError if Redis doesn't
-   * answer, LockArgumentError for an invalid `ttl` or a released handle.
+   * reply, LockArgumentError for an invalid `ttl` or a released handle.
    */
   async extend(ttl?: Duration): Promise<number> {
     this.assertHeld();
@@ -159,7 +159,7 @@ export abstract class LockHandle implements AsyncDisposable {
    * Turns the writer of a read/write lock into a reader, without letting another writer in between. Waiting readers get
    * in at once. Calling it again has no effect.
    * @throws LockArgumentError if this isn't a writer, if calls inside it still run as the writer, or if the handle was
-   * released. LockLostError if the lock is lost. LockUnavailableError if Redis doesn't answer: others may already be
+   * released. LockLostError if the lock is lost. LockUnavailableError if Redis doesn't reply: others may already be
    * reading, so stop writing and call it again.
    */
   async downgrade(): Promise<void> {
@@ -169,9 +169,9 @@ export abstract class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * Returns a text with which another process can join the lock, to do part of the work or all of it; see
-   * {@link LockClient.join}. Everyone who joins gets a lease of their own and the same fencing token, and the key is
-   * free once the last one has left. The text isn't a secret, but anyone who has it and can use your Redis can join.
+   * Returns a string with which another process can join the lock, to do part of the work or all of it; see
+   * {@link LockClient.join}. Each process that joins gets its own lease and the same fencing token, and the key is free
+   * once the last one has left. The string isn't a secret, but anyone who has it and can use your Redis can join.
    * @param options `keep`: how long the key stays locked for others to join once you've released this handle.
    * @throws LockLostError if the lock is lost. LockArgumentError for a released handle, several keys, a semaphore or
    * read/write lock, `minHold`, and a store that doesn't support joining, as with `nodes`.
@@ -207,7 +207,8 @@ export abstract class LockHandle implements AsyncDisposable {
 }
 
 /**
- * Says that a lock ends with a call, unlike a handle that somebody keeps, and names the caller. Ignores a test's stub.
+ * Marks a lock as one that ends with a call, unlike a handle that the application keeps, and names the caller. Ignores
+ * a test's stub.
  * @internal
  */
 export function asCall(lock: LockHandle, caller?: Caller): LockHandle {

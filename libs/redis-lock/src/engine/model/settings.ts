@@ -24,15 +24,15 @@ export interface LockSettings {
    * together with others.
    */
   readonly internal?: boolean;
-  /** Whether the caller goes on without the lock if it's busy, so that this isn't an error. */
+  /** Whether the caller continues without the lock if it's busy, so that this isn't an error. */
   readonly optional?: boolean;
-  /** Whether the caller has asked for a later run, so that a long wait deserves no warning. */
+  /** Whether the caller has requested a later run, so that a long wait deserves no warning. */
   readonly expectsToWait?: boolean;
   /** Whether it's a lock for the library's own use, which emits no events. */
   readonly silent?: boolean;
-  /** When the caller first asked, if this is one of several requests that it makes. */
+  /** When the caller made its first request, if this is one of several. */
   readonly firstRequestedAt?: Moment;
-  /** How long a caller that doesn't queue resends a failed command, in ms; see `Retries`. */
+  /** How long a caller that doesn't queue resends a failed command, in ms; see `RetryPolicy`. */
   readonly retryMs?: number | undefined;
 }
 
@@ -48,9 +48,9 @@ export interface ClientSettings {
   readonly slowWaitMs: number;
   /** Which thread renews leases while the event loop is blocked. */
   readonly watchdog: 'main' | 'thread';
-  /** How long that goes on, in ms. */
+  /** How long the watchdog thread keeps renewing for a blocked event loop, in ms. */
   readonly maxBlockedMs: number;
-  /** Whether the log shows the life of every lock. */
+  /** Whether every step of every lock is logged. */
   readonly debug: boolean;
   readonly lock: LockSettings;
 }

@@ -5,7 +5,7 @@ import { OTHER_KIND } from '../../store/store-errors.js';
 /** The most permits that a semaphore may have. */
 export const MAX_PERMITS = 1_000_000;
 
-/** More than there can ever be readers. A writer takes them all. */
+/** The limit of a read/write lock: more permits than there can ever be readers. A writer takes them all. */
 const READERS = 1_000_000_000;
 
 /** The share of a reader. */
@@ -14,7 +14,7 @@ export const READER: Share = { permits: 1, limit: READERS };
 /** The share of a writer. */
 export const WRITER: Share = { permits: READERS, limit: READERS };
 
-/** Whether the holder of one share also has the other. Undefined stands for a plain lock. */
+/** Whether the share that is held includes the share that is wanted. Undefined stands for a plain lock. */
 export function covers(held: Share | undefined, wanted: Share | undefined): boolean {
   if (!held || !wanted) return held === wanted;
   return isReadWrite(held) === isReadWrite(wanted) && held.permits >= wanted.permits;
@@ -51,7 +51,7 @@ export function isWriter(share: Share | undefined): boolean {
   return share?.permits === READERS;
 }
 
-/** What a caller with this share does. Undefined stands for a plain lock. */
+/** Returns the lock mode for a share. Undefined stands for a plain lock. */
 export function modeOf(share: Share | undefined): LockMode {
   if (!share) return 'lock';
   if (isWriter(share)) return 'write';

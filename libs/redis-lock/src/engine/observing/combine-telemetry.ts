@@ -2,66 +2,67 @@ import type { AcquireTelemetry, ClientTelemetry, HoldTelemetry } from '../../sha
 
 type ErrorHandler = (error: unknown) => void;
 
-/** Makes several telemetries one. Each hears everything, even if another one throws. */
-export function combineTelemetry(all: readonly ClientTelemetry[], complain: ErrorHandler): ClientTelemetry {
+/** Combines several telemetries into one. Each receives every call, even if another throws. */
+export function combineTelemetry(all: readonly ClientTelemetry[], onError: ErrorHandler): ClientTelemetry {
   return {
-    expected: (lock) => void callEach(all, complain, (one) => one.expected?.(lock)),
+    expected: (lock) => void callEach(all, onError, (telemetry) => telemetry.expected?.(lock)),
     acquiring: (lock) =>
       combineAcquireTelemetry(
-        callEach(all, complain, (one) => one.acquiring?.(lock)),
-        complain,
+        callEach(all, onError, (telemetry) => telemetry.acquiring?.(lock)),
+        onError,
       ),
-    coalesced: (lock) => void callEach(all, complain, (one) => one.coalesced?.(lock)),
-    renewed: (lock, error) => void callEach(all, complain, (one) => one.renewed?.(lock, error)),
-    taskDue: (run) => void callEach(all, complain, (one) => one.taskDue?.(run)),
-    taskProblem: (problem) => void callEach(all, complain, (one) => one.taskProblem?.(problem)),
-    taskRecorded: (history) => void callEach(all, complain, (one) => one.taskRecorded?.(history)),
-    answered: (command) => void callEach(all, complain, (one) => one.answered?.(command)),
-    closed: () => void callEach(all, complain, (one) => one.closed?.()),
+    coalesced: (lock) => void callEach(all, onError, (telemetry) => telemetry.coalesced?.(lock)),
+    renewed: (lock, error) => void callEach(all, onError, (telemetry) => telemetry.renewed?.(lock, error)),
+    taskDue: (run) => void callEach(all, onError, (telemetry) => telemetry.taskDue?.(run)),
+    taskProblem: (problem) => void callEach(all, onError, (telemetry) => telemetry.taskProblem?.(problem)),
+    taskRecorded: (history) => void callEach(all, onError, (telemetry) => telemetry.taskRecorded?.(history)),
+    answered: (command) => void callEach(all, onError, (telemetry) => telemetry.answered?.(command)),
+    closed: () => void callEach(all, onError, (telemetry) => telemetry.closed?.()),
   };
 }
 
 function combineAcquireTelemetry(
   all: readonly AcquireTelemetry[],
-  complain: ErrorHandler,
+  onError: ErrorHandler,
 ): AcquireTelemetry | undefined {
   if (all.length === 0) return undefined;
   return {
-    waiting: () => void callEach(all, complain, (one) => one.waiting?.()),
-    acquired: (how) =>
+    waiting: () => void callEach(all, onError, (telemetry) => telemetry.waiting?.()),
+    acquired: (details) =>
       combineHoldTelemetry(
-        callEach(all, complain, (one) => one.acquired?.(how)),
-        complain,
+        callEach(all, onError, (telemetry) => telemetry.acquired?.(details)),
+        onError,
       ),
-    refused: (how) => void callEach(all, complain, (one) => one.refused?.(how)),
-    dropped: () => void callEach(all, complain, (one) => one.dropped?.()),
+    refused: (details) => void callEach(all, onError, (telemetry) => telemetry.refused?.(details)),
+    dropped: () => void callEach(all, onError, (telemetry) => telemetry.dropped?.()),
   };
 }
 
-function combineHoldTelemetry(all: readonly HoldTelemetry[], complain: ErrorHandler): HoldTelemetry | undefined {
+function combineHoldTelemetry(all: readonly HoldTelemetry[], onError: ErrorHandler): HoldTelemetry | undefined {
   if (all.length === 0) return undefined;
   return {
     trace: all.find(({ trace }) => trace !== undefined)?.trace,
-    run: (work) => all.reduceRight((inner, one) => () => (one.run ? one.run(inner) : inner()), work)(),
-    renewalFailed: (cause) => void callEach(all, complain, (one) => one.renewalFailed?.(cause)),
-    ended: (how) => void callEach(all, complain, (one) => one.ended?.(how)),
+    run: (work) =>
+      all.reduceRight((inner, telemetry) => () => (telemetry.run ? telemetry.run(inner) : inner()), work)(),
+    renewalFailed: (cause) => void callEach(all, onError, (telemetry) => telemetry.renewalFailed?.(cause)),
+    ended: (details) => void callEach(all, onError, (telemetry) => telemetry.ended?.(details)),
   };
 }
 
-/** Calls each telemetry, and returns what they answer. */
+/** Calls each telemetry, and returns their results. */
 function callEach<Telemetry, Result>(
   all: readonly Telemetry[],
-  complain: ErrorHandler,
-  call: (one: Telemetry) => Result | undefined | void,
+  onError: ErrorHandler,
+  call: (telemetry: Telemetry) => Result | undefined | void,
 ): Result[] {
   const results: Result[] = [];
-  for (const one of all) {
+  for (const telemetry of all) {
     try {
-      const result = call(one);
-      if (result instanceof Promise) result.catch(complain);
+      const result = call(telemetry);
+      if (result instanceof Promise) result.catch(onError);
       else if (result) results.push(result);
     } catch (error) {
-      complain(error);
+      onError(error);
     }
   }
   return results;

@@ -12,7 +12,7 @@ import { LongHolds } from './long-holds.js';
 import { Monitor } from './monitor.js';
 import { SlowWaits } from './slow-waits.js';
 
-/** Who hears about the locks of a client. */
+/** The telemetry options of a client. */
 export interface Observers {
   /** The name of the client; see {@link ObservedClient}. */
   readonly name: string;
@@ -24,33 +24,33 @@ interface Deps {
   readonly deadlines: Deadlines;
   readonly settings: ClientSettings;
   readonly warnings: Warnings;
-  /** What telemetry may ask the client. */
+  /** The methods of the client that telemetry may call. */
   readonly client: Omit<ObservedClient, 'name'>;
 }
 
-/** Creates the monitor of a client, and connects it to everyone who listens. */
+/** Creates the monitor of a client, and connects it to the telemetry, the debug log and the diagnostics channels. */
 export function createMonitor(
   { name, telemetry }: Observers,
   { store, deadlines, settings, warnings, client }: Deps,
 ): Monitor {
-  const complain = (error: unknown): void =>
+  const onError = (error: unknown): void =>
     warnings.warn('TELEMETRY_FAILED', `Lock telemetry threw: ${inspect(error)}`, { once: 'client' });
-  const audience = new TelemetryListeners(name, complain);
-  if (settings.debug) audience.add(createDebugLog(warnings));
+  const listeners = new TelemetryListeners(name, onError);
+  if (settings.debug) listeners.add(createDebugLog(warnings));
   if (telemetry) {
     const [problems, renewalLag] = [() => client.problems(), () => client.renewalLag()];
-    audience.add(telemetry.observe({ name, problems, renewalLag }));
+    listeners.add(telemetry.observe({ name, problems, renewalLag }));
   }
   const monitor = new Monitor({
-    audience,
+    listeners,
     traces: new HolderTraces(store, deadlines),
     slowWaits: new SlowWaits(settings.slowWaitMs, warnings),
     longHolds: new LongHolds(warnings),
-    complain,
+    onError,
   });
   store.observe?.({
     get isWanted() {
-      return audience.wantsCommands || hasCommandSubscribers();
+      return listeners.wantsCommands || hasCommandSubscribers();
     },
     answered: (command) => monitor.onCommand(command),
   });

@@ -3,7 +3,7 @@ import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
 
 const fixture = MemoryFixture.use();
 
-test('the option "debug" logs the life of every lock', async () => {
+test('The option "debug" logs every step of every lock', async () => {
   const lines: string[] = [];
   const logger = { warn: () => undefined, debug: (line: string) => lines.push(line) };
   const { client } = fixture.client({ logger, debug: true });

@@ -1,7 +1,7 @@
 import type { Warnings } from '../../shared/warnings.js';
 import type { AcquireTelemetry, ClientTelemetry, HoldTelemetry } from '../../shared/telemetry.js';
 
-/** Logs the life of every lock, for the option `debug`. */
+/** Creates the telemetry that logs every step of every lock, for the option `debug`. */
 export function createDebugLog(warnings: Warnings): ClientTelemetry {
   const log = (key: string, what: string): void => warnings.debug(`Lock "${key}" ${what}`);
   const hold = (key: string): HoldTelemetry => ({

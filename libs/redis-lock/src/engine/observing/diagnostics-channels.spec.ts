@@ -11,25 +11,25 @@ describe('Diagnostics channels', () => {
   const leave: (() => unknown)[] = [];
   afterEach(() => leave.splice(0).forEach((each) => each()));
 
-  /** Writes down the messages of a tracing channel, as they are when they are published. */
+  /** Records a snapshot of each message that a tracing channel publishes. */
   function record(name: 'acquire' | 'hold'): string[] {
-    const heard: string[] = [];
-    const hear = (event: string) => (message: unknown) => {
+    const received: string[] = [];
+    const onMessage = (event: string) => (message: unknown) => {
       const { key, client, path, outcome, error } = message as Message;
       const more = [path, outcome, (error as Message | undefined)?.['code']].filter(Boolean);
-      heard.push([event, client, key, ...more].join(' '));
+      received.push([event, client, key, ...more].join(' '));
     };
     const subscribers = {
-      start: hear('start'),
-      end: hear('end'),
-      asyncStart: hear('asyncStart'),
-      asyncEnd: hear('asyncEnd'),
-      error: hear('error'),
+      start: onMessage('start'),
+      end: onMessage('end'),
+      asyncStart: onMessage('asyncStart'),
+      asyncEnd: onMessage('asyncEnd'),
+      error: onMessage('error'),
     };
     const tracing = tracingChannel(`nestjs-redis-lock:${name}`);
     tracing.subscribe(subscribers);
     leave.push(() => tracing.unsubscribe(subscribers));
-    return heard;
+    return received;
   }
 
   test('trace acquisitions and holds', async () => {
@@ -50,7 +50,7 @@ describe('Diagnostics channels', () => {
     expect(holds).toEqual(['start default a', 'end default a', 'asyncStart default a', 'asyncEnd default a released']);
   });
 
-  test('let a store be bound to the work under a lock', async () => {
+  test('bind an AsyncLocalStorage to the work under a lock', async () => {
     const current = new AsyncLocalStorage<string>();
     const { asyncStart } = tracingChannel('nestjs-redis-lock:hold');
     asyncStart.bindStore(current, (message) => `inside ${String((message as Message)['key'])}`);
@@ -60,32 +60,32 @@ describe('Diagnostics channels', () => {
     expect(current.getStore()).toBeUndefined();
   });
 
-  test('tell who waits, what is renewed and which tasks were due', async () => {
-    const heard: unknown[] = [];
+  test('publish waits, renewals and due tasks', async () => {
+    const received: unknown[] = [];
     for (const name of ['waiting', 'renewal', 'task']) {
-      const hear = (message: unknown): unknown => heard.push([name, (message as Message)['template']]);
-      channel(`nestjs-redis-lock:${name}`).subscribe(hear);
-      leave.push(() => channel(`nestjs-redis-lock:${name}`).unsubscribe(hear));
+      const onMessage = (message: unknown): unknown => received.push([name, (message as Message)['template']]);
+      channel(`nestjs-redis-lock:${name}`).subscribe(onMessage);
+      leave.push(() => channel(`nestjs-redis-lock:${name}`).unsubscribe(onMessage));
     }
     const { client } = fixture.client();
     await client.acquire('order:7', { ttl: '3s' });
     fixture.queue(client, 'order:7', [{}]);
     await fixture.pass(1_001);
     await client.guard('report', () => undefined)();
-    expect(heard).toEqual([
+    expect(received).toEqual([
       ['waiting', 'order:<>'],
       ['renewal', 'order:<>'],
       ['task', 'scheduler:report'],
     ]);
   });
 
-  test('tell of ticks that were missed', () => {
-    const heard: unknown[] = [];
-    const hear = (message: unknown): unknown => heard.push(message);
-    channel('nestjs-redis-lock:tick').subscribe(hear);
-    leave.push(() => channel('nestjs-redis-lock:tick').unsubscribe(hear));
+  test('publish missed ticks', () => {
+    const received: unknown[] = [];
+    const onMessage = (message: unknown): unknown => received.push(message);
+    channel('nestjs-redis-lock:tick').subscribe(onMessage);
+    leave.push(() => channel('nestjs-redis-lock:tick').unsubscribe(onMessage));
     const problem = { template: 'scheduler:report', kind: 'missed', count: 2 } as const;
     createChannelTelemetry('default').taskProblem?.(problem);
-    expect(heard).toEqual([{ client: 'default', ...problem }]);
+    expect(received).toEqual([{ client: 'default', ...problem }]);
   });
 });

@@ -15,18 +15,18 @@ const task = channel('nestjs-redis-lock:task');
 const tick = channel('nestjs-redis-lock:tick');
 const command = channel('nestjs-redis-lock:command');
 
-/** Whether anybody listens to what locks do. */
+/** Whether any of the channels about locks has a subscriber. */
 export function hasLockSubscribers(): boolean {
   return acquire.hasSubscribers || hold.hasSubscribers || waiting.hasSubscribers || renewal.hasSubscribers;
 }
 
-/** Whether anybody listens to what the store answers. */
+/** Whether the channel about store commands has a subscriber. */
 export function hasCommandSubscribers(): boolean {
   return command.hasSubscribers;
 }
 
 /**
- * Publishes what locks do to Node's diagnostics channels. Nothing is built while nobody listens.
+ * Publishes lock activity to Node's diagnostics channels. No message is built for a channel without subscribers.
  * @param client the name of the client, which is part of every message.
  * @see https://nodejs.org/api/diagnostics_channel.html
  */
@@ -44,7 +44,7 @@ interface Message extends ObservedLock {
   readonly client: string;
 }
 
-/** One message goes through all parts of a tracing channel. The outcome is added to it. */
+/** All events of a tracing channel share one message object, to which the outcome is added. */
 function publishAcquire(lock: Message): AcquireTelemetry {
   const message: object = { ...lock };
   const settle = (outcome: object): void => {
@@ -65,7 +65,7 @@ function publishAcquire(lock: Message): AcquireTelemetry {
   };
 }
 
-/** The work runs inside `asyncStart`, so stores that are bound to that channel are there for it. */
+/** The work runs inside `asyncStart`, so stores that are bound to that channel are available to the work. */
 function publishHold(lock: Message, fencingToken: Acquired['fencingToken']): HoldTelemetry {
   const message: object = { ...lock, fencingToken };
   hold.start.publish(message);

@@ -1,10 +1,10 @@
 import type { Deadline, Deadlines } from '../../shared/deadlines.js';
 import type { LockStore } from '../../store/lock-store.js';
 
-/** How long a lock is held before its trace is kept in the store, in ms. So short locks cost nothing. */
+/** How long a lock is held before its trace is written to the store, in ms, so that short locks cost nothing. */
 export const STORE_TRACE_AFTER_MS = 50;
 
-/** How long a trace is kept after the release, in ms, for the caller that has just got the lock. */
+/** How long a trace is kept after the release, in ms, for the caller that has just acquired the lock. */
 const KEEP_AFTER_RELEASE_MS = 1_000;
 
 /** `<token> <trace>` */
@@ -24,14 +24,14 @@ export class HolderTraces {
     private readonly deadlines: Deadlines,
   ) {}
 
-  /** Keeps the trace of a holder from now on, unless it releases the lock right away. */
+  /** Stores the trace of a holder after a short delay, unless the lock is released before then. */
   start(lease: TracedLease, trace: string): HolderTrace {
     return new HolderTrace(this.store, this.deadlines, lease, trace);
   }
 
   /**
-   * The trace of the last holder of a key.
-   * @param since the token of the holder that the caller found at first; an earlier one isn't to blame.
+   * Returns the trace of the last holder of a key.
+   * @param since the token of the holder that the caller first found. An earlier holder didn't cause the wait.
    */
   async find(key: string, since: number): Promise<string | undefined> {
     const text = await this.store.readTrace?.(key).catch(() => undefined);
@@ -40,7 +40,7 @@ export class HolderTraces {
   }
 }
 
-/** The trace of one holder, in the store for as long as it holds the lock and a second longer. */
+/** The trace of one holder. It stays in the store while the lock is held, and for a second longer. */
 export class HolderTrace {
   private readonly due: Deadline;
   private isKept = false;

@@ -3,7 +3,7 @@ export interface HotKey {
   readonly key: string;
   /** How many callers have waited for it. */
   readonly waits: number;
-  /** How long they have waited in all, in ms. */
+  /** How long they have waited in total, in ms. */
   readonly waitedMs: number;
 }
 
@@ -11,8 +11,8 @@ export interface HotKey {
 const CAPACITY = 200;
 
 /**
- * Finds the keys that callers wait for most, whatever number of keys there is. A new key takes the place of the one with
- * the least, and starts with its figures. So a figure may be too high, by that of the last key in the list at most.
+ * Finds the keys that callers wait for most, in bounded memory. A new key replaces the key with the least wait time,
+ * and inherits its counts. So a count may be too high, by at most that of the last key in the list.
  * @see https://www.cs.ucsb.edu/sites/default/files/documents/2005-23.pdf (Space-Saving)
  */
 export class HotKeys {

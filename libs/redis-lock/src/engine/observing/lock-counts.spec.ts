@@ -7,7 +7,7 @@ import { LockCounts } from './lock-counts.js';
 describe('stats', () => {
   const fixture = MemoryFixture.use();
 
-  test('count by template, and say who holds and who waits now', async () => {
+  test('count by template, and list the current holders and waiters', async () => {
     const { client } = fixture.client();
     const first = await client.acquire(lockKey`order:${7}`);
     await client.acquire(lockKey`order:${8}`);
@@ -27,7 +27,7 @@ describe('stats', () => {
     expect(hotKeys).toEqual([{ key: 'order:7', waits: 3, waitedMs: expect.closeTo(500, -1) }]);
   });
 
-  test('count what is lost, and leave out the locks of the ticks', async () => {
+  test('count lost locks, and leave out the locks of ticks', async () => {
     const { client } = fixture.client();
     await client.acquire('a', { renew: false, ttl: '1s' });
     await fixture.pass(1_100);
@@ -39,7 +39,7 @@ describe('stats', () => {
   });
 });
 
-test('LockCounts: templates without end take a bounded amount of memory', () => {
+test('LockCounts uses bounded memory for any number of templates', () => {
   const counts = new LockCounts();
   for (let n = 0; n < 10_000; n++) counts.of(`key ${n}`).acquisitions++;
   const all = new Map(counts.entries());
@@ -47,7 +47,7 @@ test('LockCounts: templates without end take a bounded amount of memory', () => 
   expect(all.get('(others)')?.acquisitions).toBe(9_500);
 });
 
-test('HotKeys: finds the hottest of very many keys', () => {
+test('HotKeys finds the hottest of very many keys', () => {
   const keys = new HotKeys();
   for (let n = 0; n < 20_000; n++) {
     keys.record(`once ${n}`, 1);

@@ -3,19 +3,19 @@ import { HotKeys, type HotKey } from './hot-keys.js';
 import { time } from '../../shared/time.js';
 import { labelOf, type KeyName } from '../model/key-name.js';
 
-/** The most templates that are counted by themselves. */
+/** How many templates are counted separately. */
 const MAX_TEMPLATES = 500;
 
-/** Stands for all templates beyond that. */
+/** The label for all templates beyond that limit. */
 const OTHERS = '(others)';
 
-/** How many acquisitions are counted together. */
+/** How many acquisitions are counted in one batch. */
 const BATCH_SIZE = 64;
 
-/** The longest time that the histograms tell apart, in µs. */
+/** The longest time that the histograms can record, in µs. */
 const LONGEST_US = 3_600_000_000;
 
-/** What the locks of one template have done in this process. */
+/** The counters for one template in this process. */
 export class Counts {
   acquisitions = 0;
   contentions = 0;
@@ -31,12 +31,14 @@ export class Counts {
   }
 }
 
-/** Counts what the locks of a client do, by their templates. It takes a bounded amount of memory. */
+/** Counts the lock activity of a client by template, in bounded memory. */
 export class LockCounts {
   readonly since = time.wallNow();
   private readonly byTemplate = new Map<string, Counts>();
   private readonly hotKeys = new HotKeys();
-  /** The latest acquisitions. To count many at once costs much less than each by itself, in the middle of other work. */
+  /**
+   * Acquisitions that aren't counted yet. Counting a batch costs much less than counting each one between other work.
+   */
   private readonly pending: KeyName[] = [];
   private readonly waits = new Float64Array(BATCH_SIZE);
 
@@ -45,13 +47,12 @@ export class LockCounts {
     return this.find(template);
   }
 
-  /** A caller has got a lock. */
   recordAcquisition(key: KeyName, waitedMs: number): void {
     this.waits[this.pending.length] = waitedMs;
     if (this.pending.push(key) === BATCH_SIZE) this.flush();
   }
 
-  /** A caller has waited for a key that others had. */
+  /** Records a wait for a key that another caller held. */
   recordKeyWait(key: string, ms: number): void {
     this.hotKeys.record(key, ms);
   }

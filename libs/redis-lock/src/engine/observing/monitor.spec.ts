@@ -4,10 +4,10 @@ import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
 import { rejection } from '../../../../../test/support/outcomes.js';
 import { RecordedTelemetry } from '../../../../../test/support/recorded-telemetry.js';
 
-describe('What telemetry hears', () => {
+describe('Telemetry', () => {
   const fixture = MemoryFixture.use();
 
-  test('a lock that nobody else wants', async () => {
+  test('receives the events of an uncontended lock', async () => {
     const telemetry = new RecordedTelemetry();
     const { client } = fixture.client({ telemetry });
     expect(await client.run('order:7', () => 'paid')).toBe('paid');
@@ -20,7 +20,7 @@ describe('What telemetry hears', () => {
     expect(telemetry.heard.at(-1)).toBe('closed');
   });
 
-  test('callers that wait: behind another process, and behind each other', async () => {
+  test('receives the waits of callers behind another process and behind each other', async () => {
     const telemetry = new RecordedTelemetry();
     const theirs = await fixture.heldElsewhere('report');
     const { client } = fixture.client({ telemetry });
@@ -38,7 +38,7 @@ describe('What telemetry hears', () => {
     ]);
   });
 
-  test('callers that do without a busy lock, and one that does not', async () => {
+  test('learns whether a caller expected a busy lock', async () => {
     const telemetry = new RecordedTelemetry();
     await fixture.heldElsewhere('report');
     const { client } = fixture.client({ telemetry });
@@ -52,7 +52,7 @@ describe('What telemetry hears', () => {
     ]);
   });
 
-  test('several keys: one refusal for all of them', async () => {
+  test('receives one refusal for several keys', async () => {
     const telemetry = new RecordedTelemetry();
     await fixture.heldElsewhere('b');
     const { client } = fixture.client({ telemetry });
@@ -65,14 +65,14 @@ describe('What telemetry hears', () => {
     ]);
   });
 
-  test('a nested call belongs to the lock around it', async () => {
+  test('sees a nested call as part of the enclosing lock', async () => {
     const telemetry = new RecordedTelemetry();
     const { client } = fixture.client({ telemetry });
     await client.run('a', async () => client.run('a', () => undefined));
     expect(telemetry.heard).toEqual(['a acquired immediate, as a (lock)', 'a runs', 'a released']);
   });
 
-  test('a lock that is lost', async () => {
+  test('receives the loss of a lock', async () => {
     const telemetry = new RecordedTelemetry();
     const { client } = fixture.client({ telemetry });
     await client.acquire('a', { renew: false, ttl: '1s' });
@@ -90,7 +90,7 @@ describe('Telemetry that throws', () => {
     throw new Error('full disk');
   };
 
-  test('does not reach the lock, and is logged once', async () => {
+  test('does not affect the lock, and is logged once', async () => {
     const { client } = fixture.client({
       telemetry: {
         observe: () => ({
@@ -107,7 +107,7 @@ describe('Telemetry that throws', () => {
     ]);
   });
 
-  test('may be async: what it rejects with is logged, and the work runs once', async () => {
+  test('has its rejections logged if it is async, and the work runs once', async () => {
     let runs = 0;
     const later = async <T>(work: () => T): Promise<T> => Promise.resolve().then(work);
     const ended: () => unknown = async () => Promise.reject(new Error('away'));

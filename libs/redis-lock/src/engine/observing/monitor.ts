@@ -21,16 +21,16 @@ import { AcquireReport, type HoldReport, type ReportDeps } from './reports.js';
 import type { SlowWaits } from './slow-waits.js';
 
 export interface MonitorDeps extends ReportDeps {
-  readonly audience: TelemetryListeners;
+  readonly listeners: TelemetryListeners;
   readonly slowWaits: SlowWaits;
   readonly longHolds: LongHolds;
 }
 
-/** One caller that asked for a lock of its own. */
+/** A request for a new lock, as opposed to a re-entry. */
 export interface ObservedRequest {
   readonly key: KeyName;
   readonly settings: LockSettings;
-  /** Who had the lock when the caller began to wait. Undefined if it didn't. */
+  /** Who held the lock when the caller began to wait. Undefined if the caller didn't have to wait. */
   readonly waitsFor?: { readonly holder: string | undefined } | undefined;
   readonly report?: AcquireReport | undefined;
 }
@@ -39,40 +39,39 @@ export interface ObservedRequest {
 export interface ObservedCaller {
   readonly key: string;
   readonly template: string;
-  /** How long it has waited, in ms; undefined if it holds the lock. */
+  /** How long the caller has waited, in ms; undefined if it holds the lock. */
   readonly waitedMs: number | undefined;
-  /** Whether it's a candidate of an election, which waits for as long as there is a leader. */
+  /** Whether the caller is a candidate in an election, which waits for as long as there is a leader. */
   readonly isCandidate?: boolean;
 }
 
-/** Counts what the locks of a client do, and reports it to whoever listens. */
+/** Counts the lock activity of a client, and reports it to the telemetry. */
 export class Monitor {
   readonly counts = new LockCounts();
 
   constructor(private readonly deps: MonitorDeps) {}
 
-  /** Whoever wants to hear about single locks. The channels are left out until somebody subscribes. */
+  /** The telemetry for single locks. It includes the diagnostics channels only while they have subscribers. */
   private get telemetry(): ClientTelemetry | undefined {
-    const { audience } = this.deps;
-    return hasLockSubscribers() ? audience.withChannels : audience.telemetry;
+    const { listeners } = this.deps;
+    return hasLockSubscribers() ? listeners.withChannels : listeners.telemetry;
   }
 
-  /** From now on, another telemetry hears about the locks too. */
   addTelemetry(telemetry: ClientTelemetry): void {
-    this.deps.audience.add(telemetry);
+    this.deps.listeners.add(telemetry);
   }
 
-  /** A caller asks for a lock. Returns undefined if nobody wants to hear about it. */
+  /** Reports that a caller requests a lock. Returns undefined if no telemetry is listening. */
   onRequest(key: KeyName, settings: LockSettings): AcquireReport | undefined {
     const { telemetry } = this;
     if (!telemetry || settings.silent) return undefined;
     return AcquireReport.begin(telemetry, toObservedLock(key, settings), this.deps);
   }
 
-  /** Returns what hears about the hold; undefined if nobody wants to. */
-  onAcquired(request: ObservedRequest, lease: TracedLease, how: Omit<Acquired, 'behind'>): HoldReport | undefined {
+  /** Reports an acquisition. Returns the report for the hold, or undefined if no telemetry is listening. */
+  onAcquired(request: ObservedRequest, lease: TracedLease, details: Omit<Acquired, 'behind'>): HoldReport | undefined {
     if (request.settings.silent) return undefined;
-    const { path, waitedMs } = how;
+    const { path, waitedMs } = details;
     this.counts.recordAcquisition(request.key, waitedMs);
     if (path !== 'immediate') {
       const template = labelOf(request.key);
@@ -80,7 +79,7 @@ export class Monitor {
       if (path === 'handed_over') counts.handOvers++;
       this.countContention(request, template, counts, waitedMs, 'acquired');
     }
-    return request.report?.onAcquired(how, lease);
+    return request.report?.onAcquired(details, lease);
   }
 
   onRefused(request: ObservedRequest, error: LockError, waitedMs: number): void {
@@ -115,7 +114,7 @@ export class Monitor {
     if (telemetry) this.notify(() => telemetry.renewed?.(toObservedLock(key, settings), error));
   }
 
-  /** The application has a locked method. */
+  /** Announces a locked method of the application. */
   expectLock(lock: ExpectedLock): void {
     this.notify((telemetries) => telemetries.expected?.(lock));
   }
@@ -133,13 +132,13 @@ export class Monitor {
   }
 
   onCommand(command: StoreCommand): void {
-    const { audience } = this.deps;
-    const telemetry = hasCommandSubscribers() ? audience.withChannels : audience.telemetry;
+    const { listeners } = this.deps;
+    const telemetry = hasCommandSubscribers() ? listeners.withChannels : listeners.telemetry;
     try {
       const result: unknown = telemetry?.answered?.(command);
-      if (result instanceof Promise) result.catch(this.deps.complain);
+      if (result instanceof Promise) result.catch(this.deps.onError);
     } catch (error) {
-      this.deps.complain(error);
+      this.deps.onError(error);
     }
   }
 
@@ -147,7 +146,7 @@ export class Monitor {
     this.notify((telemetries) => telemetries.closed?.());
   }
 
-  /** A caller found the lock taken. */
+  /** Counts a caller that found the lock taken, and logs a slow wait. */
   private countContention(
     { key, settings, waitsFor }: ObservedRequest,
     template: string,
@@ -158,16 +157,16 @@ export class Monitor {
     counts.contentions++;
     this.counts.recordKeyWait(key.text, waitedMs);
     const { slowWaits } = this.deps;
-    // Candidates of an election, for example, wait for as long as it takes.
+    // Some callers are expected to wait indefinitely, such as the candidates in an election.
     if (settings.internal || settings.expectsToWait || !slowWaits.isSlow(waitedMs)) return;
     slowWaits.log({ key: key.text, template, waitedMs, outcome, holder: waitsFor?.holder });
   }
 
   private notify(call: (telemetries: ClientTelemetry) => void): void {
     try {
-      call(this.deps.audience.withChannels);
+      call(this.deps.listeners.withChannels);
     } catch (error) {
-      this.deps.complain(error);
+      this.deps.onError(error);
     }
   }
 }

@@ -9,18 +9,18 @@ import type {
 } from '../../shared/telemetry.js';
 import { STORE_TRACE_AFTER_MS, type HolderTrace, type HolderTraces, type TracedLease } from './holder-trace.js';
 
-// Every lock passes here while there is telemetry, so there are no closures and no lists.
+// With telemetry, every lock passes through this file, so it avoids closures and arrays.
 
 /** What reports need from the client. */
 export interface ReportDeps {
   readonly traces: HolderTraces;
-  /** Logs what a telemetry threw. It must not reach the lock. */
-  readonly complain: (error: unknown) => void;
+  /** Logs an error that a telemetry threw. Such an error must not affect the lock. */
+  readonly onError: (error: unknown) => void;
 }
 
-/** A method may be async, although nobody waits for it. */
-function catchRejection(result: unknown, { complain }: ReportDeps): void {
-  if (result instanceof Promise) result.catch(complain);
+/** A telemetry method may be async although it isn't awaited, so its rejection must be handled. */
+function catchRejection(result: unknown, { onError }: ReportDeps): void {
+  if (result instanceof Promise) result.catch(onError);
 }
 
 function attempt<T>(work: () => T): { readonly value: T } | { readonly error: unknown } {
@@ -31,9 +31,9 @@ function attempt<T>(work: () => T): { readonly value: T } | { readonly error: un
   }
 }
 
-/** What the telemetry hears about one caller that asks for a lock. */
+/** Reports one request for a lock to the telemetry. */
 export class AcquireReport {
-  /** The token of the holder that the caller found at first, or 0 if that isn't known. */
+  /** The token of the holder that the caller first found, or 0 if that isn't known. */
   private foundToken: number | undefined;
 
   private constructor(
@@ -42,13 +42,13 @@ export class AcquireReport {
     private readonly deps: ReportDeps,
   ) {}
 
-  /** Returns undefined if the telemetry doesn't want to know. */
+  /** Returns undefined if the telemetry ignores this request. */
   static begin(telemetry: ClientTelemetry, lock: ObservedLock, deps: ReportDeps): AcquireReport | undefined {
     try {
       const acquiring = telemetry.acquiring?.(lock);
       return acquiring && new AcquireReport(lock.key, acquiring, deps);
     } catch (error) {
-      deps.complain(error);
+      deps.onError(error);
       return undefined;
     }
   }
@@ -58,31 +58,31 @@ export class AcquireReport {
     try {
       catchRejection(this.telemetry.waiting?.(), this.deps);
     } catch (error) {
-      this.deps.complain(error);
+      this.deps.onError(error);
     }
   }
 
-  onAcquired(how: Omit<Acquired, 'behind'>, lease: TracedLease): HoldReport | undefined {
+  onAcquired(details: Omit<Acquired, 'behind'>, lease: TracedLease): HoldReport | undefined {
     try {
-      const { path, waitedMs, fencingToken } = how;
+      const { path, waitedMs, fencingToken } = details;
       const event = this.hasHolder(waitedMs)
-        ? this.withHolder(how)
+        ? this.withHolder(details)
         : { path, waitedMs, fencingToken, behind: undefined };
       const holding = this.telemetry.acquired?.(event);
       return holding && new HoldReport(holding, lease, this.deps);
     } catch (error) {
-      this.deps.complain(error);
+      this.deps.onError(error);
       return undefined;
     }
   }
 
   onRefused(error: LockError, waitedMs: number, isExpected: boolean): void {
     try {
-      const how = { error, waitedMs, isExpected };
-      const event = this.hasHolder(waitedMs) ? this.withHolder(how) : { ...how, behind: undefined };
+      const details = { error, waitedMs, isExpected };
+      const event = this.hasHolder(waitedMs) ? this.withHolder(details) : { ...details, behind: undefined };
       catchRejection(this.telemetry.refused?.(event), this.deps);
     } catch (failure) {
-      this.deps.complain(failure);
+      this.deps.onError(failure);
     }
   }
 
@@ -90,7 +90,7 @@ export class AcquireReport {
     try {
       catchRejection(this.telemetry.dropped?.(), this.deps);
     } catch (error) {
-      this.deps.complain(error);
+      this.deps.onError(error);
     }
   }
 
@@ -99,13 +99,16 @@ export class AcquireReport {
     return this.foundToken !== undefined && waitedMs >= STORE_TRACE_AFTER_MS;
   }
 
-  /** Adds who the caller waited for. The store is asked for it only if the telemetry wants to know. */
-  private withHolder<How extends object>(how: How): How & Pick<Acquired, 'behind'> {
+  /**
+   * Adds `behind`, the trace of the holder that the caller waited for. It's only read from the store if the telemetry
+   * uses it.
+   */
+  private withHolder<How extends object>(details: How): How & Pick<Acquired, 'behind'> {
     const { foundToken = 0, key } = this;
     const { traces } = this.deps;
     let found: Promise<string | undefined> | undefined;
     return {
-      ...how,
+      ...details,
       get behind() {
         return (found ??= traces.find(key, foundToken));
       },
@@ -113,7 +116,7 @@ export class AcquireReport {
   }
 }
 
-/** What the telemetry hears about one hold. */
+/** Reports one hold to the telemetry. */
 export class HoldReport {
   private readonly trace: HolderTrace | undefined;
 
@@ -126,7 +129,7 @@ export class HoldReport {
     this.trace = trace === undefined ? undefined : deps.traces.start(lease, trace);
   }
 
-  /** Whatever the telemetry does, and whenever, the work runs once, and its result or error reaches the caller. */
+  /** Runs the work exactly once, and passes on its result or error, however the telemetry behaves. */
   run<T>(work: () => T): T {
     const { telemetry } = this;
     if (!telemetry.run) return work();
@@ -137,12 +140,12 @@ export class HoldReport {
     };
     try {
       const result = telemetry.run(once);
-      // If it isn't the work's own promise, nobody else would handle its rejection.
+      // Unless this is the work's own promise, nothing else would handle its rejection.
       if (result instanceof Promise && !(outcome && 'value' in outcome && outcome.value === result)) {
         result.catch(() => undefined);
       }
     } catch (error) {
-      this.deps.complain(error);
+      this.deps.onError(error);
     }
     outcome ??= attempt(work);
     if ('error' in outcome) throw outcome.error;
@@ -157,16 +160,16 @@ export class HoldReport {
     try {
       catchRejection(this.telemetry.renewalFailed?.(cause), this.deps);
     } catch (error) {
-      this.deps.complain(error);
+      this.deps.onError(error);
     }
   }
 
-  onEnded(how: HoldEnd): void {
+  onEnded(details: HoldEnd): void {
     this.trace?.onEnded();
     try {
-      catchRejection(this.telemetry.ended?.(how), this.deps);
+      catchRejection(this.telemetry.ended?.(details), this.deps);
     } catch (error) {
-      this.deps.complain(error);
+      this.deps.onError(error);
     }
   }
 }

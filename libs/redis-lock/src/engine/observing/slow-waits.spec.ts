@@ -24,11 +24,11 @@ describe('Locks that are slow to acquire', () => {
     expect(fixture.warnings.at(-1)).toContain(' There was 1 more since the last warning. ');
   });
 
-  test('are as slow as "slowWait" says', async () => {
+  test('are logged from the threshold in "slowWait"', async () => {
     const theirs = await fixture.heldElsewhere('a');
     const { client } = fixture.client({ slowWait: 500 });
-    const patient = fixture.client({ slowWait: Infinity }).client;
-    for (const each of [client, patient]) fixture.queue(each, 'a', [{ ttl: 1_000, renew: false }]);
+    const withoutThreshold = fixture.client({ slowWait: Infinity }).client;
+    for (const each of [client, withoutThreshold]) fixture.queue(each, 'a', [{ ttl: 1_000, renew: false }]);
     await fixture.pass(600);
     await theirs.release();
     await fixture.pass(3_000);

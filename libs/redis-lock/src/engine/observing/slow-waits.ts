@@ -14,14 +14,14 @@ export interface SlowWait {
 
 /** Logs locks that take long to acquire. */
 export class SlowWaits {
-  private readonly lines: ThrottledLog;
+  private readonly throttled: ThrottledLog;
 
   /** @param slowMs see the option `slowWait`. */
   constructor(
     private readonly slowMs: number,
     warnings: Warnings,
   ) {
-    this.lines = new ThrottledLog(warnings, 'SLOW_WAIT');
+    this.throttled = new ThrottledLog(warnings, 'SLOW_WAIT');
   }
 
   isSlow(waitedMs: number): boolean {
@@ -30,7 +30,7 @@ export class SlowWaits {
 
   log({ key, template, waitedMs, outcome, holder }: SlowWait): void {
     const behind = holder === undefined ? '' : `, behind ${holder}`;
-    this.lines.log(
+    this.throttled.log(
       template,
       (more) =>
         `Lock "${template}" is slow: a caller waited ${Math.round(waitedMs)} ms for "${key}"${behind} (${outcome}).` +

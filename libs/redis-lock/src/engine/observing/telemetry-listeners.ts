@@ -2,29 +2,29 @@ import type { ClientTelemetry } from '../../shared/telemetry.js';
 import { createChannelTelemetry } from './diagnostics-channels.js';
 import { combineTelemetry } from './combine-telemetry.js';
 
-/** Everybody who hears about the locks of a client. */
+/** All telemetries of a client. */
 export class TelemetryListeners {
-  /** Those who always listen; undefined if nobody does. */
+  /** The telemetries that always listen, combined into one; undefined if there are none. */
   telemetry: ClientTelemetry | undefined;
   /** The same, together with the diagnostics channels. */
   withChannels: ClientTelemetry;
-  /** Whether one of them hears about the commands of the store. */
+  /** Whether any telemetry wants the store's commands. */
   wantsCommands = false;
   private readonly all: ClientTelemetry[] = [];
   private readonly channels: ClientTelemetry;
 
   constructor(
     client: string,
-    private readonly complain: (error: unknown) => void,
+    private readonly onError: (error: unknown) => void,
   ) {
     this.channels = createChannelTelemetry(client);
-    this.withChannels = combineTelemetry([this.channels], complain);
+    this.withChannels = combineTelemetry([this.channels], onError);
   }
 
   add(telemetry: ClientTelemetry): void {
     this.all.push(telemetry);
-    this.telemetry = this.all.length > 1 ? combineTelemetry([...this.all], this.complain) : telemetry;
-    this.withChannels = combineTelemetry([this.channels, ...this.all], this.complain);
+    this.telemetry = this.all.length > 1 ? combineTelemetry([...this.all], this.onError) : telemetry;
+    this.withChannels = combineTelemetry([this.channels, ...this.all], this.onError);
     this.wantsCommands ||= telemetry.answered !== undefined;
   }
 }

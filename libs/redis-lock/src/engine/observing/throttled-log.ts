@@ -2,13 +2,13 @@ import type { Warnings } from '../../shared/warnings.js';
 import type { NoticeCode } from '../../shared/warning-codes.js';
 import { time } from '../../shared/time.js';
 
-/** How long one line per template has to do, in ms. */
+/** The minimum time between two lines for one template, in ms. */
 const INTERVAL_MS = 60_000;
 
-/** The most templates that are remembered. */
+/** How many templates are remembered. */
 const MAX_TEMPLATES = 500;
 
-/** Logs one line per template and minute: thousands of locks may be in trouble at the same time. */
+/** Logs one line per template per minute, because thousands of locks may be in trouble at the same time. */
 export class ThrottledLog {
   private readonly logged = new Map<string, { at: number; more: number }>();
 
@@ -17,7 +17,7 @@ export class ThrottledLog {
     private readonly code: NoticeCode,
   ) {}
 
-  /** @param line what to log, given what to say about those that weren't logged. */
+  /** @param line builds the message from a sentence about the suppressed lines. */
   log(template: string, line: (more: string) => string): void {
     const last = this.logged.get(template);
     if (last && time.now() - last.at < INTERVAL_MS) {

@@ -7,27 +7,27 @@ import type { LockSettings } from '../model/settings.js';
 import { isReader } from '../model/shares.js';
 import type { LockRequest } from './request.js';
 
-/** How the callers in one queue get into the lock, and which share of it they get. */
+/** The policy of a key queue: how many of its callers can hold the lock at once, and with which share. */
 export interface Admission {
-  /** The share they want; undefined for a plain lock. */
+  /** The share that the callers want; undefined for a plain lock. */
   readonly share: Share | undefined;
-  /** How many contenders may ask the store for them right now. */
+  /** How many contenders may send attempts to the store right now. */
   readonly maxContenders: number;
-  /** Whether one of them has the lock. */
+  /** Whether a caller from this queue holds the lock. */
   readonly isHeld: boolean;
-  /** The lease that excludes everybody else. */
+  /** The lease of the current holder, if the lock is exclusive. */
   readonly exclusive: Lease | undefined;
-  /** The newest lease that they had, for those who ask who is in their way while the store hasn't answered yet. */
+  /** The newest lease acquired through this queue. Errors name its holder while the store hasn't replied yet. */
   readonly newest: Lease | undefined;
   /**
-   * One of them has the lock.
-   * @param isDedicated whether it had a contender of its own.
-   * @param isImmediate whether that contender was never told to wait.
+   * A caller has acquired the lock.
+   * @param isDedicated whether the caller had a dedicated contender.
+   * @param isImmediate whether its contender never had to wait.
    */
   onAcquired(lease: Lease, isDedicated: boolean, isImmediate: boolean): void;
-  /** The store has told a contender to wait. */
+  /** The store has queued a contender, so no permits are free. */
   onFull(): void;
-  /** A lease is over. Returns whether it was acquired through this queue. */
+  /** A lease has ended. Returns whether it was acquired through this queue. */
   onLeaseEnded(lease: Lease): boolean;
   /** Whether the lease may be handed over to the next caller in the queue. */
   allowsHandOver(lease: Lease): boolean;
@@ -64,15 +64,15 @@ export class ExclusiveAdmission implements Admission {
   }
 }
 
-/** How many contenders ask at once while nothing is known about the lock. */
+/** How many contenders send attempts in parallel while nothing is known about the lock. */
 const INITIAL_CONCURRENCY = 8;
 
-/** The most that ever ask at once. Each reply, and each caller that leaves, costs a look at all of them. */
+/** The upper limit of that number. Each reply, and each caller that leaves, iterates over all contenders. */
 const MAX_CONCURRENCY = 256;
 
 /**
- * As many holders as there are permits. Several contenders ask while the store keeps letting them in, and only one when
- * it's full. One is enough for readers: when it's let in, all waiting readers go in with it.
+ * Admits as many holders as there are permits. Several contenders send attempts while the store keeps admitting them,
+ * and only one once the lock is full. Readers need only one contender: all waiting readers enter with it.
  */
 export class SharedAdmission implements Admission {
   readonly exclusive = undefined;
@@ -112,7 +112,7 @@ export class SharedAdmission implements Admission {
   onAcquired(lease: Lease, _isDedicated: boolean, isImmediate: boolean): void {
     this.leases++;
     this.last = lease;
-    // It got in at once, so one more may try next time.
+    // The attempt succeeded at once, so allow one more contender.
     if (isImmediate && this.concurrency < MAX_CONCURRENCY) this.concurrency++;
   }
 
@@ -130,7 +130,7 @@ export class SharedAdmission implements Admission {
   }
 }
 
-/** Lets in the readers that wait behind one that has just been let in. */
+/** Admits the readers that wait behind a reader that has just acquired the lock. They share its lease. */
 export function admitReaders(
   requests: LinkedList<LockRequest>,
   lease: Lease,

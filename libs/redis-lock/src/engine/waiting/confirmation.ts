@@ -5,28 +5,24 @@ import type { Lease } from '../holding/hold.js';
 import type { Demand } from './member.js';
 import type { Member } from './member.js';
 
-/** How much of the requested lease must be left if the lock was found by asking again. */
+/** The fraction of the requested lease that must be left when a repeated attempt finds that it already has the lock. */
 const MIN_LEASE_FRACTION = 0.7;
 
 /** Whether work may start under a lease as it is. If not, the lease is renewed first. */
-export function canStartWork(
-  { confirmed, leaseMs }: Lease,
-  { shortestRequestedMs: shortestAskedMs }: Member,
-  demand: Demand,
-): boolean {
+export function canStartWork({ confirmed, leaseMs }: Lease, { shortestRequestedMs }: Member, demand: Demand): boolean {
   if (demand.replicas) return false;
   if (confirmed && leaseMs >= demand.leaseMs) return true;
   if (demand.needsConfirmation) return false;
-  return !confirmed || (shortestAskedMs >= demand.leaseMs && leaseMs > MIN_LEASE_FRACTION * demand.leaseMs);
+  return !confirmed || (shortestRequestedMs >= demand.leaseMs && leaseMs > MIN_LEASE_FRACTION * demand.leaseMs);
 }
 
 /**
  * Confirms a lease before any work starts under it, and sets its length.
- * @returns false if it's no longer ours.
+ * @returns false if the lease is gone.
  * @throws LockUnavailableError
  */
 export async function confirmLease(
-  { store, settings, inTime }: EngineDeps,
+  { store, settings, withCommandTimeout }: EngineDeps,
   lease: Lease,
   { leaseMs, replicas }: Demand,
 ): Promise<boolean> {
@@ -37,7 +33,7 @@ export async function confirmLease(
   const sentAt = now();
   const [pendingReply] = store.renew([{ key, member, token, leaseMs, share, replicas }]);
   const limitMs = settings.commandTimeoutMs + (replicas?.timeoutMs ?? 0);
-  const reply = pendingReply && (await inTime(key, pendingReply, limitMs));
+  const reply = pendingReply && (await withCommandTimeout(key, pendingReply, limitMs));
   if (reply?.status !== 'renewed') return false;
   lease.onRenewed(sentAt, reply);
   lease.replicas = replicas;

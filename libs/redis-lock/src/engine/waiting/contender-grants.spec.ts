@@ -3,11 +3,11 @@ import { LockUnavailableError } from 'nestjs-redis-lock';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 import { sleep } from '../../../../../test/support/link.js';
 
-describe('A contender that is told of a grant', () => {
+describe('A contender that receives a grant', () => {
   const fixture = MemoryFixture.use();
   const key = 'order';
 
-  test('begins at once, and confirms it later', async () => {
+  test('starts the work at once, and confirms the grant later', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     await theirs.release();
     await fixture.pass(1);
@@ -19,8 +19,8 @@ describe('A contender that is told of a grant', () => {
 
   test.each([
     ['4 s', 4_000],
-    ['less than a grant is good for', 500],
-  ])('has a fixed lease of %s: renews it once, at once, and never again', async (_, ttl) => {
+    ['less than a grant lasts', 500],
+  ])('renews a fixed lease of %s immediately, and never again', async (_, ttl) => {
     const theirs = await fixture.heldElsewhere(key);
     const { client, link } = fixture.client();
     const caller = outcomeOf(client.acquire(key, { ttl, renew: false, wait: '1h' }));
@@ -34,7 +34,7 @@ describe('A contender that is told of a grant', () => {
     await fixture.expectFree();
   });
 
-  test('hears at the first renewal that it was taken away', async () => {
+  test('learns at the first renewal that the lock was taken away', async () => {
     const { theirs, caller } = await fixture.waiting(key);
     await theirs.release();
     await fixture.pass(1);
@@ -44,7 +44,7 @@ describe('A contender that is told of a grant', () => {
     expect(caller.value?.lost).toMatchObject({ reason: 'taken' });
   });
 
-  test('ignores one that is not above the highest token that it has seen', async () => {
+  test('ignores the grant if its token is not above the highest token so far', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     link.inform({ key, member: link.member, token: theirs.fencingToken });
     await fixture.pass(100);
@@ -54,7 +54,7 @@ describe('A contender that is told of a grant', () => {
     expect(caller.value?.held).toBe(true);
   });
 
-  test('ignores one from before the work whose minHold keeps the key closed', async () => {
+  test('ignores a grant that is older than the work whose cooldown keeps the key locked', async () => {
     const theirs = await fixture.client().client.acquire(key, { minHold: '1m' });
     const { client, link } = fixture.client();
     const caller = outcomeOf(client.acquire(key, { wait: '1h' }));
@@ -68,9 +68,9 @@ describe('A contender that is told of a grant', () => {
     expect([caller.value, link.renewals]).toEqual([undefined, []]);
   });
 
-  test('makes sure of it first when less than a third of its time may be left', async () => {
+  test('confirms the grant first if less than a third of its time may be left', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
-    // It polls in the meantime, and gets no answer.
+    // It polls in the meantime, and gets no reply.
     link.next('acquire', async () => new Promise(() => undefined));
     Object.assign(link.faults, { lateGrants: 1, byMs: 2_100 });
     await theirs.release();
@@ -82,7 +82,7 @@ describe('A contender that is told of a grant', () => {
     expect(caller.value?.held).toBe(true);
   });
 
-  test('makes sure of it first when the connection is another one than that of the last answer', async () => {
+  test('confirms the grant first if the connection has changed since the last reply', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     link.faults.lostGrants = 1;
     await theirs.release();
@@ -96,7 +96,7 @@ describe('A contender that is told of a grant', () => {
     expect(caller.value?.fencingToken).toBe(token);
   });
 
-  test('makes sure of it first when minHold is wanted, which a grant does not last for', async () => {
+  test('confirms the grant first with minHold, which a grant is too short for', async () => {
     const theirs = await fixture.heldElsewhere(key);
     const { client, link } = fixture.client();
     const caller = outcomeOf(client.acquire(key, { ttl: '5s', minHold: '1m', wait: '1h' }));
@@ -107,13 +107,13 @@ describe('A contender that is told of a grant', () => {
     expect(caller.value?.remaining).toBeGreaterThan(59_000);
   });
 
-  test('leaves as the member that it was for, when the store does not say whether it still is', async () => {
+  test('releases the member of the grant if the store does not reply to the confirmation', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     const { member } = link;
     link.faults.lostGrants = 1;
     await theirs.release();
     link.reconnect();
-    link.next('renew', async () => Promise.reject(new LockUnavailableError(key, 'the answer was lost')));
+    link.next('renew', async () => Promise.reject(new LockUnavailableError(key, 'the reply was lost')));
     link.inform({ key, member, token: Number.MAX_SAFE_INTEGER });
     await fixture.pass(100);
     expect(link.releases).toMatchObject([{ member }]);
@@ -121,7 +121,7 @@ describe('A contender that is told of a grant', () => {
     expect(caller.value?.held).toBe(true);
   });
 
-  test('has lost what it holds when it is a later one', async () => {
+  test('loses its lock if the grant has a later token', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     await theirs.release();
     await fixture.pass(1);
@@ -129,7 +129,7 @@ describe('A contender that is told of a grant', () => {
     expect(caller.value?.lost).toMatchObject({ reason: 'taken' });
   });
 
-  test('queues anew at its old place when it was void already', async () => {
+  test('queues again at its old place if the grant has already expired', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     const { member } = link;
     const arrival = link.acquires.at(-1)?.queue?.arrival;

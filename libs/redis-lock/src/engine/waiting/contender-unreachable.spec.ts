@@ -8,7 +8,7 @@ import { setTimeoutAfterIo } from '../../shared/timeout.js';
 beforeEach(() => void jest.useFakeTimers());
 afterEach(() => void jest.useRealTimers());
 
-/** It can't ask, and says so when its time is up. */
+/** Can't send its commands, and reports that when their time limit expires. */
 class UnreachableStore extends MemoryLockStore {
   override async acquire({ key, withinMs }: { key: string; withinMs: number }): Promise<AcquireReply> {
     await Promise.resolve();
@@ -17,7 +17,7 @@ class UnreachableStore extends MemoryLockStore {
   }
 }
 
-test('a store says at the last moment why it is out of reach → its caller hears that', async () => {
+test('A caller gets the cause that an unreachable store reports at the last moment', async () => {
   const client = createLockClient({ store: new UnreachableStore(), commandTimeout: 300 });
   const refused = client.acquire('order', { wait: 0 }).catch((error: unknown) => error);
   await jest.advanceTimersByTimeAsync(4 * 300);
@@ -25,7 +25,7 @@ test('a store says at the last moment why it is out of reach → its caller hear
   await client.close();
 });
 
-test('a single attempt behind an unanswered background release → gives up within four command timeouts', async () => {
+test('A single attempt behind a background release without a reply gives up within four command timeouts', async () => {
   const store = new MemoryLockStore();
   const client = createLockClient({ store, commandTimeout: 300, release: 'background', shutdown: { drain: 0 } });
   const never = async (): Promise<never> => new Promise(() => undefined);
@@ -41,12 +41,12 @@ test('a single attempt behind an unanswered background release → gives up with
   await Promise.all([client.close(), jest.advanceTimersByTimeAsync(2 * 300)]);
 });
 
-/** It tells nobody when a lock is free, and takes its time to answer. */
+/** Delivers no grants, and replies slowly. */
 class SlowStore extends MemoryLockStore {
-  answersAfterMs = 0;
+  replyDelayMs = 0;
 
   override async acquire(command: AcquireCommand): Promise<AcquireReply> {
-    if (this.answersAfterMs > 0) await new Promise((resolve) => setTimeout(resolve, this.answersAfterMs));
+    if (this.replyDelayMs > 0) await new Promise((resolve) => setTimeout(resolve, this.replyDelayMs));
     return super.acquire(command);
   }
 
@@ -55,13 +55,13 @@ class SlowStore extends MemoryLockStore {
   }
 }
 
-test('a caller waited for another one of its process, and its time ends while the store is asked → not unreachable', async () => {
+test('The store does not count as unreachable if a caller waited locally and its deadline passes during its first attempt', async () => {
   const store = new SlowStore();
   const client = createLockClient({ store });
   const lock = await client.acquire('order', { minHold: 1 });
   const waiting = client.acquire('order', { wait: 100 }).catch((error: unknown) => error);
   await jest.advanceTimersByTimeAsync(90);
-  store.answersAfterMs = 50;
+  store.replyDelayMs = 50;
   await lock.release();
   await jest.advanceTimersByTimeAsync(60);
   expect(await waiting).toBeInstanceOf(LockTimeoutError);

@@ -7,8 +7,8 @@ describe('A contender', () => {
   const fixture = MemoryFixture.use();
   const key = 'order';
 
-  describe('that gets no answer, or a late one', () => {
-    test('asks again as the same member, and one release frees what it got', async () => {
+  describe('that gets no reply, or a late one,', () => {
+    test('retries as the same member, so that one release frees the lock', async () => {
       const { client, link } = fixture.client();
       link.faults.lostAnswers = 1;
       const caller = outcomeOf(client.acquire(key));
@@ -20,7 +20,7 @@ describe('A contender', () => {
       await fixture.expectFree();
     });
 
-    test('leaves again when its caller has gone: the command may have arrived behind the first leave', async () => {
+    test('leaves the queue again after its caller has gone, since the command may have run after the first release', async () => {
       const { client, link } = fixture.client();
       link.next('acquire', async (carryOut) => sleep(500).then(carryOut));
       const caller = outcomeOf(client.acquire(key, { wait: 200 }));
@@ -36,7 +36,7 @@ describe('A contender', () => {
     test.each([
       ['5 s → its deadline stays', 5_000, 56_000, 58_000],
       ['2 minutes → its deadline moves back', 120_000, 114_000, 118_000],
-    ])('has what the late answer is about, with a lease of %s', async (_, remainingMs, least, most) => {
+    ])('accepts the lock from a late reply, with a lease of %s', async (_, remainingMs, least, most) => {
       const { client, link } = fixture.client();
       link.next('acquire', async (carryOut) => {
         const reply = await carryOut();
@@ -55,8 +55,8 @@ describe('A contender', () => {
 
     test.each<[string, AcquireReply]>([
       ['that it acquired the lock again', { ...LATER, status: 'acquired' }],
-      ['that somebody else has it since then', OTHERS],
-    ])('has lost what it holds when the late answer is %s', async (_, reply) => {
+      ['that another holder has it now', OTHERS],
+    ])('loses its lock when the late reply is %s', async (_, reply) => {
       const { client, link } = fixture.client();
       link.next('acquire', async () => sleep(3_000).then(() => reply));
       const caller = outcomeOf(client.acquire(key));
@@ -67,7 +67,7 @@ describe('A contender', () => {
       await fixture.expectFree();
     });
 
-    test('holds on when the late answer is that somebody had the lock before', async () => {
+    test('keeps its lock when the late reply names an earlier holder', async () => {
       const { client, link } = fixture.client();
       link.next('acquire', async () => sleep(3_000).then(() => ({ ...OTHERS, token: 1 })));
       const caller = outcomeOf(client.acquire(key));
@@ -75,7 +75,7 @@ describe('A contender', () => {
       expect(caller.value?.held).toBe(true);
     });
 
-    test('has its lease from when it asked, and not from the answer', async () => {
+    test('counts its lease from when the command was sent, not from the reply', async () => {
       const { client, link } = fixture.client({ commandTimeout: '5s' });
       Object.assign(link.faults, { lateAnswers: 2, byMs: 800 });
       const caller = outcomeOf(client.acquire(key, { ttl: '3s', renew: false }));
@@ -88,7 +88,7 @@ describe('A contender', () => {
       expect(extended.value).toBeGreaterThan(2_000);
     });
 
-    test('makes sure of a lease that was over when the answer arrived, and takes the lock anew', async () => {
+    test('checks a lease that had expired when the reply arrived, and acquires the lock again', async () => {
       const { client, link } = fixture.client();
       Object.assign(link.faults, { lateAnswers: 1, byMs: 600 });
       const caller = outcomeOf(client.acquire(key, { ttl: 500 }));
@@ -102,8 +102,8 @@ describe('A contender', () => {
     });
   });
 
-  describe('that is told nothing', () => {
-    test('asks every 1.5 s, at the place that it has', async () => {
+  describe('that receives no grant', () => {
+    test('polls every 1.5 s, and keeps its place', async () => {
       const { link } = await fixture.waiting(key);
       const before = link.acquires.length;
       await fixture.pass(4_500);
@@ -114,7 +114,7 @@ describe('A contender', () => {
     });
 
     test.each(['this process', 'another one'])(
-      'case 5: obtained from %s after a wait longer than its lease → the whole lease is ahead',
+      'case 5: has its whole lease left when it acquires from %s after a wait longer than the lease',
       async (who) => {
         const { client } = fixture.client();
         const theirs = who === 'this process' ? await client.acquire(key) : await fixture.heldElsewhere(key);
@@ -126,7 +126,7 @@ describe('A contender', () => {
       },
     );
 
-    test('asks when the lease of the holder ends', async () => {
+    test("polls when the holder's lease expires", async () => {
       await fixture.store.acquire({ key, member: 'dead#1', leaseMs: 400, withinMs: 1_000 });
       const caller = outcomeOf(fixture.client().client.acquire(key));
       await fixture.pass(399);
@@ -137,11 +137,11 @@ describe('A contender', () => {
   });
 
   describe('whose caller has gone', () => {
-    test('leaves the queue, again and again until the store answers', async () => {
+    test('retries leaving the queue until the store replies', async () => {
       await fixture.heldElsewhere(key);
       const { client, link } = fixture.client();
       const caller = outcomeOf(client.acquire(key, { ttl: 300, wait: 100 }));
-      // Somebody else keeps the queue alive, so nothing in it expires by itself.
+      // Another client keeps the queue alive, so nothing in it expires by itself.
       outcomeOf(fixture.client().client.acquire(key, { wait: '1h' }));
       await fixture.pass(50);
       expect(await fixture.store.inspect(key)).toMatchObject({ queued: 2 });
@@ -155,7 +155,7 @@ describe('A contender', () => {
       expect(await fixture.store.inspect(key)).toMatchObject({ queued: 1 });
     });
 
-    test('goes on for the next one, who renews a lease that was asked for shorter before it works', async () => {
+    test('continues for the next caller, and extends a lease that is too short before the work starts', async () => {
       const { client, link } = fixture.client();
       Object.assign(link.faults, { lateAnswers: 1, byMs: 300 });
       const first = outcomeOf(client.acquire(key, { ttl: '1s', wait: 100 }));
@@ -167,7 +167,7 @@ describe('A contender', () => {
       expect(second.value?.remaining).toBeGreaterThan(59_000);
     });
 
-    test('gives back a lease that was asked for longer, and queues for the next one in the same step', async () => {
+    test('releases a lease that is too long, and queues the next caller in the same command', async () => {
       const { client, link } = fixture.client();
       Object.assign(link.faults, { lateAnswers: 1, byMs: 300 });
       outcomeOf(client.acquire(key, { ttl: '1h', wait: 100 }));

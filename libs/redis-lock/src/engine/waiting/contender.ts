@@ -23,78 +23,107 @@ import { Member, Attempt, type Demand } from './member.js';
 import { time } from '../../shared/time.js';
 
 /**
- * How long a woken contender waits before it asks, in ms. The random pause keeps it away from others that were woken by
- * mistake.
+ * The range of the random delay before a woken contender polls, in ms. The jitter keeps it from colliding with other
+ * contenders that were woken for the same key.
  */
-const WOKEN_MS = { min: 1, max: 5 };
+const WAKE_UP_DELAY_MS = { min: 1, max: 5 };
 
-/** What all contenders of a client share. */
+/** The dependencies that all contenders of a client share. */
 export interface ContenderDeps extends EngineDeps {
   readonly inbox: Inbox;
 }
 
-/** The callers that a contender stands for. */
+/** The local queue whose callers a contender represents. */
 export interface ContenderOwner {
-  /** The share to ask for; undefined for a plain lock. */
+  /** The share to request; undefined for a plain lock. */
   shareOf(contender: Contender): Share | undefined;
+  /** What the next caller requires of the lease. This changes as callers come and go. */
   demandOf(contender: Contender, at: Moment): Demand;
+  /** The contender has acquired the lock, and work can start under this lease. */
   onAcquired(contender: Contender, lease: Lease, at: Moment): void;
-  /** The store has answered that somebody else has the lock, or comes first. */
+  /** The store has replied that another member holds the lock, or is ahead in the queue. */
   onHeld(contender: Contender, reply: HeldReply): void;
   /**
-   * The lock isn't available: the store couldn't be asked, the only attempt found it held, or somebody removed the
-   * contender from the queue. The contender is over.
+   * The contender has ended without the lock: the store failed, a single attempt found the lock held, or `forceRelease`
+   * removed the contender from the queue.
    */
   onRefused(contender: Contender, reason: HeldReply | LockUnavailableError | LockBusyError): void;
-  /** The contender is queued in the store. It has to ask again after `ms` unless it hears something before. */
+  /** The contender is queued in the store. Unless a grant arrives within `ms`, the owner must make it poll. */
   onQueued(ms: number): void;
-  /** The contender had lost its place in the store, or may have. Others in this process may have lost theirs too. */
+  /** The contender had lost its place in the store, or may have. The owner's other contenders may have lost theirs. */
   onRejoined(contender: Contender): void;
 }
 
-// This file is longer than the others. Any answer can arrive in any state, and that's easier to follow in one place.
+// This file is long, because any reply can arrive in any state, and that's easier to follow in one place.
 
 /**
- * Stands in the store for waiting callers, under one member after another. It asks, queues, takes a grant, and asks
- * again when it hears nothing. It also tracks every attempt, so that nothing stays in the store in its name: an answer
- * may arrive when nobody wants it any more, or after the lock was acquired another way.
+ * Acquires one lock from the store, on behalf of the callers that wait in a local queue (its *owner*).
+ *
+ * The store knows a contender by a single-use ID, its *member*. An *attempt* is one acquire command. A *grant* is the
+ * message with which the store passes a released lock to the first member in its queue. It arrives through the client's
+ * *inbox*, and expires unless a renewal confirms it.
+ *
+ * Its states:
+ * - `waiting`: an attempt is in flight, a retry is scheduled, or the member is queued in the store.
+ * - `confirming`: there is a lease, but it must be renewed before work can start. A failure leads back to `waiting`.
+ * - `holding`: the owner has the lease.
+ * - `ended`: the lease has ended, or the contender was cancelled or refused. Only late replies are still handled.
+ *
+ * The life of a request, in the order of the sections below:
+ *
+ * 1. The owner calls {@link sendAttempt}.
+ * 2. The reply is `acquired` (go to 4) or `held`. After `held`, a single attempt is refused. Any other contender waits
+ *    in the store's queue and polls now and then, or polls with a backoff if it can't receive grants.
+ * 3. A grant arrives: {@link onGrant}.
+ * 4. {@link acceptLease} passes the lease to the owner. A lease that may have expired, or doesn't meet the caller's
+ *    demand, is renewed first. If that fails, the contender starts over under a new member.
+ * 5. An attempt that fails or times out is retried, unless the error is permanent.
+ * 6. The contender ends with its lease, or when the owner cancels it.
+ *
+ * Replies and grants can be late, duplicated or out of order. Two rules keep that safe. Tokens only grow, so a message
+ * with an older token is stale, and one with a newer token than our lease means that we have lost the lock. And whatever
+ * the store may still have for a member that is no longer needed is released in the background.
  */
 export class Contender implements GrantReceiver {
-  /** The store's last answer, or why it couldn't be asked. */
+  /** The last `held` reply, or the error of the last failed attempt. */
   lastOutcome: HeldReply | LockUnavailableError | undefined;
-  /** Its place among the contenders of fair callers. */
+  /** The entry in the owner's list of contenders. */
   place: Link<Contender> | undefined;
-  private state: 'waiting' | 'confirming' | 'holding' | 'over' = 'waiting';
+  private state: 'waiting' | 'confirming' | 'holding' | 'ended' = 'waiting';
   private member: Member;
+  /** The lease that is being confirmed or held. */
   private lease: Lease | undefined;
+  /** The arrival number in the store's queue. With it, a new member gets the place of the old one. */
   private arrival: number | undefined;
-  private unseen = false;
-  /** The newest attempt that was answered with *held*. */
+  /** Whether the store can't see our inbox. It's then told not to skip this member as dead. */
+  private isInboxUnseen = false;
+  /** The newest attempt whose reply was `held`. A grant can't have begun before that attempt was sent. */
   private lastHeldAttempt: Attempt | undefined;
-  /** The highest token in any answer. */
+  /** The highest token seen so far. A grant that isn't above it is stale. */
   private highestToken = 0;
-  /** The attempt that is waiting for its answer. */
-  private attempt: Attempt | undefined;
-  private failures = 0;
-  /** Whether it was woken while it waited for an answer. */
-  private woken = false;
-  private retry: NodeJS.Timeout | undefined;
-  /** Whether the lock was taken away while it was being confirmed. */
-  private wasUngranted = false;
-  /** The members that it gave up after a failure. The store may not have heard yet that they have left. */
-  private abandoned: string[] | undefined;
+  /** The attempt whose reply is awaited. Attempts that have timed out may be in flight too. */
+  private pendingAttempt: Attempt | undefined;
+  /** The exponent of the backoff. */
+  private retryCount = 0;
+  /** Whether the store has hinted that the key is free, so that the next retry skips the backoff. */
+  private wasWoken = false;
+  private retryTimer: NodeJS.Timeout | undefined;
+  /** Whether `forceRelease` took the lock away while it was being confirmed. */
+  private wasGrantRevoked = false;
+  /** The members that a single attempt gave up after a failure. Their releases may not have reached the store yet. */
+  private abandonedMembers: string[] | undefined;
 
-  /** @param shouldQueue false for a single attempt. */
+  /** @param shouldQueue false for a single attempt, which is refused if the lock is held. */
   constructor(
     protected readonly deps: ContenderDeps,
     private readonly owner: ContenderOwner,
     private readonly key: string,
     protected readonly shouldQueue: boolean,
   ) {
-    this.member = this.expected(new Member(deps.newMember()));
+    this.member = this.createMember();
   }
 
-  /** The store's last answer, unless it couldn't be asked. */
+  /** The last `held` reply, unless an attempt has failed since. */
   get heldReply(): HeldReply | undefined {
     return this.lastOutcome instanceof LockUnavailableError ? undefined : this.lastOutcome;
   }
@@ -103,287 +132,312 @@ export class Contender implements GrantReceiver {
     return this.state === 'waiting';
   }
 
-  /** The longest lease that was requested, in ms. */
+  /** The longest lease that the current member has requested, in ms. */
   get longestRequestedMs(): number {
     return this.member.longestRequestedMs;
+  }
+
+  /** Set, with the cause, if the store seems unreachable: the last attempt failed, or a reply is long overdue. */
+  get unreachable(): { readonly cause: unknown } | undefined {
+    const pendingMs = this.pendingAttempt ? elapsedSince(this.pendingAttempt.sentAt) : 0;
+    const isOverdue = pendingMs > UNREACHABLE_FRACTION * this.deps.settings.commandTimeoutMs;
+    return isOverdue || this.lastOutcome instanceof LockUnavailableError ? { cause: this.lastOutcome } : undefined;
   }
 
   private get share(): Share | undefined {
     return this.owner.shareOf(this);
   }
 
-  /** Set if the store is unreachable, with the cause: it couldn't be asked, or hasn't answered for a long time. */
-  get unreachable(): { readonly cause: unknown } | undefined {
-    const unansweredMs = this.attempt ? elapsedSince(this.attempt.sentAt) : 0;
-    const isOverdue = unansweredMs > UNREACHABLE_FRACTION * this.deps.settings.commandTimeoutMs;
-    return isOverdue || this.lastOutcome instanceof LockUnavailableError ? { cause: this.lastOutcome } : undefined;
-  }
+  // 1. Sending an attempt
 
-  /** Asks the store, unless an answer is already on its way. `at` is the time now. */
+  /** Sends an acquire command, unless one is pending. Polls and retries use this too. `at` is the current time. */
   sendAttempt(at = now()): void {
-    if (this.state !== 'waiting' || this.attempt) return;
+    if (this.state !== 'waiting' || this.pendingAttempt) return;
     const { store, settings, deadlines, inbox } = this.deps;
-    const queues = this.shouldQueue && (inbox.isUsable || inbox.wakes);
-    // A member that can't be told about a grant must not stay in the queue.
-    if (this.member.isQueued && !queues) this.changeMember(true);
-    const attempt = this.begin(at);
+    const canQueue = this.shouldQueue && (inbox.isUsable || inbox.wakes);
+    // A member that can't receive its grant must not stay in the queue.
+    if (this.member.isQueued && !canQueue) this.replaceMember(true);
+    const attempt = this.startAttempt(at);
     const timeoutMs = settings.commandTimeoutMs;
     const demand = this.owner.demandOf(this, at);
     this.member.recordRequest(demand.leaseMs);
-    const asked = store.acquire({
+    const pendingReply = store.acquire({
       key: this.key,
       member: attempt.member.name,
       leaseMs: demand.leaseMs,
       share: this.share,
       withinMs: Math.max(1, Math.min(timeoutMs, demand.withinMs)),
-      queue: queues ? { arrival: this.arrival, unseen: this.unseen } : undefined,
+      queue: canQueue ? { arrival: this.arrival, unseen: this.isInboxUnseen } : undefined,
       stillWanted: () => this.markSentIfWanted(attempt),
     });
     attempt.isNew = false;
-    const limit = deadlines.schedule(timeoutMs, () => this.late(attempt), at.monotonic);
-    asked.then(
+    const timeout = deadlines.schedule(timeoutMs, () => this.onTimeout(attempt), at.monotonic);
+    pendingReply.then(
       (reply) => {
-        limit.cancel();
-        this.heard(attempt, reply);
+        timeout.cancel();
+        this.onReply(attempt, reply);
       },
       (error: unknown) => {
-        limit.cancel();
-        this.unheard(attempt, error);
+        timeout.cancel();
+        this.onFailure(attempt, error);
       },
     );
   }
 
-  /** If the command couldn't even be sent, the store says so by then, and why. */
-  private late(attempt: Attempt): void {
-    const { commandTimeoutMs } = this.deps.settings;
-    setTimeoutAfterIo(() => this.overdue(attempt, commandTimeoutError(this.key, commandTimeoutMs)), 1);
-  }
-
   /**
-   * Prepares the contender to be queued in the step that releases the lock. Returns undefined if it's no longer
-   * waiting.
+   * Prepares an attempt that is sent as part of a local holder's release, which saves a round trip. Returns undefined
+   * if the contender is no longer waiting.
    */
   asSuccessor(): QueuedSuccessor | undefined {
     if (this.state !== 'waiting') return undefined;
     const at = now();
-    const attempt = this.begin(at);
+    const attempt = this.startAttempt(at);
     this.markSentIfWanted(attempt);
-    const { member, arrival, unseen } = this;
+    const { member, arrival, isInboxUnseen } = this;
     member.recordRequest(this.owner.demandOf(this, at).leaseMs);
     return {
-      successor: { member: member.name, leaseMs: member.leaseMs, arrival, unseen },
-      onReply: (reply) => this.heard(attempt, reply),
-      onTimeout: (error) => this.overdue(attempt, error),
-      onFailure: (error) => this.unheard(attempt, error),
+      successor: { member: member.name, leaseMs: member.leaseMs, arrival, unseen: isInboxUnseen },
+      onReply: (reply) => this.onReply(attempt, reply),
+      onTimeout: (error) => this.stopWaitingFor(attempt, error),
+      onFailure: (error) => this.onFailure(attempt, error),
     };
   }
 
-  /** Handles an answer, however late. Undefined means that the release queued nobody. */
-  private heard(attempt: Attempt, reply: AcquireReply | undefined): void {
-    attempt.markEnded();
-    if (this.attempt === attempt) this.attempt = undefined;
-    if (this.state !== 'waiting' || attempt.member !== this.member) {
-      if (reply) this.heardLate(attempt, reply);
-      return;
-    }
-    time.clearTimeout(this.retry);
-    if (!reply) this.sendAttempt();
-    else if (reply.status === 'held') this.wasHeld(attempt, reply);
-    else this.wasAcquired(attempt, reply);
+  private startAttempt(at: Moment): Attempt {
+    this.pendingAttempt = new Attempt(this.member, this.deps.inbox.generation, at);
+    return this.pendingAttempt;
   }
 
-  /** An attempt has failed. The store may have run it anyway. */
-  private unheard(attempt: Attempt, error: unknown): void {
-    if (!(error instanceof LockUnavailableError) || error.mayHaveRun) attempt.member.isUncertain = true;
-    attempt.markEnded();
-    this.overdue(attempt, error);
-  }
-
-  /**
-   * Stops waiting for an answer, which may still come. This has no effect if the attempt has been settled another way.
-   */
-  private overdue(attempt: Attempt, error: unknown): void {
-    if (this.attempt !== attempt) return;
-    this.attempt = undefined;
-    if (this.state === 'waiting') this.failed(error);
-  }
-
-  onGrant(token: number): void {
-    const { lastHeldAttempt, member } = this;
-    if (this.lease && token > this.lease.token) this.loseTo(member);
-    if (this.state !== 'waiting' || token <= this.highestToken) return;
-    const at = now();
-    const lease = Lease.ofGrant(this.key, member.name, token, lastHeldAttempt?.sentAt ?? at, at, this.share);
-    const isFresh = lease.remainingAt(at) > GRANT_CONFIRM_MS / 3;
-    this.take(lease, isFresh && lastHeldAttempt?.generation === this.deps.inbox.generation, at);
-  }
-
-  onWakeUp(): void {
-    this.failures = 0;
-    this.woken = true;
-    if (this.state === 'waiting' && !this.attempt) this.retryAfter(this.pauseMs());
-  }
-
-  /** The lock was ours for a moment, before anybody here knew it. The callers go on waiting. */
-  onGrantRevoked(): void {
-    if (this.state === 'waiting') this.again();
-    // The answer that confirms the grant may be older than the loss.
-    else if (this.state === 'confirming') this.wasUngranted = true;
-  }
-
-  onRemoved(by: string): void {
-    if (this.state === 'holding' || this.state === 'over') return;
-    const holder = this.lastOutcome instanceof LockUnavailableError ? undefined : this.lastOutcome;
-    const reason = `${by} removed this caller from the queue with "forceRelease"`;
-    this.refuse(new LockBusyError(this.key, reason, holder, 'Find out why before you try again.'));
-  }
-
-  /** Nobody wants the lock any more. */
-  cancel(): void {
-    if (this.state === 'over') return;
-    const { isQueued: queued, attemptsInFlight: unanswered, isUncertain: uncertain } = this.member;
-    const mayHaveIt = this.state === 'confirming' || queued || unanswered > 0 || uncertain;
-    this.end();
-    if (mayHaveIt) this.releaseMember(this.member);
-  }
-
-  /** It isn't needed any more: its lease has ended, or it never got one. */
-  end(): void {
-    this.state = 'over';
-    time.clearTimeout(this.retry);
-    if (this.shouldQueue) this.deps.inbox.unregister(this.member.name);
-  }
-
-  private begin(at: Moment): Attempt {
-    this.attempt = new Attempt(this.member, this.deps.inbox.generation, at);
-    return this.attempt;
-  }
-
-  /** Called just before an attempt is sent. Returns false if it's no longer wanted. */
+  /** Called just before an attempt is sent. Returns false if the attempt is no longer needed. */
   private markSentIfWanted(attempt: Attempt): boolean {
     if (this.state !== 'waiting' || attempt.member !== this.member) return false;
     attempt.markSent(this.deps.inbox.generation);
     return true;
   }
 
-  private wasHeld(attempt: Attempt, reply: HeldReply): void {
+  // 2. Replies
+
+  /** Handles every reply, even after a timeout. `reply` is undefined if a release didn't queue this successor. */
+  private onReply(attempt: Attempt, reply: AcquireReply | undefined): void {
+    attempt.markEnded();
+    if (this.pendingAttempt === attempt) this.pendingAttempt = undefined;
+    if (this.state !== 'waiting' || attempt.member !== this.member) {
+      if (reply) this.onLateReply(attempt, reply);
+      return;
+    }
+    time.clearTimeout(this.retryTimer);
+    if (!reply) this.sendAttempt();
+    else if (reply.status === 'held') this.onHeldReply(attempt, reply);
+    else this.onAcquiredReply(attempt, reply);
+  }
+
+  private onAcquiredReply(attempt: Attempt, reply: AcquiredReply): void {
+    // `granted`: the store had already granted the lock to this member, but that message hasn't arrived.
+    const { granted = false } = reply;
+    if (granted) this.deps.inbox.onGrantFoundByPolling();
+    // A queued member should get the lock through a grant. If a poll finds it free, Redis may have lost the queue.
+    else if (attempt.member.isQueued && this.deps.inbox.isUsable) this.owner.onRejoined(this);
+    const at = now();
+    const lease = attempt.toLease(this.key, reply, at, this.share);
+    this.acceptLease(lease, lease.remainingAt(at) > (granted ? GRANT_CONFIRM_MS / 3 : 0), at);
+  }
+
+  private onHeldReply(attempt: Attempt, reply: HeldReply): void {
     const { inbox } = this.deps;
-    if (!(this.lastHeldAttempt && attempt.sentAt.monotonic < this.lastHeldAttempt.sentAt.monotonic))
-      this.lastHeldAttempt = attempt;
+    const isOutOfOrder = this.lastHeldAttempt && attempt.sentAt.monotonic < this.lastHeldAttempt.sentAt.monotonic;
+    if (!isOutOfOrder) this.lastHeldAttempt = attempt;
     this.highestToken = Math.max(this.highestToken, reply.token, reply.lastToken ?? 0);
-    // A single attempt must not take its own leftover for somebody else. An answer about permits names only one holder.
-    if (this.abandoned && (this.share || this.abandoned.includes(reply.holder ?? '')))
-      return this.failed(this.lastOutcome);
+    // A single attempt must not report the lock as busy because of a member that it has abandoned. A reply about
+    // permits names only one of the holders, so that can't be ruled out there.
+    if (this.abandonedMembers && (this.share || this.abandonedMembers.includes(reply.holder ?? ''))) {
+      return this.retryOrRefuse(this.lastOutcome);
+    }
     this.lastOutcome = reply;
     if (!this.shouldQueue) return this.refuse(reply);
     this.owner.onHeld(this, reply);
+
+    // A holder that dies never releases, so poll just after its lease ends, with some jitter.
     const leaseEndsInMs = reply.remainingMs < 0 ? Infinity : reply.remainingMs + 1 + time.random() * 10;
     const { place } = reply;
     this.member.isQueued = place !== undefined || inbox.wakes;
     if (inbox.wakes) inbox.open();
     if (!place || !inbox.isUsable) {
-      this.retryAfter(Math.min(leaseEndsInMs, this.pauseMs()));
+      // No grant will arrive, so poll with a backoff.
+      this.scheduleRetry(Math.min(leaseEndsInMs, this.nextBackoffMs()));
       return;
     }
-    this.failures = 0;
+
+    this.retryCount = 0;
     this.arrival = place.arrival;
+    // The store skips members whose inbox it doesn't see. Open the inbox, and if that doesn't help, tell the store.
     if (place.listening) inbox.onSeenByStore();
     if (place.listening === undefined) inbox.open();
-    if (place.listening === false && !this.unseen && inbox.onNotSeenByStore(attempt.sentAt.monotonic)) {
-      this.unseen = true;
+    if (place.listening === false && !this.isInboxUnseen && inbox.onNotSeenByStore(attempt.sentAt.monotonic)) {
+      this.isInboxUnseen = true;
       return this.sendAttempt();
     }
     if (place.rejoined) this.owner.onRejoined(this);
     this.owner.onQueued(Math.min(leaseEndsInMs, POLL_CAP_MS));
   }
 
-  private wasAcquired(attempt: Attempt, reply: AcquiredReply): void {
-    const { granted = false } = reply;
-    if (granted) this.deps.inbox.onGrantFoundByPolling();
-    // A queued member hears about its grant. If it gets the lock by asking instead, Redis may have lost the queue.
-    else if (attempt.member.isQueued && this.deps.inbox.isUsable) this.owner.onRejoined(this);
+  /** Handles a reply that arrives after the contender has stopped waiting, or has replaced the attempt's member. */
+  private onLateReply({ member, sentAt }: Attempt, reply: AcquireReply): void {
+    const lease = this.lease?.member === member.name ? this.lease : undefined;
+    const isSameLease = reply.status === 'acquired' && reply.token === lease?.token;
+    if (isSameLease && this.state === 'holding' && !reply.granted) lease?.onRenewed(sentAt, reply);
+    // An older token means that the store ran the attempt before we got our lease.
+    if (isSameLease || (lease && reply.token < lease.token)) return;
+    if (lease && this.state === 'holding') this.loseLease(member);
+    else if (reply.status === 'acquired' || reply.place) this.releaseMember(member);
+  }
+
+  // 3. Messages from the inbox
+
+  onGrant(token: number): void {
+    const { lastHeldAttempt, member } = this;
+    if (this.lease && token > this.lease.token) this.loseLease(member);
+    if (this.state !== 'waiting' || token <= this.highestToken) return;
     const at = now();
-    const lease = attempt.toLease(this.key, reply, at, this.share);
-    this.take(lease, lease.remainingAt(at) > (granted ? GRANT_CONFIRM_MS / 3 : 0), at);
+    const lease = Lease.ofGrant(this.key, member.name, token, lastHeldAttempt?.sentAt ?? at, at, this.share);
+    const isFresh = lease.remainingAt(at) > GRANT_CONFIRM_MS / 3;
+    // After a reconnect, the last `held` reply no longer shows how old the grant can be.
+    this.acceptLease(lease, isFresh && lastHeldAttempt?.generation === this.deps.inbox.generation, at);
   }
 
-  /** Takes a lease. If it isn't certain, or too short for the next caller to start with, it's renewed first. */
-  private take(lease: Lease, certain: boolean, at: Moment): void {
+  /** A store without grants, such as Redlock, hints that the key may be free. */
+  onWakeUp(): void {
+    this.retryCount = 0;
+    this.wasWoken = true;
+    if (this.state === 'waiting' && !this.pendingAttempt) this.scheduleRetry(this.nextBackoffMs());
+  }
+
+  /** `forceRelease` took the lock away before any caller had it. The callers keep waiting. */
+  onGrantRevoked(): void {
+    if (this.state === 'waiting') this.startOver();
+    // The reply that confirms the grant may be older than the revocation.
+    else if (this.state === 'confirming') this.wasGrantRevoked = true;
+  }
+
+  /** `forceRelease` removed the member from the queue. */
+  onRemoved(by: string): void {
+    if (this.state === 'holding' || this.state === 'ended') return;
+    const reason = `${by} removed this caller from the queue with "forceRelease"`;
+    this.refuse(new LockBusyError(this.key, reason, this.heldReply, 'Find out why before you try again.'));
+  }
+
+  // 4. From a lease to holding the lock
+
+  /** @param isCertain whether the lease is known to be valid for long enough to start without a confirmation. */
+  private acceptLease(lease: Lease, isCertain: boolean, at: Moment): void {
     const demand = this.owner.demandOf(this, at);
-    if (certain && canStartWork(lease, this.member, demand)) this.hold(lease, at);
-    else void this.confirm(lease, demand);
+    if (isCertain && canStartWork(lease, this.member, demand)) this.startHolding(lease, at);
+    else void this.confirmThenHold(lease, demand);
   }
 
-  /** Confirms a lease before any work starts under it. */
-  private async confirm(lease: Lease, demand: Demand): Promise<void> {
+  private async confirmThenHold(lease: Lease, demand: Demand): Promise<void> {
     this.state = 'confirming';
     this.lease = lease;
     this.member.recordRequest(demand.leaseMs);
     try {
-      const isOurs = await confirmLease(this.deps, lease, demand);
+      const isConfirmed = await confirmLease(this.deps, lease, demand);
       if (this.state !== 'confirming') return;
-      if (isOurs && !this.wasUngranted) return this.hold(lease, now());
+      if (isConfirmed && !this.wasGrantRevoked) return this.startHolding(lease, now());
       this.highestToken = Math.max(this.highestToken, lease.token);
-      this.again();
+      this.startOver();
     } catch (error) {
-      if (this.state === 'confirming') this.again(error);
+      if (this.state === 'confirming') this.startOver(error);
     }
   }
 
-  private hold(lease: Lease, at: Moment): void {
+  private startHolding(lease: Lease, at: Moment): void {
     this.state = 'holding';
     this.lease = lease;
     lease.onEnded = () => this.end();
-    time.clearTimeout(this.retry);
+    time.clearTimeout(this.retryTimer);
     this.owner.onAcquired(this, lease, at);
   }
 
-  /** Starts over, at once or after a pause if something has failed. */
-  private again(failure?: unknown): void {
-    const { isUncertain: uncertain, attemptsInFlight: unanswered } = this.member;
-    if (failure && !this.shouldQueue) (this.abandoned ??= []).push(this.member.name);
-    this.changeMember(failure !== undefined || uncertain || unanswered > 0);
+  /** Gives up the lease and waits again under a new member. Without a failure, the next attempt is sent at once. */
+  private startOver(failure?: unknown): void {
+    const { isUncertain, attemptsInFlight } = this.member;
+    if (failure && !this.shouldQueue) (this.abandonedMembers ??= []).push(this.member.name);
+    this.replaceMember(failure !== undefined || isUncertain || attemptsInFlight > 0);
     this.lease = undefined;
-    this.attempt = undefined;
-    this.wasUngranted = false;
+    this.pendingAttempt = undefined;
+    this.wasGrantRevoked = false;
     this.state = 'waiting';
-    if (failure) this.failed(failure);
+    if (failure) this.retryOrRefuse(failure);
     else this.sendAttempt();
   }
 
-  private changeMember(leaves: boolean): void {
-    if (leaves) this.releaseMember(this.member);
-    this.deps.inbox.unregister(this.member.name);
-    this.member = this.expected(new Member(this.deps.newMember()));
+  /** Marks the hold as lost: the store has issued a later token, so our lease must have ended. */
+  private loseLease(member: Member): void {
+    this.lease?.hold?.lose('taken');
+    this.releaseMember(member);
   }
 
-  private expected(member: Member): Member {
-    if (this.shouldQueue) this.deps.inbox.register(member.name, this);
-    return member;
+  // 5. Failures and retries
+
+  /** Waits 1 ms more: a store that couldn't send the command rejects by then, with an error that gives the reason. */
+  private onTimeout(attempt: Attempt): void {
+    const { commandTimeoutMs } = this.deps.settings;
+    setTimeoutAfterIo(() => this.stopWaitingFor(attempt, commandTimeoutError(this.key, commandTimeoutMs)), 1);
   }
 
-  private failed(error: unknown): void {
+  /** The store has rejected an attempt, which it may have run anyway. */
+  private onFailure(attempt: Attempt, error: unknown): void {
+    if (!(error instanceof LockUnavailableError) || error.mayHaveRun) attempt.member.isUncertain = true;
+    attempt.markEnded();
+    this.stopWaitingFor(attempt, error);
+  }
+
+  /** Counts the attempt as failed, unless it's no longer the pending one. After a timeout, the reply may still arrive. */
+  private stopWaitingFor(attempt: Attempt, error: unknown): void {
+    if (this.pendingAttempt !== attempt) return;
+    this.pendingAttempt = undefined;
+    if (this.state === 'waiting') this.retryOrRefuse(error);
+  }
+
+  private retryOrRefuse(error: unknown): void {
     const reason =
       error instanceof LockUnavailableError
         ? error
         : new LockUnavailableError(this.key, 'the store failed', { cause: error, retryable: false });
-    // A store that was only slow is still available, and its last answer still counts.
+    // A store that only received the command too late is still available, so its last reply still counts.
     if (!reason.late || !this.lastOutcome) this.lastOutcome = reason;
-    const pauseMs = this.retryDelayAfter(reason);
-    if (pauseMs === undefined) this.refuse(reason);
-    else this.retryAfter(pauseMs);
+    const delayMs = this.retryDelayAfter(reason);
+    if (delayMs === undefined) this.refuse(reason);
+    else this.scheduleRetry(delayMs);
   }
 
-  /** How long it waits after a failure, in ms. Undefined if it gives up. */
+  /** Returns the delay before the next attempt after a failure, in ms, or undefined to give up. */
   protected retryDelayAfter(reason: LockUnavailableError): number | undefined {
-    return isRetryable(reason) ? this.pauseMs() : undefined;
+    return isRetryable(reason) ? this.nextBackoffMs() : undefined;
   }
 
-  /** How long it waits before it asks again by itself. */
-  private pauseMs(): number {
-    if (!this.woken) return backoffDelay(this.failures++, this.deps.settings.backoff);
-    this.woken = false;
-    return WOKEN_MS.min + (WOKEN_MS.max - WOKEN_MS.min) * time.random();
+  /** Advances the backoff and returns its delay. The first retry after a wake-up has a short delay instead. */
+  private nextBackoffMs(): number {
+    if (!this.wasWoken) return backoffDelay(this.retryCount++, this.deps.settings.backoff);
+    this.wasWoken = false;
+    return WAKE_UP_DELAY_MS.min + (WAKE_UP_DELAY_MS.max - WAKE_UP_DELAY_MS.min) * time.random();
+  }
+
+  private scheduleRetry(ms: number): void {
+    time.clearTimeout(this.retryTimer);
+    runOutsideContext(() => {
+      this.retryTimer = time.setTimeout(() => this.sendAttempt(), ms);
+    });
+  }
+
+  // 6. Ending
+
+  /** Ends the contender because no caller wants the lock, and releases any lock or place that its member may have. */
+  cancel(): void {
+    if (this.state === 'ended') return;
+    const { isQueued, attemptsInFlight, isUncertain } = this.member;
+    const mayBeInStore = this.state === 'confirming' || isQueued || attemptsInFlight > 0 || isUncertain;
+    this.end();
+    if (mayBeInStore) this.releaseMember(this.member);
   }
 
   private refuse(reason: HeldReply | LockUnavailableError | LockBusyError): void {
@@ -391,39 +445,33 @@ export class Contender implements GrantReceiver {
     this.owner.onRefused(this, reason);
   }
 
-  private retryAfter(ms: number): void {
-    time.clearTimeout(this.retry);
-    runOutsideContext(() => {
-      this.retry = time.setTimeout(() => this.sendAttempt(), ms);
-    });
+  private end(): void {
+    this.state = 'ended';
+    time.clearTimeout(this.retryTimer);
+    if (this.shouldQueue) this.deps.inbox.unregister(this.member.name);
   }
 
-  /** Handles an answer to an attempt that was settled another way, or that nobody is waiting for any more. */
-  private heardLate({ member, sentAt }: Attempt, reply: AcquireReply): void {
-    const lease = this.lease?.member === member.name ? this.lease : undefined;
-    const isOurs = reply.status === 'acquired' && reply.token === lease?.token;
-    if (isOurs && this.state === 'holding' && !reply.granted) lease?.onRenewed(sentAt, reply);
-    // The store ran it before we got our lease.
-    if (isOurs || (lease && reply.token < lease.token)) return;
-    if (lease && this.state === 'holding') this.loseTo(member);
-    else if (reply.status === 'acquired' || reply.place) this.releaseMember(member);
+  // Members
+
+  /** Creates a member, and registers it with the inbox if it can receive grants. */
+  private createMember(): Member {
+    const member = new Member(this.deps.newMember());
+    if (this.shouldQueue) this.deps.inbox.register(member.name, this);
+    return member;
   }
 
-  /** The store has granted the lock to a later acquisition, so ours had ended. */
-  private loseTo(member: Member): void {
-    this.lease?.hold?.lose('taken');
-    this.releaseMember(member);
+  /** @param shouldRelease whether the store may still have a lock or a place for the old member. */
+  private replaceMember(shouldRelease: boolean): void {
+    if (shouldRelease) this.releaseMember(this.member);
+    this.deps.inbox.unregister(this.member.name);
+    this.member = this.createMember();
   }
 
+  /** Releases the member's lock, or removes the member from the queue, in the background. */
   private releaseMember(member: Member): void {
-    // A place in the queue doesn't expire while others are waiting.
+    // The release is retried for `leaseMs`. A place in the queue doesn't expire while others are waiting.
     const leaseMs = this.shouldQueue ? Infinity : member.leaseMs;
-    this.deps.releases.releaseInBackground({
-      key: this.key,
-      member: member.name,
-      share: this.share,
-      minHoldMs: 0,
-      leaseMs,
-    });
+    const { key, share } = this;
+    this.deps.releases.releaseInBackground({ key, member: member.name, share, minHoldMs: 0, leaseMs });
   }
 }

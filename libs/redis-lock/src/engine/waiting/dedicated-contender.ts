@@ -4,7 +4,7 @@ import { isQueuing, type LockSettings } from '../model/settings.js';
 import { Contender, type ContenderOwner, type ContenderDeps } from './contender.js';
 import type { LockRequest } from './request.js';
 
-/** Stands for a single request, which is fair or asks only once. */
+/** A contender for one specific request, which is fair or makes a single attempt. */
 export class DedicatedContender extends Contender {
   private retryPolicy: RetryPolicy | undefined;
 
@@ -16,7 +16,10 @@ export class DedicatedContender extends Contender {
     super(deps, owner, request.key.text, isQueuing(request.settings));
   }
 
-  /** A single attempt is repeated under the same member, so it finds a lock whose answer was lost to be its own. */
+  /**
+   * A single attempt is retried under the same member. If a reply was lost, the retry then finds that it already has
+   * the lock.
+   */
   protected override retryDelayAfter(reason: LockUnavailableError): number | undefined {
     if (this.shouldQueue) return super.retryDelayAfter(reason);
     const { settings } = this.request;
@@ -26,18 +29,21 @@ export class DedicatedContender extends Contender {
   }
 }
 
-/** The only request that a contender stands for. Undefined if it stands for whichever comes first. */
+/**
+ * Returns the request of a dedicated contender, or undefined for a contender that serves the first request in the
+ * queue.
+ */
 export function dedicatedRequestOf(contender: Contender | undefined): LockRequest | undefined {
   return contender instanceof DedicatedContender ? contender.request : undefined;
 }
 
-/** The requests that a contender stands for. Without one of its own, it stands for `others`. */
+/** Returns the requests that a contender represents: its dedicated request, or else `others`. */
 export function requestsOf(contender: Contender, others: () => readonly LockRequest[]): readonly LockRequest[] {
   const request = dedicatedRequestOf(contender);
   return request ? [request] : others();
 }
 
-/** Whether a request has a contender of its own: it is fair, or asks for permits only once. */
+/** Whether a request bypasses the local queue: it's fair, or it makes a single attempt for permits. */
 export function needsDedicatedContender(settings: LockSettings): boolean {
   return isQueuing(settings) ? settings.fair : settings.share !== undefined;
 }

@@ -6,7 +6,7 @@ describe('The inbox of a client', () => {
   const fixture = MemoryFixture.use();
   const key = 'order';
 
-  /** Callers that wait for locks which somebody else holds. */
+  /** Starts callers that wait for locks which another client holds. */
   async function wait(client: LockClient, ...keys: string[]): Promise<void> {
     const { client: theirs } = fixture.client();
     for (const each of keys) {
@@ -16,7 +16,7 @@ describe('The inbox of a client', () => {
     await fixture.pass(100);
   }
 
-  test('is opened when somebody waits for the first time, and once', async () => {
+  test('is opened once, when the first caller has to wait', async () => {
     const { client, link } = fixture.client();
     await client.run(key, () => 'done');
     expect(link.opened).toBe(0);
@@ -24,7 +24,7 @@ describe('The inbox of a client', () => {
     expect(link.opened).toBe(1);
   });
 
-  test('gives back a grant for which nobody waits any more', async () => {
+  test('releases a grant that no caller is waiting for', async () => {
     const { client, link } = fixture.client();
     await wait(client, key);
     const grant = { key, member: `${link.member}0`, token: Number.MAX_SAFE_INTEGER };
@@ -32,7 +32,7 @@ describe('The inbox of a client', () => {
     expect(link.releases).toMatchObject([grant]);
   });
 
-  test('that was opened anew lets all who wait ask once, one after another', async () => {
+  test('makes all waiters poll once, one after another, when it is reopened', async () => {
     const { client, link } = fixture.client();
     const keys = ['a', 'b', 'c', 'd'];
     await wait(client, ...keys);
@@ -45,7 +45,7 @@ describe('The inbox of a client', () => {
     expect(link.acquires.map((each) => each.key)).toEqual(keys);
   });
 
-  test('which the store does not see is opened again; if it still does not, the member is not to be passed over', async () => {
+  test('is reopened if the store does not see it, and if that fails, the store is told not to skip the member', async () => {
     const { client, link } = fixture.client();
     const unseen = async (carryOut: () => Promise<AcquireReply>): Promise<AcquireReply> => {
       const reply = await carryOut();
@@ -58,7 +58,7 @@ describe('The inbox of a client', () => {
     expect(link.acquires.at(-1)?.queue?.unseen).toBe(true);
   });
 
-  test('is opened again when two grants in a row were found by asking', async () => {
+  test('is reopened when two grants in a row were found by polling', async () => {
     const { client, link } = fixture.client();
     const { client: other } = fixture.client();
     for (const [round, opened] of [1, 2].entries()) {
@@ -73,7 +73,7 @@ describe('The inbox of a client', () => {
     }
   });
 
-  test('that may not be open any more: who queues leaves the queue, and asks by itself', async () => {
+  test('makes waiters leave the queue and poll once it is no longer allowed', async () => {
     const { client, link } = fixture.client();
     await wait(client, key);
     expect(await fixture.store.inspect(key)).toMatchObject({ queued: 1 });
@@ -82,7 +82,7 @@ describe('The inbox of a client', () => {
     expect(await fixture.store.inspect(key)).toMatchObject({ queued: 0 });
   });
 
-  test('that may not be opened: nobody queues, and who waits asks after growing pauses', async () => {
+  test('makes waiters poll with growing delays instead of queuing if it is never allowed', async () => {
     const theirs = await fixture.client().client.acquire(key, { ttl: '1h' });
     const { client, link } = fixture.client({ backoff: { initial: 100, max: 400 } });
     link.forbid();
@@ -90,7 +90,7 @@ describe('The inbox of a client', () => {
     await fixture.pass(10_000);
     expect(link.acquires.filter(({ queue }) => queue)).toEqual([]);
     expect(await fixture.store.inspect(key)).toMatchObject({ queued: 0 });
-    // Each pause is between half of its step and all of it: 100, 200, then 400 ms.
+    // Each delay is between half of its step and all of it: 100, 200, then 400 ms.
     expect(link.acquires.length).toBeGreaterThan(25);
     expect(link.acquires.length).toBeLessThan(53);
     await theirs.release();

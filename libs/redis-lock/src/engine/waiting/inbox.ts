@@ -3,26 +3,26 @@ import { LeanMap } from '../../shared/lean-map.js';
 import { runOutsideContext } from '../../shared/async-context.js';
 import { time } from '../../shared/time.js';
 
-/** Waits in the store under some member. */
+/** Receives the messages for a member that waits in the store. */
 export interface GrantReceiver {
-  /** Whether it still waits. Only then does it have to ask for what it may have missed. */
+  /** Whether the receiver is still waiting. Only then does it have to poll for messages that it may have missed. */
   readonly isWaiting: boolean;
   /** The member has just become the owner of the key. */
   onGrant(token: number): void;
-  /** Ask now: earlier messages may not have arrived. */
+  /** Polls the store now, because earlier messages may have been lost. */
   sendAttempt(): void;
-  /** Ask soon: the key may be free. */
+  /** The key may be free, so the receiver should poll soon. */
   onWakeUp?(): void;
-  /** The lock that the member had just become the owner of was taken away again. */
+  /** `forceRelease` has taken away a lock that was just granted to the member. */
   onGrantRevoked?(): void;
-  /** Somebody has removed the member from the queue. */
+  /** `forceRelease` has removed the member from the queue. */
   onRemoved?(by: string): void;
 }
 
-/** The pause between two receivers that ask because the inbox was reopened or places were lost, in ms. */
+/** The delay between the polls of two receivers, after the inbox was reopened or places were lost, in ms. */
 const STAGGER_MS = 1;
 
-/** After finding this many grants in a row by asking, without being told, a client doubts its inbox. */
+/** The inbox is reopened after this many grants in a row were found by polling instead of being delivered. */
 const MAX_MISSED_GRANTS = 2;
 
 /** The only inbox of a client. It delivers each grant to the receiver that waits for it. */
@@ -35,8 +35,8 @@ export class Inbox implements GrantListener {
   private missedGrants = 0;
 
   /**
-   * @param onUnexpectedGrant releases a grant that nobody is waiting for any more.
-   * @param onForcedRelease ends what a member holds. Returns false if it holds nothing.
+   * @param onUnexpectedGrant releases a grant that no receiver is waiting for.
+   * @param onForcedRelease marks the holds of a member as lost. Returns false if the member holds nothing.
    */
   constructor(
     store: LockStore,
@@ -47,7 +47,7 @@ export class Inbox implements GrantListener {
     this.inbox = store.grants(instance, this);
   }
 
-  /** Whether grants can be delivered. If not, nobody may queue in the store. */
+  /** Whether grants can be delivered. If not, no member may queue in the store. */
   get isUsable(): boolean {
     return this.inbox.usable;
   }
@@ -97,20 +97,20 @@ export class Inbox implements GrantListener {
     this.pollAll();
   }
 
-  /** Opens the inbox, unless that has already happened. */
+  /** Opens the inbox, unless it has been opened before. */
   open(): void {
     if (this.openedAt === undefined) this.inbox.open();
   }
 
-  /** An answer shows that the store sees this inbox. */
+  /** A reply shows that the store sees this inbox. */
   onSeenByStore(): void {
     this.reopenedAt = undefined;
   }
 
   /**
-   * The answer to a command sent at `sent`, in ms of the monotonic clock, shows that the store doesn't see this inbox.
-   * Opens it, if necessary again.
-   * @returns whether that has already been tried, so that the store really can't see it.
+   * Handles a reply that shows that the store doesn't see this inbox, by opening or reopening it.
+   * @param sentAt when the command was sent, in ms of the monotonic clock.
+   * @returns whether reopening has already been tried, so that the store really can't see the inbox.
    */
   onNotSeenByStore(sentAt: number): boolean {
     this.open();
@@ -121,7 +121,7 @@ export class Inbox implements GrantListener {
     return false;
   }
 
-  /** A grant was found by asking. The connection may be dead without anybody having noticed. */
+  /** A poll has found a grant that wasn't delivered. The inbox's connection may have died unnoticed. */
   onGrantFoundByPolling(): void {
     if (++this.missedGrants < MAX_MISSED_GRANTS) return;
     this.missedGrants = 0;
@@ -132,7 +132,7 @@ export class Inbox implements GrantListener {
     this.pollStaggered([...this.receivers.values()].filter(({ isWaiting }) => isWaiting));
   }
 
-  /** Makes the receivers ask one after another, so that they don't all do it at once. Then it calls back. */
+  /** Makes the receivers poll one after another, to avoid a burst of commands. Calls `done` after the last one. */
   pollStaggered(receivers: Iterable<GrantReceiver>, done?: () => void): void {
     const all = [...receivers];
     let next = 0;

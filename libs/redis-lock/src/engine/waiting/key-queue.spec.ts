@@ -26,7 +26,7 @@ describe('The callers of one process that want one key', () => {
     await fixture.expectFree();
   });
 
-  test('the next one is queued in the step that releases the lock, and owns it with the answer', async () => {
+  test('queue the next caller in the release command, whose reply gives it the lock', async () => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key, { ttl: '1m' });
     const got = fixture.queue(client, key, times(1));
@@ -36,7 +36,7 @@ describe('The callers of one process that want one key', () => {
     expect([got[0]?.held, link.acquires.length, link.renewals.length]).toEqual([true, 1, 0]);
   });
 
-  test('one that gives up leaves its place to the next, and the last one empties the queue of the store', async () => {
+  test("pass their place to the next caller when they give up, and the last one leaves the store's queue", async () => {
     await fixture.client().client.acquire(key);
     const { client, link } = fixture.client();
     const [first, last] = [new AbortController(), new AbortController()];
@@ -51,7 +51,7 @@ describe('The callers of one process that want one key', () => {
     expect(await fixture.store.inspect(key)).toMatchObject({ queued: 0 });
   });
 
-  test('one that does not wait is told who is ahead: the holder, or who is asking right now', async () => {
+  test('learn who is ahead if they do not wait: the holder, or a caller with an attempt in flight', async () => {
     const { client } = fixture.client();
     const [first, second] = [client.acquire(key), outcomeOf(client.acquire(key, { wait: 0 }))];
     const { fencingToken } = await first;
@@ -74,7 +74,7 @@ describe('The callers of one process that want one key', () => {
   describe('and are fair', () => {
     const fair = { fair: true };
 
-    test('stand in the queue of the store themselves, in the order of their arrival there', async () => {
+    test("each have a place in the store's queue, in order of arrival", async () => {
       const theirs = await fixture.client().client.acquire(key);
       const [one, other] = [fixture.client(), fixture.client()];
       const order: string[] = [];
@@ -92,7 +92,7 @@ describe('The callers of one process that want one key', () => {
       expect(order).toEqual(['a', 'b', 'c', 'd']);
     });
 
-    test('the first one holds for longer than a queue lives that nobody asks for → the second one is still told', async () => {
+    test("deliver the second caller's grant even if the first holds the lock for longer than an idle queue lives", async () => {
       await fixture.store.acquire({ key, member: 'dead#1', leaseMs: 1_000, withinMs: 1_000 });
       const { client } = fixture.client();
       const got = fixture.queue(client, key, [fair, fair]);
@@ -103,7 +103,7 @@ describe('The callers of one process that want one key', () => {
       expect(got[1]?.held).toBe(true);
     });
 
-    test('the fixed lease of the first one ends → the second one gets the lock', async () => {
+    test("give the lock to the second caller when the first one's fixed lease expires", async () => {
       await fixture.store.acquire({ key, member: 'dead#1', leaseMs: 1_000, withinMs: 1_000 });
       const { client } = fixture.client();
       const got = fixture.queue(client, key, [{ ...fair, ttl: 500, renew: false }, fair]);
@@ -113,7 +113,7 @@ describe('The callers of one process that want one key', () => {
       expect([got[0]?.held, got[1]?.held]).toEqual([false, true]);
     });
 
-    test('hand nothing over', async () => {
+    test('never hand the lock over locally', async () => {
       const { client, link } = fixture.client();
       const first = await client.acquire(key, fair);
       const got = fixture.queue(client, key, [fair]);
@@ -124,10 +124,10 @@ describe('The callers of one process that want one key', () => {
     });
   });
 
-  describe('have lost their places', () => {
+  describe('and have lost their places', () => {
     const fair = { fair: true };
 
-    test('and one finds that out → the others ask as well, one after another', async () => {
+    test('all poll, one after another, when one of them notices', async () => {
       await fixture.client().client.acquire(key, { ttl: '1h' });
       const { client, link } = fixture.client();
       fixture.queue(client, key, [fair, fair, fair]);
@@ -141,7 +141,7 @@ describe('The callers of one process that want one key', () => {
       expect(new Set(link.acquires.map(({ member }) => member)).size).toBe(3);
     });
 
-    test('while the lock is free → all are served, and not one in 1.5 s', async () => {
+    test('are all served promptly if the lock is free, rather than one every 1.5 s', async () => {
       const theirs = await fixture.client().client.acquire(key, { ttl: '1h' });
       const { client, link } = fixture.client();
       let served = 0;

@@ -16,24 +16,25 @@ import { demandOf, NO_DEMAND, type Demand } from './member.js';
 import { PollTimer, type PollTimerOwner } from './poll-timer.js';
 import type { LockRequest } from './request.js';
 
-// This file is longer than the others. A caller can come and go in many ways, and they are easier to compare in one place.
+// This file is long, because the many ways in which a caller can enter and leave are easier to compare in one place.
 
 /**
- * The callers of this process that want one key. They queue here, first in, first out, and contenders stand for them in
- * the store: one, or several if several can get in. A fair caller has its own contender. A holder hands the lock over
- * to the next caller here if that's allowed, and otherwise releases it through the store.
+ * The local queue of the callers in this process that want one key, first in, first out. Contenders represent them in
+ * the store: one for an exclusive lock, or several if several callers can get permits. A fair caller has a dedicated
+ * contender. A holder hands the lock over to the next caller in this queue if that's allowed, and otherwise releases it
+ * through the store.
  */
 export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
-  /** The contenders of the requests that queue here. Nearly all stand for whichever request comes first. */
+  /** The contenders for the queued requests. Nearly all of them serve whichever request is first. */
   private readonly contenders = new LinkedList<Contender>();
-  /** The contenders of fair callers, and of callers that ask for permits only once. */
+  /** The contenders of fair callers, and of callers that make a single attempt for permits. */
   private readonly dedicated = new LinkedList<DedicatedContender>();
   private pollTimer: PollTimer | undefined;
   settleRelease: Successors['settleRelease'];
-  /** Whether all contenders are asking, one after another, because they may have lost their places. */
+  /** Whether all contenders are polling, one after another, because they may have lost their places. */
   private isPollingAll = false;
 
-  /** @param onIdle called when nobody here holds or wants the lock any more. */
+  /** @param onIdle called when no caller holds or wants the lock any more. */
   constructor(
     readonly key: string,
     private readonly deps: ContenderDeps,
@@ -42,10 +43,10 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     private readonly onIdle: (queue: KeyQueue) => void,
   ) {}
 
-  /** Whether a caller would have to wait behind another one of this process. */
+  /** Whether a caller would have to wait behind another caller in this process. */
   get isBusy(): boolean {
     const { admission, contenders, requests } = this;
-    // There may be room for one more holder of permits. Only the store knows.
+    // A shared lock never counts as busy, because only the store knows whether a permit is free.
     return admission.share === undefined && (admission.isHeld || contenders.size > 0 || requests.size > 0);
   }
 
@@ -54,7 +55,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     return this.requests.size + this.dedicated.size;
   }
 
-  /** The contender that stands for a caller. Without a caller, it's the first one. */
+  /** Returns the contender that represents a caller. Without a caller, returns the first contender. */
   private contenderOf(request?: LockRequest): Contender | undefined {
     return request?.contender ?? this.contenders.first;
   }
@@ -65,23 +66,28 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     return exclusive?.holder ?? this.contenderOf(request)?.heldReply ?? newest?.holder;
   }
 
-  /** The hold of the caller in this process that has the key alone. */
+  /** The hold of the caller in this process that has the lock exclusively. */
   get hold(): Hold | undefined {
     return this.admission.exclusive?.hold;
   }
 
-  /** How many callers wait for the key, as far as this process knows: those here, and the members of others. */
+  /**
+   * How many callers wait for the key, as far as this process knows: local callers, and the members of other processes.
+   */
   countWaiters(request: LockRequest): number {
     const queued = this.contenderOf(request)?.heldReply?.queued ?? 0;
     return Math.max(1, this.waiterCount) + Math.max(0, queued - this.contenders.size - this.dedicated.size);
   }
 
-  /** Set if the store is unreachable. If a question has been open for a long time, the last answer no longer counts. */
+  /**
+   * Returns the cause if the store is unreachable. Once a command has been pending for long, the last reply no longer
+   * counts.
+   */
   unreachableFor(request?: LockRequest): { readonly cause: unknown } | undefined {
     return this.admission.exclusive ? undefined : (this.contenderOf(request)?.unreachable ?? this.oldest?.unreachable);
   }
 
-  /** Queues a request. Its `outcome` hears the result. */
+  /** Queues a request. Its `outcome` receives the result. */
   add(request: LockRequest): void {
     if (needsDedicatedContender(request.settings)) {
       const contender = new DedicatedContender(this.deps, this, request);
@@ -92,13 +98,13 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
       request.place = this.requests.add(request);
       this.adjustContenders(request.started);
       const { exclusive } = this.admission;
-      // The others are asked for already.
+      // Only requests beyond the number of contenders are sure to wait. The others have an attempt in flight.
       if (this.requests.size > this.contenders.size) request.markWaiting(exclusive?.member, exclusive?.token);
     }
     this.pollTimer?.onRequestAdded(request);
   }
 
-  /** A caller gives up. */
+  /** Removes a caller that has given up. */
   remove(request: LockRequest): void {
     if (!request.place?.remove()) {
       if (request.contender?.place?.remove()) request.contender.cancel();
@@ -132,7 +138,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     this.cleanUpIfIdle();
   }
 
-  /** A holder of this process has left the key closed, and members that wait in the store don't know until when. */
+  /** A local holder has left the key in a cooldown. The members that wait in the store poll to learn when it ends. */
   onCooldown(): void {
     if (!this.contenders.first) this.poll();
   }
@@ -144,7 +150,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   demandOf(contender: Contender, at: Moment): Demand {
     const dedicatedRequest = dedicatedRequestOf(contender);
     const request = dedicatedRequest ?? this.requests.first;
-    // With others behind it, the command is still useful after the first caller has left.
+    // If more callers are queued, the command is still useful after the first caller's deadline.
     const isAlone = dedicatedRequest !== undefined || this.requests.size === 1;
     return request ? demandOf(request.settings, isAlone ? request.remainingAt(at) : Infinity) : NO_DEMAND;
   }
@@ -161,7 +167,8 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
       if (!isDedicated && lease.share && isReader(lease.share))
         admitReaders(this.requests, lease, next.settings, this.admission, at);
     } else {
-      // A caller that has since left requested this lease, for longer than the next one wants or with fewer replicas.
+      // Release the lease: a caller that has since left requested it, for longer than the next caller wants or with
+      // fewer replicas.
       void this.deps.releases.release(lease, 0, this.prepareSuccessor(lease), (outcome) => {
         lease.onEnded?.();
         this.onLeaseEnded(lease);
@@ -213,7 +220,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     if (this.dedicated.size > 0) this.pollAll(contender);
   }
 
-  /** Makes all contenders ask again, one after another, except for one that has just done so. */
+  /** Makes all contenders poll, one after another, except for one that has just received a reply. */
   pollAll(except?: Contender): void {
     if (this.isPollingAll) return;
     this.isPollingAll = true;
@@ -226,8 +233,8 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   }
 
   /**
-   * Starts as many contenders as may ask for the waiting callers, `at` the time now. If there are too many, the newest
-   * are cancelled first.
+   * Starts or cancels contenders to match the waiting callers and the admission's limit. The newest are cancelled
+   * first. `at` is the current time.
    */
   private adjustContenders(at?: Moment): void {
     const { contenders, requests } = this;

@@ -6,13 +6,13 @@ import type { ContenderDeps } from './contender.js';
 import { KeyQueue } from './key-queue.js';
 import type { LockRequest } from './request.js';
 
-/** The queues of a client by key, for as long as somebody uses them. */
+/** The key queues of a client. A queue exists while a caller holds or wants its key. */
 export class KeyQueues {
   private readonly exclusive = new LeanMap<KeyQueue>();
   /** Callers that want different numbers of permits of one lock have separate queues. */
   private readonly shared = new LeanMap<Map<number, KeyQueue>>();
 
-  /** @param isEnabled false gives each caller its own queue, so that nobody waits for anybody. */
+  /** @param isEnabled false gives each caller its own queue, so that no caller waits for another. */
   constructor(
     private readonly deps: ContenderDeps,
     private readonly isEnabled: boolean,
@@ -22,7 +22,7 @@ export class KeyQueues {
     return share ? this.sharedQueue(key, share) : this.exclusiveQueue(key);
   }
 
-  /** Makes all callers that wait for permits of a lock ask again. */
+  /** Makes all callers that wait for permits of a lock poll the store. */
   pollWaiters(key: string): void {
     for (const queue of this.shared.get(key)?.values() ?? []) queue.pollAll();
   }

@@ -3,7 +3,7 @@ import { leaseOf, type LockSettings } from '../model/settings.js';
 import type { AcquiredReply, ReplicaDemand, Share } from '../../store/lock-store.js';
 import { Lease } from '../holding/hold.js';
 
-/** What the next caller asks for. */
+/** What the next caller requires of a lease. */
 export interface Demand {
   /** The lease, in ms. */
   readonly leaseMs: number;
@@ -15,7 +15,7 @@ export interface Demand {
   readonly replicas: ReplicaDemand | undefined;
 }
 
-/** Stands in while nobody wants the lock any more, but the contender doesn't know it yet. */
+/** A placeholder for when the last caller has left, but the contender hasn't been cancelled yet. */
 export const NO_DEMAND: Demand = { leaseMs: 1, withinMs: Infinity, needsConfirmation: false, replicas: undefined };
 
 export function demandOf(settings: LockSettings, withinMs: number): Demand {
@@ -24,18 +24,18 @@ export function demandOf(settings: LockSettings, withinMs: number): Demand {
 }
 
 /**
- * A name under which the store knows a contender, and what it may have there. It's never used again once it has had the
- * lock or has left.
+ * An ID under which the store knows a contender, and what the store may have under that ID. An ID is never reused once
+ * it has held the lock or left the queue.
  */
 export class Member {
   /** The lease that was last requested, in ms. */
   leaseMs = 1;
-  /** The longest and the shortest lease that were requested, in ms. An answer may be about either. */
+  /** The longest and the shortest lease that were requested, in ms. A reply may refer to either. */
   longestRequestedMs = 1;
   shortestRequestedMs = Infinity;
-  /** Whether it was in the store's queue at the last answer. */
+  /** Whether the member was in the store's queue at the last reply. */
   isQueued = false;
-  /** How many attempts are under way. */
+  /** How many attempts have been sent and have no reply yet. */
   attemptsInFlight = 0;
   /** Whether an attempt failed that the store may have run anyway. */
   isUncertain = false;
@@ -49,17 +49,17 @@ export class Member {
   }
 }
 
-/** One acquire command of a contender, and what became of it. */
+/** One acquire command of a contender. */
 export class Attempt {
   isSent = false;
-  /** Whether the clock hasn't moved on since it was created. */
+  /** True until `store.acquire` returns. An attempt that is sent by then needn't read the clock again. */
   isNew = true;
 
   constructor(
     readonly member: Member,
-    /** The connection it was sent on; see {@link Inbox.generation}. */
+    /** The generation of the connection when the attempt was sent; see {@link Inbox.generation}. */
     public generation: number,
-    /** When it was sent, or when it was created if it hasn't been sent yet. */
+    /** When the attempt was sent, or when it was created if it hasn't been sent yet. */
     public sentAt: Moment,
   ) {}
 
@@ -70,12 +70,12 @@ export class Attempt {
     this.generation = generation;
   }
 
-  /** The lease that the store has granted in answer. It counts from before the command was sent. */
+  /** Creates the lease for the store's reply. The lease counts from before the command was sent. */
   toLease(key: string, reply: AcquiredReply, at: Moment, share?: Share): Lease {
     return Lease.ofReply(key, this.member.name, this.sentAt, reply, at, share);
   }
 
-  /** The answer has arrived, or never will. */
+  /** Call this when the reply has arrived, or the command has failed. */
   markEnded(): void {
     if (this.isSent) this.member.attemptsInFlight--;
   }

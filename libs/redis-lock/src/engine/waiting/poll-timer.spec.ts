@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 
-describe('case 7: callers that wait cost the store next to nothing, however many they are', () => {
+describe('case 7: any number of waiting callers cost the store almost nothing', () => {
   const fixture = MemoryFixture.use();
   const key = 'order';
 
@@ -14,13 +14,13 @@ describe('case 7: callers that wait cost the store next to nothing, however many
     return { commands: link.acquires.length + link.releases.length, codes };
   };
 
-  test('100 callers for 10 s → at most 8 questions, and one that takes them all out of the queue', async () => {
+  test('100 callers that wait 10 s send at most 8 polls, and one command to leave the queue', async () => {
     const { commands, codes } = await waitEach(Array.from({ length: 100 }, () => 10_000));
     expect(codes).toEqual(new Set(['LOCK_TIMEOUT']));
     expect(commands).toBeLessThanOrEqual(9);
   });
 
-  test('100 callers whose time runs out one after another → four commands a second at most', async () => {
+  test('100 callers that time out one after another send at most four commands a second', async () => {
     const { commands, codes } = await waitEach(Array.from({ length: 100 }, (_, n) => 2_000 + 30 * n));
     expect(codes).toEqual(new Set(['LOCK_TIMEOUT']));
     expect(commands).toBeLessThanOrEqual(20);

@@ -6,27 +6,24 @@ import { now, type Moment } from '../../shared/clock.js';
 import { time } from '../../shared/time.js';
 
 /**
- * How long before a deadline the last question is sent, as a part of the command timeout. It must be early enough to
- * notice if the answer doesn't come.
+ * How long before a deadline the last poll is sent, as a fraction of the command timeout. It must be early enough to
+ * notice a missing reply.
  */
 const LATEST = 1.5 * UNREACHABLE_FRACTION;
 
-/** No last question is due this soon after a reply, as a part of the command timeout; see `lastQuestionFor`. */
+/** A last poll is never due this soon after a reply, as a fraction of the command timeout; see `lastPollFor`. */
 const EARLIEST = 0.05 * UNREACHABLE_FRACTION;
 
-/** The callers whose questions a timer repeats. */
+/** The key queue for which a timer polls. */
 export interface PollTimerOwner {
   /** The requests that are waiting now. */
   waitingRequests(): Iterable<LockRequest>;
-  /** Whether grants can be delivered. If not, waiting callers come back by themselves. */
+  /** Whether grants can be delivered. If not, contenders retry on their own timers. */
   readonly canReceiveGrants: boolean;
   poll(): void;
 }
 
-/**
- * Decides when the callers that wait for one key ask the store again because they've heard nothing. There's one timer
- * per key.
- */
+/** Decides when the waiters for one key poll the store, in case a grant wasn't delivered. There's one timer per key. */
 export class PollTimer {
   private timer: NodeJS.Timeout | undefined;
   private scheduleTimer: NodeJS.Timeout | undefined;
@@ -38,10 +35,11 @@ export class PollTimer {
     private readonly commandTimeoutMs: number,
   ) {}
 
-  /** The store has told them to wait. After `ms`, that answer is out of date. */
+  /** The store has queued a contender. After `ms`, that reply is out of date. */
   onQueued(ms: number): void {
     this.polledAt = time.now();
-    // Planning looks at every caller. A busy key comes back sooner, and would pay for that at each turn.
+    // Scheduling iterates over all callers, so defer it. On a busy key the grant arrives first, which saves that cost
+    // at every turn.
     if (this.wakeAt === Infinity) {
       runOutsideContext(() => {
         time.clearTimeout(this.scheduleTimer);
@@ -71,7 +69,7 @@ export class PollTimer {
     });
   }
 
-  /** The next question is scheduled first, whatever becomes of this one and of the caller that asks it. */
+  /** Polls. The next poll is scheduled first, so that it happens even if this one fails or its caller leaves. */
   private wake(): void {
     time.clearTimeout(this.scheduleTimer);
     this.wakeAt = Infinity;
@@ -89,9 +87,9 @@ export class PollTimer {
   }
 
   /**
-   * When to ask for the last time before a caller's deadline, so that it's known by then whether the store is
-   * available. Returns Infinity if the newest question is late enough for that, or if there's too little time to tell.
-   * It's as late as possible, so that one question serves all callers with similar deadlines.
+   * Returns when to poll for the last time before a caller's deadline, so that the error can tell a held lock from an
+   * unreachable store. The poll is as late as possible, so that it serves all callers with similar deadlines. Returns
+   * Infinity if the latest poll is recent enough, or if the wait is too short to tell.
    */
   private lastPollFor(request: LockRequest, at: Moment): number {
     const beforeMs = Math.min(this.commandTimeoutMs, 0.6 * request.limitMs);

@@ -16,49 +16,49 @@ import type { KeyName } from '../model/key-name.js';
 import type { LockSettings } from '../model/settings.js';
 import type { Contender } from './contender.js';
 
-/** What a caller is waiting for right now. */
+/** The step that a request is waiting for right now. */
 export interface Waiting {
   /** The deadline has passed, the signal has aborted, or the client is shutting down. */
   onStop(error: LockError): void;
-  /** The error for a caller whose deadline has passed. It depends on what the caller is waiting for. */
+  /** Creates the error for a caller whose deadline has passed. The error depends on what the caller is waiting for. */
   createTimeoutError(waitedMs: number): LockError;
 }
 
-/** How the queue of a key answers a request. */
+/** The callbacks through which a key queue settles a request. */
 export interface RequestOutcome {
-  /** The caller has the lock as of now, which is `at`, under this fencing token. */
+  /** The caller has acquired the lock at the moment `at`, with this fencing token. */
   onGranted(lease: Lease, fencingToken: number, at: Moment): void;
-  /** The lock is held and the caller asked only once, the store can't be asked, or somebody removed it. */
+  /** A single attempt found the lock held, the store failed, or `forceRelease` removed the caller from the queue. */
   onRefused(reason: HeldReply | LockUnavailableError | LockBusyError): void;
 }
 
 /**
- * One caller that wants a lock. It waits until its deadline, until its AbortSignal aborts, or until somebody stops it.
- * Everything it waits for goes through {@link race} or is its {@link waiting}, one at a time. Dispose of it when the
- * wait is over.
+ * One caller's request for a lock. It waits until its deadline passes, its AbortSignal aborts, or {@link stop} is
+ * called. It waits for one thing at a time, through {@link race} or {@link waiting}. Call {@link dispose} when the wait
+ * has ended.
  */
 export class LockRequest {
-  /** Its place among all requests of the client. */
+  /** The entry in the list of the client's pending requests. */
   registration: Link<LockRequest> | undefined;
-  /** The error that ended it. */
+  /** The error that stopped the request. */
   stopError: LockError | undefined;
-  /** Whether it ended only so that its caller asks again. */
+  /** Whether the request was stopped only so that its caller can start again. */
   isRestarted = false;
-  /** Set it only while the request isn't over. */
+  /** Set this only while the request hasn't been stopped. */
   waiting: Waiting | undefined;
-  /** Hears the answer of the key's queue. */
+  /** Receives the result from the key queue. */
   outcome: RequestOutcome | undefined;
-  /** Its place in that queue. A request with its own contender has none. */
+  /** The request's place in that queue. A request with a dedicated contender has none. */
   place: Link<LockRequest> | undefined;
-  /** The contender that stands for it alone, if it's fair or asks for permits only once. */
+  /** The dedicated contender, if the request is fair or makes a single attempt for permits. */
   contender: Contender | undefined;
-  /** Who has the lock, or comes first, if it has to wait. */
+  /** The member that holds the lock or is ahead in the queue, if the request has to wait. */
   waitsFor: ObservedRequest['waitsFor'];
-  /** Undefined if nobody wants to hear about it. */
+  /** Undefined if no telemetry is listening. */
   report: AcquireReport | undefined;
   /**
-   * How long it's willing to wait, in ms. `Infinity` means no deadline: a single attempt has the time limit of its
-   * command.
+   * How long the caller waits, in ms. `Infinity` means no deadline; a single attempt is limited by its command timeout
+   * instead.
    */
   readonly limitMs: number;
   readonly started = now();
@@ -66,9 +66,9 @@ export class LockRequest {
   private readonly removeAbortListener: (() => void) | undefined;
 
   /**
-   * @param enclosingHolds returns the locks of this client that the caller is inside of; undefined if there are none. On
+   * @param enclosingHolds returns the locks of this client that the caller runs inside; undefined if there are none. On
    * shutdown, a request inside a lock may still finish.
-   * @param quiet emits no event if the request fails, because it's part of something else.
+   * @param quiet emits no event if the request fails, because it's part of a larger operation.
    */
   constructor(
     readonly key: KeyName,
@@ -87,7 +87,7 @@ export class LockRequest {
     }
   }
 
-  /** Whether it's waiting for itself: the caller is inside this very lock, and may not re-enter it. */
+  /** Whether the caller is waiting for itself: it runs inside this very lock, and may not re-enter it. */
   get isHeldByCaller(): boolean {
     const isSameKey = (hold: Hold): boolean => hold.key.text === this.key.text;
     return !this.settings.reentrant && (this.enclosingHolds?.().some(isSameKey) ?? false);
@@ -101,14 +101,14 @@ export class LockRequest {
     return this.limitMs - this.elapsedMs;
   }
 
-  /** How much longer it will wait at a moment, in ms. */
+  /** Like {@link remainingMs}, at a given moment. */
   remainingAt(at: Moment): number {
     return this.limitMs - elapsedUntil(at, this.started);
   }
 
   /**
-   * The lock isn't available at once. Calling it again has no effect.
-   * @param holder the member that has the lock, and its token; nothing if nobody knows.
+   * Notes that the lock isn't available at once. Calling it again has no effect.
+   * @param holder the member that holds the lock, if known, followed by its token.
    */
   markWaiting(holder?: string, token = 0): void {
     if (this.waitsFor) return;

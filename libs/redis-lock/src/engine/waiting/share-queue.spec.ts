@@ -11,7 +11,7 @@ describe('The callers of one process that want a share of a lock', () => {
   const callers = (client: LockClient, count: number, options: LockOptions): LockHandle[] =>
     fixture.queue(client, key, times(count, options));
 
-  test('ask side by side as long as there is room, and get one permit each', async () => {
+  test('send attempts in parallel while permits are free, and get one permit each', async () => {
     const { client, link } = fixture.client();
     Object.assign(link.faults, { lateAnswers: Infinity, byMs: 100 });
     const got = callers(client, 20, { permits: 20 });
@@ -23,14 +23,14 @@ describe('The callers of one process that want a share of a lock', () => {
     expect(await fixture.store.holders(key)).toMatchObject({ permits: 20, queued: 0 });
   });
 
-  test('have no more members in the queue of the store than could get in', async () => {
+  test("have no more members in the store's queue than there are permits", async () => {
     await fixture.client().client.acquire(key, { permits: 3, take: 3 });
     callers(fixture.client().client, 20, { permits: 3 });
     await fixture.pass(100);
     expect(await fixture.store.holders(key)).toMatchObject({ permits: 3, queued: 3 });
   });
 
-  test('have one member in that queue in the end: where it is full, nobody is sent beside the one that waits', async () => {
+  test('end up with one member in that queue, since no contender is added while the lock is full', async () => {
     const { client: other } = fixture.client();
     const theirs = await Promise.all(Array.from({ length: 10 }, async () => other.acquire(key, { permits: 10 })));
     const got = callers(fixture.client().client, 20, { permits: 10 });
@@ -41,7 +41,7 @@ describe('The callers of one process that want a share of a lock', () => {
     expect([got.length, await fixture.store.holders(key)]).toMatchObject([8, { permits: 10, queued: 1 }]);
   });
 
-  test('hand permits over without the store, but not while somebody here wants another number of them', async () => {
+  test('hand permits over without the store, unless a local caller wants a different number of permits', async () => {
     const { client, link } = fixture.client();
     const [first] = [await client.acquire(key, { permits: 1 })];
     const got = callers(client, 3, { permits: 1 });
@@ -57,8 +57,8 @@ describe('The callers of one process that want a share of a lock', () => {
     expect([got.length, link.releases.length]).toEqual([2, 1]);
   });
 
-  describe('of readers and writers', () => {
-    test('readers go in together with the one that was let in, each with an end of its own', async () => {
+  describe('as readers and writers', () => {
+    test('admit all waiting readers with the first one, and end each hold separately', async () => {
       const theirs = await fixture.client().client.acquire(key, write);
       const { client, link } = fixture.client();
       const got = callers(client, 5, read);
@@ -78,7 +78,7 @@ describe('The callers of one process that want a share of a lock', () => {
       await fixture.expectFree(key);
     });
 
-    test('readers that ask for another lease do not go in with them', async () => {
+    test('do not admit readers with them that request a different lease', async () => {
       const theirs = await fixture.client().client.acquire(key, write);
       const { client } = fixture.client();
       const [short, long] = [callers(client, 2, { ...read, ttl: '10s' }), callers(client, 2, { ...read, ttl: '1m' })];
@@ -89,7 +89,7 @@ describe('The callers of one process that want a share of a lock', () => {
       expect((await fixture.store.holders(key)).holders).toHaveLength(2);
     });
 
-    test('a writer that waits here is served before readers that come behind it', async () => {
+    test('serve a waiting writer before the readers that arrive after it', async () => {
       const { client } = fixture.client();
       const [reader] = [await client.acquire(key, read)];
       const writers = callers(client, 1, write);
@@ -106,7 +106,7 @@ describe('The callers of one process that want a share of a lock', () => {
     });
   });
 
-  test('and leave: no more members stay in the store than callers wait', async () => {
+  test('keep no more members in the store than there are waiters when some leave', async () => {
     await fixture.client().client.acquire(key, { permits: 3, take: 3 });
     const { client } = fixture.client();
     const stop = new AbortController();
