@@ -16,6 +16,9 @@ export function setTimeoutAfterIo(callback: () => void, ms: number): NodeJS.Time
 /**
  * Settles like the promise, or rejects with `createError()` after `ms`. The promise itself isn't cancelled; keep a
  * reference if you need its late outcome.
+ *
+ * Each call has its own timer, which keeps the process alive. The commands of every lock use `Deadlines.withTimeout`
+ * instead, whose shared timers are cheaper.
  */
 export function withTimeout<T>(promise: Promise<T>, ms: number, createError: () => Error): Promise<T> {
   return new Promise<T>((resolve, reject) => {

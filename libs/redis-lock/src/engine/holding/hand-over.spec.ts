@@ -58,7 +58,7 @@ describe('A holder hands its lock over to the next caller of its process, withou
     ['a fixed lease', {}, { renew: false }],
     ['a renewed lease after a fixed one', { renew: false }, {}],
     ['minHold', {}, { minHold: 10 }],
-    ['no minHold, of one that had it', { minHold: 10 }, {}],
+    ['no minHold after a holder with it', { minHold: 10 }, {}],
   ])('unless that caller requests %s', async (_, options, others) => {
     const { client, link } = fixture.client();
     const first = await client.acquire(key, options);

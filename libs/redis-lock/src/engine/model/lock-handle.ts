@@ -106,6 +106,7 @@ export abstract class LockHandle implements AsyncDisposable {
    * one.
    */
   get signal(): AbortSignal {
+    // Created on first use, because most holders never read the signal.
     if (!this.controller) {
       const controller = new AbortController();
       this.controller = controller;
