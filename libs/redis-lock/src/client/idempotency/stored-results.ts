@@ -14,7 +14,7 @@ import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { findScope, findScopeToEnter } from '../../engine/holding/scope-context.js';
 import type { LockEngine } from '../../engine/lock-engine.js';
 import { TOO_LARGE } from '../../shared/bounded-json.js';
-import { time } from '../../shared/time.js';
+import { retry, type RetrySchedule } from '../../engine/commands/retries.js';
 
 export interface StoredResultsDeps {
   readonly store: LockStore;
@@ -22,8 +22,10 @@ export interface StoredResultsDeps {
   readonly warnings: Warnings;
 }
 
-/** The delay between two attempts to store a result, in ms. */
-const RETRY_MS = 50;
+/** Retries a write every 50 ms, unless the error is permanent. */
+const WRITE_RETRIES: RetrySchedule = {
+  nextDelayMs: (error) => (error instanceof LockUnavailableError && error.retryable ? 50 : undefined),
+};
 
 const exempt = new WeakSet<object>();
 
@@ -127,24 +129,19 @@ export class StoredResults {
    * Stores a text, and retries for as long as the lock is held. A call that has lost its lock stores nothing, and
    * learns of the loss when it releases.
    */
-  async write({ key, hold }: ScopeHandle, storedText: string, keepMs: number): Promise<void> {
+  write({ key, hold }: ScopeHandle, storedText: string, keepMs: number): Promise<void> {
     const { member, token } = hold.lease;
-    while (!hold.checkLoss()) {
-      try {
-        const isKept = await this.send(key, (answers) =>
-          answers.keep({ key, member, token, answer: storedText, keepMs }),
-        );
-        if (isKept === false) hold.lose('taken');
-        return;
-      } catch (error) {
-        if (!(error instanceof LockUnavailableError) || !error.retryable) throw error;
-        await time.pause(RETRY_MS);
-      }
-    }
+    return retry(async () => {
+      if (hold.checkLoss()) return;
+      const isKept = await this.send(key, (answers) =>
+        answers.keep({ key, member, token, answer: storedText, keepMs }),
+      );
+      if (isKept === false) hold.lose('taken');
+    }, WRITE_RETRIES);
   }
 
   /** Sends a command to the result store. Returns undefined if there is none (`enabled: false`). */
-  private async send<T>(key: string, command: (answers: LockAnswers) => Promise<T>): Promise<T | undefined> {
+  private send<T>(key: string, command: (answers: LockAnswers) => Promise<T>): Promise<T | undefined> {
     return this.engine.send(key, async ({ answers }) => answers && command(answers));
   }
 }

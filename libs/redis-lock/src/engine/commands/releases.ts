@@ -123,6 +123,9 @@ export class Releases {
   /**
    * Retries until the store replies or the lease must have expired. A `lost` reply counts as `released` if an earlier
    * attempt, whose reply never arrived, may have released a lease that was still valid.
+   *
+   * This doesn't use the loop in `retries.ts`: it never rejects, and its delays must neither keep the process alive nor
+   * outlast {@link stop}.
    */
   private async retryUntilReply(
     { leaseMs, ...command }: Leftover,

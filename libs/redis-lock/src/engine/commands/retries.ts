@@ -9,8 +9,17 @@ const MAX_TIMEOUTS = 3;
 
 const BACKOFF = { initialMs: 20, maxMs: 250 };
 
+/** Decides whether and when {@link retry} tries again. */
+export interface RetrySchedule {
+  /**
+   * Returns the delay before the next attempt, in ms, or undefined if the caller should get this error.
+   * @param retries how many retries have been made so far.
+   */
+  nextDelayMs(error: unknown, retries: number): number | undefined | Promise<number | undefined>;
+}
+
 /** Decides whether and when to resend a failed command, for calls that don't queue for a lock. */
-export class RetryPolicy {
+export class RetryPolicy implements RetrySchedule {
   private failures = 0;
   /** When the last command was sent, in ms since the start. */
   private sentMs = 0;
@@ -25,7 +34,6 @@ export class RetryPolicy {
     private readonly retryForMs?: number,
   ) {}
 
-  /** Returns the delay before the next attempt, in ms, or undefined if the caller should get this error. */
   nextDelayMs(error: unknown): number | undefined {
     if (!isRetryable(error)) return undefined;
     const { commandTimeoutMs, retryForMs } = this;
@@ -33,11 +41,11 @@ export class RetryPolicy {
     const isRefusal =
       !error.mayHaveRun && !error.recovering && elapsedMs - this.sentMs < UNREACHABLE_FRACTION * commandTimeoutMs;
     if (isRefusal && this.failures > 0 && retryForMs === undefined) return undefined;
-    const pauseMs = Math.min(backoffDelay(this.failures++, BACKOFF), commandTimeoutMs / 4);
-    this.sentMs = elapsedMs + pauseMs;
+    const delayMs = Math.min(backoffDelay(this.failures++, BACKOFF), commandTimeoutMs / 4);
+    this.sentMs = elapsedMs + delayMs;
     // Always allow one retry: a blocked event loop can use up all the time before the first command is even sent.
-    if (this.failures === 1 && retryForMs === undefined) return pauseMs;
-    return this.sentMs < (retryForMs ?? MAX_TIMEOUTS * commandTimeoutMs) ? pauseMs : undefined;
+    if (this.failures === 1 && retryForMs === undefined) return delayMs;
+    return this.sentMs < (retryForMs ?? MAX_TIMEOUTS * commandTimeoutMs) ? delayMs : undefined;
   }
 }
 
@@ -47,20 +55,32 @@ export function isRetryable(error: unknown): error is LockUnavailableError {
 }
 
 /** Sends a command that is safe to repeat, and retries it after a broken connection or a short outage. */
-export async function withRetries<T>(
+export function withRetries<T>(
   commandTimeoutMs: number,
   send: () => Promise<T>,
-  shouldRetry = (): boolean => true,
+  shouldRetry?: () => boolean,
 ): Promise<T> {
-  const retries = new RetryPolicy(commandTimeoutMs, now());
-  for (;;) {
+  return retry(send, new RetryPolicy(commandTimeoutMs, now()), shouldRetry);
+}
+
+/**
+ * Runs an operation until it succeeds, or rejects with its last error once the schedule gives up.
+ * @param shouldRetry is checked after each delay, since the result may no longer be needed by then.
+ */
+export async function retry<T>(
+  operation: () => Promise<T>,
+  schedule: RetrySchedule,
+  shouldRetry?: () => boolean,
+): Promise<T> {
+  for (let retries = 0; ; retries++) {
     try {
-      return await send();
+      return await operation();
     } catch (error) {
-      const pauseMs = retries.nextDelayMs(error);
-      if (pauseMs === undefined) throw error;
-      await new Promise((resolve) => time.setTimeout(resolve, pauseMs));
-      if (!shouldRetry()) throw error;
+      const delayMs = await schedule.nextDelayMs(error, retries);
+      if (delayMs === undefined) throw error;
+      // Unlike `time.pause`, this follows a test's fake timers.
+      await new Promise((resolve) => time.setTimeout(resolve, delayMs));
+      if (shouldRetry && !shouldRetry()) throw error;
     }
   }
 }
