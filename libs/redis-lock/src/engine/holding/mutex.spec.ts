@@ -20,7 +20,7 @@ describe('Mutex', () => {
     const callers = [1, 2, 3].map(async (n) => gate.enter(newRequest(), timeoutError).then(() => order.push(n)));
     await settled();
     expect(order).toEqual([1]);
-    expect(gate).toMatchObject({ busy: true, waiting: 2 });
+    expect(gate).toMatchObject({ isLocked: true, waiterCount: 2 });
 
     gate.leave();
     await settled();
@@ -29,7 +29,7 @@ describe('Mutex', () => {
     await Promise.all(callers);
     expect(order).toEqual([1, 2, 3]);
     gate.leave();
-    expect(gate).toMatchObject({ busy: false, waiting: 0 });
+    expect(gate).toMatchObject({ isLocked: false, waiterCount: 0 });
   });
 
   test('removes a waiter that gives up, and keeps the place of the next one', async () => {
@@ -43,7 +43,7 @@ describe('Mutex', () => {
     expect(gate.waiterCount).toBe(1);
     gate.leave();
     await next;
-    expect(gate).toMatchObject({ busy: true, waiting: 0 });
+    expect(gate).toMatchObject({ isLocked: true, waiterCount: 0 });
   });
 
   test('passes the turn on if a waiter gives up just as its turn comes', async () => {
@@ -57,10 +57,10 @@ describe('Mutex', () => {
     await expect(givesUp).rejects.toBeInstanceOf(LockAbortedError);
     await next;
     gate.leave();
-    expect(gate).toMatchObject({ busy: false, waiting: 0 });
+    expect(gate).toMatchObject({ isLocked: false, waiterCount: 0 });
   });
 
-  test('rejects a waiter whose deadline has passed', async () => {
+  test('rejects a waiter that has already given up', async () => {
     const gate = new Mutex();
     const aborted = newRequest();
     aborted.stop(new LockAbortedError('order', undefined));

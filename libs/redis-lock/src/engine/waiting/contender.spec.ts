@@ -34,8 +34,8 @@ describe('A contender', () => {
     });
 
     test.each([
-      ['5 s → its deadline stays', 5_000, 56_000, 58_000],
-      ['2 minutes → its deadline moves back', 120_000, 114_000, 118_000],
+      ['5 s, and keeps its deadline', 5_000, 56_000, 58_000],
+      ['2 minutes, and extends its deadline', 120_000, 114_000, 118_000],
     ])('accepts the lock from a late reply, with a lease of %s', async (_, remainingMs, least, most) => {
       const { client, link } = fixture.client();
       link.next('acquire', async (carryOut) => {

@@ -81,8 +81,8 @@ export interface ContenderOwner {
  * 6. The contender ends with its lease, or when the owner cancels it.
  *
  * Replies and grants can be late, duplicated or out of order. Two rules keep that safe. Tokens only grow, so a message
- * with an older token is stale, and one with a newer token than our lease means that we have lost the lock. And whatever
- * the store may still have for a member that is no longer needed is released in the background.
+ * with an older token is stale, and one with a newer token than our lease means that we have lost the lock. And
+ * whatever the store may still have for a member that is no longer needed is released in the background.
  */
 export class Contender implements GrantReceiver {
   /** The last `held` reply, or the error of the last failed attempt. */
@@ -391,7 +391,7 @@ export class Contender implements GrantReceiver {
     this.stopWaitingFor(attempt, error);
   }
 
-  /** Counts the attempt as failed, unless it's no longer the pending one. After a timeout, the reply may still arrive. */
+  /** Counts the attempt as failed, if it's still the pending one. After a timeout, the reply may still arrive. */
   private stopWaitingFor(attempt: Attempt, error: unknown): void {
     if (this.pendingAttempt !== attempt) return;
     this.pendingAttempt = undefined;
