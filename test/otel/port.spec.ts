@@ -1,7 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
-import { MOST_TEMPLATES } from '../../libs/redis-lock/src/otel/client-metrics.js';
-import { EACH_SECOND } from '../../libs/redis-lock/src/otel/series.js';
+import { MAX_TEMPLATES } from '../../libs/redis-lock/src/otel/client-metrics.js';
+import { SAMPLES_PER_SECOND } from '../../libs/redis-lock/src/otel/series.js';
 import { LockLostError } from '../../libs/redis-lock/src/shared/lock.errors.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
@@ -86,23 +86,23 @@ describe('Metrics', () => {
 
   test('put templates beyond a limit together', async () => {
     const client = sdk.telemetry({ spans: false }).observe(healthy);
-    for (let id = 0; id < MOST_TEMPLATES + 50; id++) oneLock(client, { ...order, template: `order:${id}` });
+    for (let id = 0; id < MAX_TEMPLATES + 50; id++) oneLock(client, { ...order, template: `order:${id}` });
     const series = await sdk.points('acquire.duration');
-    expect(series).toHaveLength(MOST_TEMPLATES + 1);
+    expect(series).toHaveLength(MAX_TEMPLATES + 1);
     expect(await sdk.value('acquire.duration', { template: 'other' })).toBe(50);
-    expect(await sdk.value('acquire.duration')).toBe(MOST_TEMPLATES + 50);
+    expect(await sdk.value('acquire.duration')).toBe(MAX_TEMPLATES + 50);
   });
 
   test('have every value of a burst, and one a ms after that', async () => {
     jest.useFakeTimers();
     const client = sdk.telemetry({ spans: false }).observe(healthy);
     const locks = (count: number): void => Array.from({ length: count }).forEach(() => oneLock(client));
-    locks(EACH_SECOND + 500);
+    locks(SAMPLES_PER_SECOND + 500);
     jest.advanceTimersByTime(10);
     locks(500);
     jest.useRealTimers();
-    expect(await sdk.value('acquire.duration')).toBe(EACH_SECOND + 10);
-    expect(await sdk.value('hold.duration')).toBe(EACH_SECOND + 10);
+    expect(await sdk.value('acquire.duration')).toBe(SAMPLES_PER_SECOND + 10);
+    expect(await sdk.value('hold.duration')).toBe(SAMPLES_PER_SECOND + 10);
   });
 
   test('show callers that were refused, and those that were busy at once as a contention', async () => {

@@ -9,7 +9,7 @@ import { resolveWarningActions, type LockWarningActions } from './shared/warning
 import { Warnings } from './shared/warnings.js';
 import type { LockTelemetry } from './shared/telemetry.js';
 import type { LockClientDefaults, LockOptions } from './client/options/lock-options.js';
-import { refuseUnsupported, resolveClientSettings } from './client/options/lock-settings.js';
+import { assertSupported, resolveClientSettings } from './client/options/lock-settings.js';
 import type { DefaultsOrText } from './client/options/defaults-or-text.js';
 import type { ConnectionOrText } from './store/redis/ioredis/connection-from-env.js';
 import { warnIfMeantAsSeconds } from './shared/duration-unit-warning.js';
@@ -92,7 +92,7 @@ export interface LockClientConfig
 const OWN_OPTIONS = ['connection', 'nodes', 'credentials', 'store', 'logger', 'warnings', 'telemetry'];
 
 /** What an outer layer adds to a client. */
-interface Surroundings {
+interface ClientContext {
   /** See {@link ObservedClient}. */
   readonly name?: string | undefined;
   readonly defaultLogger?: LockLogger;
@@ -114,7 +114,7 @@ export function createLockClient(options: LockClientConfig): LockClient {
 export function resolveParts(
   options: LockClientOptions,
   owner: string,
-  { name = 'default', defaultLogger = processWarnings, extra = [], own = [] }: Surroundings = {},
+  { name = 'default', defaultLogger = processWarnings, extra = [], own = [] }: ClientContext = {},
 ): LockClientDeps {
   const settings = resolveClientSettings(options, owner, [...OWN_OPTIONS, ...extra]);
   const { store, telemetry } = options;
@@ -133,10 +133,10 @@ export function resolveParts(
   const logins = createLogins([options.connection ?? options.nodes ?? []].flat(), credentials, warnings);
   const standby =
     settings.enabled && settings.watchdog === 'thread'
-      ? new ClientStandby(() => sourceOf({ connection, nodes, credentials }, settings), warnings, logins)
+      ? new ClientStandby(() => toClientSource({ connection, nodes, credentials }, settings), warnings, logins)
       : undefined;
-  const parts = { settings, warnings, observers: { name, telemetry }, standby };
-  if (!settings.enabled) return { ...parts, store: new PassThroughLockStore(), ownsStore: true };
+  const deps = { settings, warnings, observers: { name, telemetry }, standby };
+  if (!settings.enabled) return { ...deps, store: new PassThroughLockStore(), ownsStore: true };
   if ([connection, nodes, store].filter((each) => each !== undefined).length !== 1) {
     const isNone = (connection ?? nodes ?? store) === undefined;
     const unset = isNone && ['connection', 'nodes', 'store'].find((each) => each in options);
@@ -144,7 +144,7 @@ export function resolveParts(
     throw new LockArgumentError(`${owner}: set exactly one of "connection", "nodes" and "store".${why}`, owner);
   }
   if ([connection ?? nodes ?? []].flat().some(isIoredisMock)) {
-    return { ...parts, standby: undefined, store: new IoredisMockStore(), ownsStore: true };
+    return { ...deps, standby: undefined, store: new IoredisMockStore(), ownsStore: true };
   }
   if (connection !== undefined) {
     const { prefix, commandTimeoutMs, watchdog } = settings;
@@ -155,13 +155,13 @@ export function resolveParts(
     const redis = runOutsideContext(
       () => new RedisLockStore({ connection, login: logins[0], prefix, commandTimeoutMs, watchdog, warnings, acks }),
     );
-    return { ...parts, store: redis, ownsStore: true };
+    return { ...deps, store: redis, ownsStore: true };
   }
   if (nodes !== undefined) {
     // Checked before any connection is opened.
-    refuseUnsupported({ unsupported: REDLOCK_UNSUPPORTED }, settings.lock, owner);
+    assertSupported({ unsupported: REDLOCK_UNSUPPORTED }, settings.lock, owner);
     const redlock = runOutsideContext(() => new RedlockLockStore({ ...settings, nodes, logins, warnings }));
-    return { ...parts, store: redlock, ownsStore: true };
+    return { ...deps, store: redlock, ownsStore: true };
   }
   if ((store === 'memory' || store instanceof MemoryLockStore) && process.env['NODE_ENV'] === 'production') {
     warnings.warn(
@@ -170,10 +170,10 @@ export function resolveParts(
         '"connection" if you run more than one process.',
     );
   }
-  if (store === 'memory') return { ...parts, store: new MemoryLockStore(), ownsStore: true };
-  const theirs = adaptStore(checkStore(store, owner));
-  refuseUnsupported(theirs, settings.lock, owner);
-  return { ...parts, store: theirs, ownsStore: false };
+  if (store === 'memory') return { ...deps, store: new MemoryLockStore(), ownsStore: true };
+  const customStore = adaptStore(checkStore(store, owner));
+  assertSupported(customStore, settings.lock, owner);
+  return { ...deps, store: customStore, ownsStore: false };
 }
 
 /** @throws LockArgumentError for a value in `connection` or `nodes` that can't work. */
@@ -183,7 +183,7 @@ function readServers(
   warnings: Warnings,
 ): LockClientOptions {
   const read = (source: RedisConnectionSource, option: string): RedisConnectionSource => {
-    refuseUnset(source, option, owner);
+    assertSet(source, option, owner);
     return parseConnection(source, (what) =>
       warnings.warn('CONNECTION_OPTION_IGNORED', `${owner}: option "${option}": ${what}`),
     );
@@ -204,7 +204,7 @@ function readServers(
 }
 
 /** @throws LockArgumentError without the value, which may contain a password. */
-function refuseUnset(source: unknown, option: string, owner: string): void {
+function assertSet(source: unknown, option: string, owner: string): void {
   const hint = unsetHint(source);
   const text = typeof source === 'string' ? source.trim() : undefined;
   if (!hint || (text && isValidUrl(text))) return;
@@ -222,7 +222,7 @@ function isValidUrl(text: string): boolean {
 }
 
 /** What another thread needs to renew the locks of this client. Undefined if it can't reach them. */
-function sourceOf(
+function toClientSource(
   { connection, nodes, credentials }: LockClientOptions,
   settings: ClientSettings,
 ): ClientSource | undefined {

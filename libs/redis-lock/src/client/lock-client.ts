@@ -54,13 +54,13 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   async idempotent<T>(key: string | LockKey, work: LockedWork<T>, options?: IdempotentOptions): Promise<T> {
     const { lockOptions, ...settings } = splitIdempotentOptions(key, options);
     const name = LockKey.of(key);
-    const wanted = this.prepare(name, lockOptions, this.deps.settings.lock, work);
+    const call = this.validateCall(name, lockOptions, this.deps.settings.lock, work);
     warnIfMeantAsSeconds(this.warnings, { keep: options?.keep }, name.text);
     this.results.assertSupported(name);
     return runIdempotent(this.results, name, settings, {
       isClosing: this.closing !== undefined,
-      acquire: async () => this.engine.acquire(name, { ...wanted.settings, internal: true }),
-      complete: async (lock, body) => this.complete(lock, body, wanted.settings.onLost),
+      acquire: async () => this.engine.acquire(name, { ...call.settings, internal: true }),
+      complete: async (lock, body) => this.complete(lock, body, call.settings.onLost),
       work,
     });
   }
@@ -74,7 +74,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     const name = LockKey.of(key);
     const { backoff, lock: defaults } = this.deps.settings;
     const settings = resolveElectionSettings(options, defaults, name.text);
-    this.check(settings, options, name.text);
+    this.checkSettings(settings, options, name.text);
     if (this.engine.isShuttingDown) throw new LockShutdownError(name.text);
     return this.elections.start({
       key: name.text,
@@ -189,8 +189,8 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * LockArgumentError for an invalid text, and if the store doesn't support joining.
    */
   async join(text: string, options?: JoinOptions): Promise<LockHandle> {
-    const handed = parseHandOffText(text);
-    const name = LockKey.of(handed.key.text).text;
+    const handOff = parseHandOffText(text);
+    const name = LockKey.of(handOff.key.text).text;
     if (!this.deps.store.join) {
       throw new LockArgumentError(
         `Lock "${name}": this store does not support joining locks (Redlock "nodes" never do).`,
@@ -198,8 +198,8 @@ export class LockClient extends LockInspector implements AsyncDisposable {
       );
     }
     const settings = resolveJoinSettings(options, this.deps.settings.lock, name);
-    this.check(settings, options, name);
-    return this.engine.join(handed, settings);
+    this.checkSettings(settings, options, name);
+    return this.engine.join(handOff, settings);
   }
 
   /**
@@ -212,7 +212,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     const { text } = LockKey.of(key);
     const { keepMs } = resolveFenceOptions(options, text);
     warnIfMeantAsSeconds(this.warnings, options, text);
-    const own = tokenOf(token, text);
+    const callerToken = tokenOf(token, text);
     const { store } = this.deps;
     if (!store.raiseFence) {
       throw new LockArgumentError(
@@ -220,8 +220,8 @@ export class LockClient extends LockInspector implements AsyncDisposable {
         text,
       );
     }
-    const highest = await this.ask(text, async () => store.raiseFence?.({ key: text, token: own, keepMs }));
-    if (highest !== undefined && highest > own) throw new FencedError(text, own, highest);
+    const highest = await this.ask(text, async () => store.raiseFence?.({ key: text, token: callerToken, keepMs }));
+    if (highest !== undefined && highest > callerToken) throw new FencedError(text, callerToken, highest);
   }
 
   /**

@@ -24,19 +24,22 @@ export function adaptStore(store: LockStore): LockStore {
     },
     acquire(command) {
       const { queue } = command;
-      return settle(store.acquire(queue?.unseen ? { ...command, queue: uncountable(queue) } : command), adaptReply);
+      return adaptOutcome(
+        store.acquire(queue?.unseen ? { ...command, queue: uncountable(queue) } : command),
+        adaptReply,
+      );
     },
     release(command) {
       const { successor } = command;
-      return settle(
+      return adaptOutcome(
         store.release(successor?.unseen ? { ...command, successor: uncountable(successor) } : command),
         (reply) => (reply.successor ? { status: reply.status, successor: adaptReply(reply.successor) } : reply),
       );
     },
-    renew: (commands) => store.renew(commands).map((reply) => settle(reply, adaptReply)),
+    renew: (commands) => store.renew(commands).map((reply) => adaptOutcome(reply, adaptReply)),
     get join() {
       const join = store.join?.bind(store);
-      return join && ((command: JoinCommand) => settle(join(command), adaptReply));
+      return join && ((command: JoinCommand) => adaptOutcome(join(command), adaptReply));
     },
   };
   // Everything else is looked up on each use and runs on the store itself, which may have private fields or spies.
@@ -57,13 +60,13 @@ function isBuiltIn(store: LockStore): boolean {
 }
 
 /** A store may bring its own release of this library, whose errors the engine wouldn't recognize by their class. */
-async function settle<Reply>(reply: Promise<Reply>, adapt: (reply: Reply) => Reply): Promise<Reply> {
+async function adaptOutcome<Reply>(reply: Promise<Reply>, adapt: (reply: Reply) => Reply): Promise<Reply> {
   try {
     return adapt(await reply);
   } catch (error) {
     if (error instanceof LockUnavailableError || !isLockError(error) || error.code !== 'LOCK_UNAVAILABLE') throw error;
-    const theirs = error as LockUnavailableError;
-    throw new LockUnavailableError(theirs.key, theirs.what, theirs);
+    const foreignError = error as LockUnavailableError;
+    throw new LockUnavailableError(foreignError.key, foreignError.what, foreignError);
   }
 }
 

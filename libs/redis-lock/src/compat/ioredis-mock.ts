@@ -7,11 +7,11 @@ const PROBLEM = "ioredis-mock cannot hold locks; in tests, use store: 'memory' i
 /** Stands in for an ioredis-mock client: a test app still starts, and each lock fails with the remedy. */
 export class IoredisMockStore extends MemoryLockStore {
   override async acquire({ key }: AcquireCommand): Promise<never> {
-    throw refusal(key);
+    throw createError(key);
   }
 
   override async join({ key }: JoinCommand): Promise<never> {
-    throw refusal(key);
+    throw createError(key);
   }
 
   override async ping(): Promise<PingReply> {
@@ -23,6 +23,6 @@ export class IoredisMockStore extends MemoryLockStore {
   }
 }
 
-function refusal(key: string): LockUnavailableError {
+function createError(key: string): LockUnavailableError {
   return new LockUnavailableError(key, PROBLEM, { mayHaveRun: false, retryable: false });
 }

@@ -7,7 +7,7 @@ import { LockSeries } from './lock-series.js';
 import { Durations, SeriesMap } from './series.js';
 
 /** The most templates that one client has series for, so that keys without a template can't fill the memory. */
-export const MOST_TEMPLATES = 200;
+export const MAX_TEMPLATES = 200;
 
 /** The template of all locks beyond that. */
 export const OTHER = 'other';
@@ -24,7 +24,7 @@ const REASONS: Record<LockProblemReason, true> = {
 };
 
 /** How many commands of a kind are timed each second. There are two for every lock, and a sample says enough. */
-const COMMANDS = 100;
+const COMMAND_SAMPLES_PER_SECOND = 100;
 
 const byScript = (script: string): Attributes => ({ script });
 
@@ -46,22 +46,25 @@ export class ClientMetrics {
     private readonly name: string,
   ) {
     this.attributes = { client: name };
-    this.commands = new SeriesMap(this.attributes, (own) => new Durations(instruments.commandDuration, own, COMMANDS));
+    this.commands = new SeriesMap(
+      this.attributes,
+      (own) => new Durations(instruments.commandDuration, own, COMMAND_SAMPLES_PER_SECOND),
+    );
   }
 
-  opened(client: ObservedClient): void {
+  onClientOpened(client: ObservedClient): void {
     this.open.add(client);
   }
 
-  closed(client: ObservedClient): void {
+  onClientClosed(client: ObservedClient): void {
     this.open.delete(client);
   }
 
   series({ template, mode }: Omit<ObservedLock, 'key'>): LockSeries {
-    return this.byMode[mode].get(template) ?? this.begin(template, mode);
+    return this.byMode[mode].get(template) ?? this.createSeries(template, mode);
   }
 
-  answered({ script, durationMs, error }: StoreCommand): void {
+  onReply({ script, durationMs, error }: StoreCommand): void {
     if (error === undefined) return this.commands.of(script, byScript).record(durationMs);
     const type = errorType(error);
     this.commands.of(`${script} ${type}`, () => ({ script, 'error.type': type })).record(durationMs);
@@ -82,8 +85,8 @@ export class ClientMetrics {
     }
   }
 
-  private begin(template: string, mode: LockMode): LockSeries {
-    if (this.seriesCount >= MOST_TEMPLATES && template !== OTHER) return this.series({ template: OTHER, mode });
+  private createSeries(template: string, mode: LockMode): LockSeries {
+    if (this.seriesCount >= MAX_TEMPLATES && template !== OTHER) return this.series({ template: OTHER, mode });
     const series = new LockSeries(this.instruments, this.name, template, mode);
     this.byMode[mode].set(template, series);
     this.seriesCount++;

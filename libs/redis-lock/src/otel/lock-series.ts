@@ -49,39 +49,39 @@ export class LockSeries {
     this.renewals.of('', none);
   }
 
-  waits(): void {
+  onWaitStart(): void {
     this.waiting.value++;
     this.contentions.value++;
   }
 
-  stopsWaiting(): void {
+  onWaitEnd(): void {
     this.waiting.value--;
   }
 
-  acquired({ path, waitedMs }: Acquired, hasWaited: boolean): void {
-    if (hasWaited) this.stopsWaiting();
+  onAcquired({ path, waitedMs }: Acquired, hasWaited: boolean): void {
+    if (hasWaited) this.onWaitEnd();
     if (path === 'handed_over') this.handOvers.value++;
     this.held.value++;
     this.acquisitions.of(path, byPath).record(waitedMs);
   }
 
-  refused({ error, waitedMs }: Refused, hasWaited: boolean): void {
-    if (hasWaited) this.stopsWaiting();
+  onRefused({ error, waitedMs }: Refused, hasWaited: boolean): void {
+    if (hasWaited) this.onWaitEnd();
     else if (error.code === 'LOCK_BUSY') this.contentions.value++;
     this.acquisitions.of(error.code, byError).record(waitedMs);
   }
 
-  coalesced(): void {
+  onCoalesced(): void {
     this.coalescedCalls.value++;
   }
 
-  ended({ outcome, heldMs, loss }: HoldEnd): void {
+  onHoldEnd({ outcome, heldMs, loss }: HoldEnd): void {
     this.held.value--;
     if (loss) this.losses.of(loss.reason, byReason).value++;
     this.holds.of(outcome, byOutcome).record(heldMs);
   }
 
-  renewed(error: unknown): void {
+  onRenewal(error: unknown): void {
     const renewals = error === undefined ? this.renewals.of('', none) : this.renewals.of(errorType(error), byError);
     renewals.value++;
   }

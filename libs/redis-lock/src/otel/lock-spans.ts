@@ -35,7 +35,7 @@ export class AcquireSpan {
   }
 
   /** @returns undefined if no SDK is registered. */
-  acquired({ path, behind, fencingToken }: Acquired): HoldSpan | undefined {
+  onAcquired({ path, behind, fencingToken }: Acquired): HoldSpan | undefined {
     this.span.setAttribute('path', path);
     // Without a parent, the two are the first spans of two traces, and only a link brings them together.
     const links = trace.getSpan(this.parent) ? [] : [{ context: this.span.spanContext() }];
@@ -45,13 +45,13 @@ export class AcquireSpan {
     return hold.spanContext().traceId === INVALID_TRACEID ? undefined : new HoldSpan(hold);
   }
 
-  refused({ error: { code }, isExpected, behind }: Refused): void {
+  onRefused({ error: { code }, isExpected, behind }: Refused): void {
     if (isExpected) this.span.setAttribute('code', code);
     else fail(this.span, code);
     this.end(behind);
   }
 
-  dropped(): void {
+  onDropped(): void {
     this.span.setAttribute('dropped', true);
     this.span.end();
   }
@@ -82,11 +82,11 @@ export class HoldSpan {
     return context.with(trace.setSpan(context.active(), this.span), work);
   }
 
-  renewalFailed(cause: unknown): void {
+  onRenewalFailed(cause: unknown): void {
     this.span.addEvent('renewal_failed', { 'error.type': errorType(cause) });
   }
 
-  ended({ outcome, loss }: HoldEnd): void {
+  onHoldEnd({ outcome, loss }: HoldEnd): void {
     this.span.setAttribute('outcome', outcome);
     if (loss) {
       this.span.addEvent('lost', { reason: loss.reason });

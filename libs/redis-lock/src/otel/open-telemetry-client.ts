@@ -40,7 +40,7 @@ export class OpenTelemetryClient implements ClientTelemetry {
   ) {
     this.spans = tracerProvider && { tracer: tracerProvider.getTracer(SCOPE), client: name, hasKey };
     this.metrics = meterProvider && metricsOf(name, meterProvider);
-    this.metrics?.opened(client);
+    this.metrics?.onClientOpened(client);
   }
 
   expected(lock: ExpectedLock): void {
@@ -54,31 +54,31 @@ export class OpenTelemetryClient implements ClientTelemetry {
   }
 
   coalesced(lock: ObservedLock): void {
-    this.metrics?.series(lock).coalesced();
+    this.metrics?.series(lock).onCoalesced();
   }
 
   renewed(lock: ObservedLock, error: unknown): void {
-    this.metrics?.series(lock).renewed(error);
+    this.metrics?.series(lock).onRenewal(error);
   }
 
   taskDue(run: TaskRun): void {
-    this.metrics?.series({ template: run.template, mode: 'lock' }).task().due(run);
+    this.metrics?.series({ template: run.template, mode: 'lock' }).task().onDue(run);
   }
 
   taskProblem(problem: TaskProblemCount): void {
-    this.metrics?.series({ template: problem.template, mode: 'lock' }).task().problem(problem);
+    this.metrics?.series({ template: problem.template, mode: 'lock' }).task().onProblem(problem);
   }
 
   taskRecorded(history: TaskHistory): void {
-    this.metrics?.series({ template: history.template, mode: 'lock' }).task().recorded(history);
+    this.metrics?.series({ template: history.template, mode: 'lock' }).task().onRecord(history);
   }
 
   answered(command: StoreCommand): void {
-    this.metrics?.answered(command);
+    this.metrics?.onReply(command);
   }
 
   closed(): void {
-    this.metrics?.closed(this.client);
+    this.metrics?.onClientClosed(this.client);
   }
 }
 
@@ -92,22 +92,22 @@ class Acquisition implements AcquireTelemetry {
 
   waiting(): void {
     this.hasWaited = true;
-    this.series?.waits();
+    this.series?.onWaitStart();
   }
 
   acquired(how: Acquired): HoldTelemetry {
-    this.series?.acquired(how, this.hasWaited);
-    return new Hold(this.series, this.span?.acquired(how));
+    this.series?.onAcquired(how, this.hasWaited);
+    return new Hold(this.series, this.span?.onAcquired(how));
   }
 
   refused(how: Refused): void {
-    this.series?.refused(how, this.hasWaited);
-    this.span?.refused(how);
+    this.series?.onRefused(how, this.hasWaited);
+    this.span?.onRefused(how);
   }
 
   dropped(): void {
-    if (this.hasWaited) this.series?.stopsWaiting();
-    this.span?.dropped();
+    if (this.hasWaited) this.series?.onWaitEnd();
+    this.span?.onDropped();
   }
 }
 
@@ -124,11 +124,11 @@ class Hold implements HoldTelemetry {
   }
 
   renewalFailed(cause: unknown): void {
-    this.span?.renewalFailed(cause);
+    this.span?.onRenewalFailed(cause);
   }
 
   ended(how: HoldEnd): void {
-    this.series?.ended(how);
-    this.span?.ended(how);
+    this.series?.onHoldEnd(how);
+    this.span?.onHoldEnd(how);
   }
 }

@@ -43,7 +43,7 @@ export class Count {
 }
 
 /** How many values a second each series of a histogram takes at least, however many there are. */
-export const EACH_SECOND = 1_000;
+export const SAMPLES_PER_SECOND = 1_000;
 
 /**
  * One series of a histogram. The SDK needs up to 2 µs for a value, which is a lot for a lock that is passed on 40,000
@@ -51,28 +51,28 @@ export const EACH_SECOND = 1_000;
  */
 export class Durations {
   private allowance: number;
-  private allowedAt = time.now();
+  private refilledAt = time.now();
 
-  /** @param eachSecond how many values a second it takes, all at once or spread out. */
+  /** @param samplesPerSecond how many values a second it takes, all at once or spread out. */
   constructor(
     private readonly histogram: Histogram,
     private readonly attributes: Attributes,
-    private readonly eachSecond = EACH_SECOND,
+    private readonly samplesPerSecond = SAMPLES_PER_SECOND,
   ) {
-    this.allowance = eachSecond;
+    this.allowance = samplesPerSecond;
   }
 
   record(ms: number): void {
-    if (this.allowance < 1) this.allow();
+    if (this.allowance < 1) this.refill();
     if (this.allowance < 1) return;
     this.allowance--;
     this.histogram.record(ms / 1_000, this.attributes);
   }
 
-  private allow(): void {
+  private refill(): void {
     const now = time.now();
-    this.allowance = Math.min(this.eachSecond, ((now - this.allowedAt) * this.eachSecond) / 1_000);
+    this.allowance = Math.min(this.samplesPerSecond, ((now - this.refilledAt) * this.samplesPerSecond) / 1_000);
     if (this.allowance < 1) return;
-    this.allowedAt = now;
+    this.refilledAt = now;
   }
 }

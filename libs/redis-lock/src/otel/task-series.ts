@@ -6,7 +6,7 @@ import type { Instruments } from './instruments.js';
 import { Count, SeriesMap } from './series.js';
 
 /** Why tasks are skipped. */
-const SKIPS: readonly LockErrorCode[] = ['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_UNAVAILABLE', 'LOCK_SHUTDOWN'];
+const SKIP_CODES: readonly LockErrorCode[] = ['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_UNAVAILABLE', 'LOCK_SHUTDOWN'];
 
 /** What the metrics say about one scheduled task. Its counters start at 0, which alerts on an increase need. */
 export class TaskSeries {
@@ -22,20 +22,20 @@ export class TaskSeries {
   ) {
     this.runs = new SeriesMap(attributes, (own) => new Count(instruments.taskRuns, own));
     for (const outcome of ['run', 'failed'] as const) this.runsOf({ outcome });
-    for (const code of SKIPS) this.runsOf({ outcome: 'skipped', code });
+    for (const code of SKIP_CODES) this.runsOf({ outcome: 'skipped', code });
     const count = (reason: string): Count => new Count(instruments.taskProblems, { ...attributes, reason });
     this.problems = { missed: count('missed'), abandoned: count('abandoned'), exhausted: count('exhausted') };
   }
 
-  due(run: TaskRun): void {
+  onDue(run: TaskRun): void {
     this.runsOf(run).value++;
   }
 
-  problem({ kind, count }: TaskProblemCount): void {
+  onProblem({ kind, count }: TaskProblemCount): void {
     this.problems[kind].value += count;
   }
 
-  recorded({ lastSuccess, pausedUntil = 0 }: TaskHistory): void {
+  onRecord({ lastSuccess, pausedUntil = 0 }: TaskHistory): void {
     // A store that is full may have refused a later success of this node.
     if (lastSuccess !== undefined) this.lastSuccess = Math.max(lastSuccess, this.lastSuccess ?? 0);
     this.pausedUntil = pausedUntil;

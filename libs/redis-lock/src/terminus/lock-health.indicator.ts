@@ -8,7 +8,7 @@ import type { LockService } from '../nest/service/lock.service.js';
 import type { LockHealth, LockProblem } from '../shared/health.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
 import { assertKnownOptions } from '../shared/invalid-option.js';
-import { SharedAnswers } from './shared-answers.js';
+import { ResultCache } from './shared-answers.js';
 import { sessionOfTerminus10 } from './terminus-10.js';
 
 /** Options of {@link LockHealthIndicator.isHealthy}. */
@@ -42,7 +42,7 @@ export type LockHealthDetails = {
  */
 @Injectable()
 export class LockHealthIndicator {
-  private readonly answers = new SharedAnswers<LockHealth>();
+  private readonly cache = new ResultCache<LockHealth>();
 
   /** @internal */
   constructor(
@@ -63,15 +63,15 @@ export class LockHealthIndicator {
     options: LockHealthCheckOptions = {},
   ): Promise<HealthIndicatorResult<Key>> {
     assertKnownOptions(options, ['timeout', 'instance'], 'isHealthy');
-    const { instance, ...limit } = options;
+    const { instance, ...healthOptions } = options;
     const locks = this.serviceOf(instance);
-    const question = `${String(limit.timeout)} ${instance ?? ''}`;
-    const { status, ...health } = await this.answers.get(question, async () => locks.health(limit));
+    const cacheKey = `${String(healthOptions.timeout)} ${instance ?? ''}`;
+    const { status, ...health } = await this.cache.get(cacheKey, async () => locks.health(healthOptions));
     const session: Session<Key> = terminus.HealthIndicatorService
       ? this.indicators.check(key)
       : sessionOfTerminus10(key);
-    const say = session[status] ?? session.up;
-    return say.call(session, detailsOf(health));
+    const createResult = session[status] ?? session.up;
+    return createResult.call(session, toDetails(health));
   }
 
   /** It may live in a module that isn't global. */
@@ -86,16 +86,16 @@ export class LockHealthIndicator {
   }
 }
 
-type Say<Key extends string> = (details: LockHealthDetails) => HealthIndicatorResult<Key>;
+type ResultFactory<Key extends string> = (details: LockHealthDetails) => HealthIndicatorResult<Key>;
 
 /** What terminus makes results with. Only 12.2 and later have `degraded`. */
 interface Session<Key extends string> {
-  readonly up: Say<Key>;
-  readonly down: Say<Key>;
-  readonly degraded?: Say<Key>;
+  readonly up: ResultFactory<Key>;
+  readonly down: ResultFactory<Key>;
+  readonly degraded?: ResultFactory<Key>;
 }
 
-function detailsOf({ roundTripMs, problems }: Omit<LockHealth, 'status'>): LockHealthDetails {
+function toDetails({ roundTripMs, problems }: Omit<LockHealth, 'status'>): LockHealthDetails {
   return {
     ...(roundTripMs !== undefined && { roundTripMs: Math.round(roundTripMs * 10) / 10 }),
     ...(problems.length > 0 && { problems }),

@@ -4,18 +4,18 @@ import { time } from '../shared/time.js';
 const FRESH_MS = 1_000;
 
 /** Asks each question once a second at most. Callers that come while it is being answered get the same answer. */
-export class SharedAnswers<Answer> {
-  private readonly asked = new Map<string, { readonly answer: Promise<Answer>; freshUntil: number }>();
+export class ResultCache<Result> {
+  private readonly entries = new Map<string, { readonly answer: Promise<Result>; freshUntil: number }>();
 
   /** A question that rejects is asked again. */
-  get(question: string, ask: () => Promise<Answer>): Promise<Answer> {
-    const known = this.asked.get(question);
-    if (known && time.now() < known.freshUntil) return known.answer;
-    const entry = { answer: ask(), freshUntil: Infinity };
-    this.asked.set(question, entry);
+  get(key: string, load: () => Promise<Result>): Promise<Result> {
+    const cached = this.entries.get(key);
+    if (cached && time.now() < cached.freshUntil) return cached.answer;
+    const entry = { answer: load(), freshUntil: Infinity };
+    this.entries.set(key, entry);
     entry.answer.then(
       () => (entry.freshUntil = time.now() + FRESH_MS),
-      () => this.asked.delete(question),
+      () => this.entries.delete(key),
     );
     return entry.answer;
   }

@@ -23,7 +23,7 @@ export interface ElectionDeps {
 }
 
 /** The pauses after a failed `onElected`, which let another candidate go first. */
-const AFTER_FAILURE: BackoffRange = { initialMs: 1_000, maxMs: 30_000 };
+const FAILURE_BACKOFF: BackoffRange = { initialMs: 1_000, maxMs: 30_000 };
 
 /**
  * A candidate in a leader election. It waits until it's elected, leads until its term ends, and then runs for election
@@ -33,12 +33,12 @@ export class Election implements AsyncDisposable {
   private readonly stopping = new AbortController();
   private readonly campaign: Promise<void>;
   private term: LeaderTerm | undefined;
-  private refusals = 0;
-  private failures = 0;
+  private acquireFailures = 0;
+  private callbackFailures = 0;
 
   /** @internal */
   constructor(private readonly deps: ElectionDeps) {
-    this.campaign = runOutsideContext(async () => this.stand());
+    this.campaign = runOutsideContext(async () => this.runForElection());
   }
 
   /** The key of the election. */
@@ -80,29 +80,29 @@ export class Election implements AsyncDisposable {
     this.stopping.abort();
     const { term } = this;
     await this.endTerm(reason);
-    if (!term?.isAroundCaller) await this.campaign;
+    if (!term?.isInsideCallback) await this.campaign;
   }
 
   /**
    * Resolves once the candidate has left the election.
    * @internal
    */
-  get over(): Promise<void> {
+  get finished(): Promise<void> {
     return this.campaign;
   }
 
   private async endTerm(reason: RevocationReason): Promise<void> {
     const { term } = this;
     term?.end(reason);
-    if (!term?.isAroundCaller) await term?.over;
+    if (!term?.isInsideCallback) await term?.finished;
   }
 
-  private get stopped(): boolean {
+  private get isStopped(): boolean {
     return this.stopping.signal.aborted;
   }
 
-  private async stand(): Promise<void> {
-    while (!this.stopped) {
+  private async runForElection(): Promise<void> {
+    while (!this.isStopped) {
       const lock = await this.acquire();
       if (lock) await this.lead(lock);
     }
@@ -112,23 +112,23 @@ export class Election implements AsyncDisposable {
     const { acquire, backoff, warnings } = this.deps;
     try {
       const lock = await acquire(this.stopping.signal);
-      this.refusals = 0;
+      this.acquireFailures = 0;
       return lock;
     } catch (error) {
       if (error instanceof LockShutdownError) this.stopping.abort();
-      if (this.stopped) return undefined;
-      if (this.refusals === 0)
+      if (this.isStopped) return undefined;
+      if (this.acquireFailures === 0)
         warnings.warn(
           'ELECTION_FAILED',
           `Election "${this.key}" cannot be won right now; still trying. ${String(error)}`,
         );
-      await this.pause(backoffDelay(this.refusals++, backoff));
+      await this.pause(backoffDelay(this.acquireFailures++, backoff));
       return undefined;
     }
   }
 
   private async lead(lock: LockHandle): Promise<void> {
-    if (this.stopped || !lock.held) {
+    if (this.isStopped || !lock.held) {
       await lock.release();
       return;
     }
@@ -140,21 +140,21 @@ export class Election implements AsyncDisposable {
     });
     this.term = term;
     term.begin();
-    await term.over;
+    await term.finished;
     this.term = undefined;
-    if (term.endedBy !== 'failed') this.failures = 0;
-    else await this.pause(backoffDelay(this.failures++, AFTER_FAILURE));
+    if (term.endedBy !== 'failed') this.callbackFailures = 0;
+    else await this.pause(backoffDelay(this.callbackFailures++, FAILURE_BACKOFF));
   }
 
   /** Ends early if the candidate is stopped. */
   private async pause(ms: number): Promise<void> {
-    if (this.stopped) return;
+    if (this.isStopped) return;
     await new Promise<void>((resolve) => {
       const timer = time.setTimeout(() => over(), ms);
-      const forget = onAbort(this.stopping.signal, () => over());
+      const unsubscribe = onAbort(this.stopping.signal, () => over());
       const over = (): void => {
         time.clearTimeout(timer);
-        forget();
+        unsubscribe();
         resolve();
       };
     });

@@ -34,17 +34,17 @@ export function resolveElectionSettings(options: ElectionOptions, defaults: Lock
 
 /** The elections in which a client is a candidate. */
 export class Elections {
-  private readonly open = new Set<Election>();
+  private readonly active = new Set<Election>();
 
   start(deps: ElectionDeps): Election {
     const election = new Election(deps);
-    this.open.add(election);
-    void election.over.then(() => this.open.delete(election));
+    this.active.add(election);
+    void election.finished.then(() => this.active.delete(election));
     return election;
   }
 
   /** Ends all elections on shutdown. Leaders are told, and no candidate runs again. */
   end(): void {
-    for (const election of this.open) void election.end('shutdown');
+    for (const election of this.active) void election.end('shutdown');
   }
 }

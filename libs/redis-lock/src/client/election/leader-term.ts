@@ -38,26 +38,26 @@ export interface LeaderTermDeps {
 }
 
 /** How long the callbacks may go on after the end of their term before the library logs a warning, in ms. */
-const LONG_END_MS = 10_000;
+const SLOW_STOP_MS = 10_000;
 
 /** Runs the callbacks of one term. */
 export class LeaderTerm {
   readonly leadership: Leadership;
   /** Resolves once the lock is released and no callback of this term is running any more. */
-  readonly over: Promise<void>;
+  readonly finished: Promise<void>;
   endedBy: RevocationReason | undefined;
   private work: Promise<unknown> | undefined;
   private finish!: () => void;
 
   constructor(private readonly deps: LeaderTermDeps) {
     this.leadership = new Leadership(deps.lock);
-    this.over = new Promise((resolve) => (this.finish = resolve));
+    this.finished = new Promise((resolve) => (this.finish = resolve));
   }
 
   begin(): void {
     const { signal } = asCall(this.deps.lock, { name: 'onElected' });
     signal.addEventListener('abort', () => this.end((signal.reason as LockLostError).reason));
-    this.work = this.call('onElected', () => this.deps.callbacks.onElected(this.leadership));
+    this.work = this.runCallback('onElected', () => this.deps.callbacks.onElected(this.leadership));
     void this.work.then((succeeded) => succeeded || this.end('failed'));
   }
 
@@ -66,18 +66,18 @@ export class LeaderTerm {
     if (this.endedBy) return;
     this.endedBy = reason;
     this.leadership.end(reason);
-    const told = this.call('onRevoked', () => this.deps.callbacks.onRevoked?.(reason, this.leadership));
-    void this.close(told);
+    const revoked = this.runCallback('onRevoked', () => this.deps.callbacks.onRevoked?.(reason, this.leadership));
+    void this.close(revoked);
   }
 
   /** Whether the calling code runs inside `onElected` or `onRevoked` of this term. */
-  get isAroundCaller(): boolean {
+  get isInsideCallback(): boolean {
     return findScope(({ handle }) => handle === this.deps.lock) !== undefined;
   }
 
-  private async close(told: Promise<unknown>): Promise<void> {
+  private async close(revoked: Promise<unknown>): Promise<void> {
     const { lock, warn } = this.deps;
-    const late = runOutsideContext(() =>
+    const slowStopTimer = runOutsideContext(() =>
       time
         .setTimeout(() => {
           warn(
@@ -85,26 +85,26 @@ export class LeaderTerm {
             'this node cannot be re-elected until onElected and onRevoked have settled. Stop the work when its ' +
               'signal aborts',
           );
-        }, LONG_END_MS)
+        }, SLOW_STOP_MS)
         .unref(),
     );
-    await told;
+    await revoked;
     await this.work;
-    time.clearTimeout(late);
+    time.clearTimeout(slowStopTimer);
     await lock.release();
     this.finish();
   }
 
   /** Runs a callback and returns whether it succeeded. Its errors are logged and go no further. */
-  private async call(name: keyof ElectionCallbacks, callback: () => unknown): Promise<boolean> {
+  private async runCallback(name: keyof ElectionCallbacks, callback: () => unknown): Promise<boolean> {
     try {
       // The callback must not run in the async context of whoever ended the term.
       await runOutsideContext(() => this.deps.lock.inScope(callback));
       return true;
     } catch (error) {
       if (name === 'onElected' && this.isAbort(error)) return true;
-      const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      this.deps.warn('LEADER_CALLBACK_FAILED', `${name} threw: ${what}`);
+      const details = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      this.deps.warn('LEADER_CALLBACK_FAILED', `${name} threw: ${details}`);
       return false;
     }
   }

@@ -1,7 +1,7 @@
 import type { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import type { ForceReply } from '../../store/lock-store.js';
-import { holdingOf, type LockHolding } from './lock-details.js';
+import { toLockHolding, type LockHolding } from './lock-details.js';
 
 /** What `forceRelease` has taken away. */
 export interface ForcedRelease {
@@ -26,48 +26,48 @@ export interface ForcedHolder extends LockHolding {
  * Tells the log and the listeners of the client what it has taken away, unless that was nothing.
  * @internal
  */
-export function reportForced(
+export function reportForcedRelease(
   { events, warnings }: Pick<LockRunner, 'events' | 'warnings'>,
   { text, template }: LockKey,
   by: string,
   reply: ForceReply,
 ): ForcedRelease {
-  const forced = forcedReleaseOf(reply);
+  const forced = toForcedRelease(reply);
   const { removed } = forced;
   const released = forced.released.map(({ member }) => member);
   if (released.length > 0 || removed.length > 0 || reply.reopened) {
-    warnings.warn('FORCE_RELEASED', forcedWarning(text, by, forced));
+    warnings.warn('FORCE_RELEASED', formatWarning(text, by, forced));
     events.emitSafely('forced', { key: text, template, by, released, removed });
   }
   return forced;
 }
 
-function forcedReleaseOf({ released, removed, limit }: ForceReply): ForcedRelease {
+function toForcedRelease({ released, removed, limit }: ForceReply): ForcedRelease {
   const holders = released.map(({ told, ...holder }) => {
-    const holding = holdingOf(holder, limit);
+    const holding = toLockHolding(holder, limit);
     return { ...holding, told, noticesWithinMs: told ? 0 : holding.remainingMs };
   });
   return { released: holders, removed };
 }
 
-function forcedWarning(key: string, by: string, { released, removed }: ForcedRelease): string {
-  const deaf = released.filter(({ told }) => !told);
-  const notices = Math.max(0, ...deaf.map(({ noticesWithinMs }) => noticesWithinMs));
-  const untold =
-    deaf.length === 0
+function formatWarning(key: string, by: string, { released, removed }: ForcedRelease): string {
+  const unnotified = released.filter(({ told }) => !told);
+  const longestDelayMs = Math.max(0, ...unnotified.map(({ noticesWithinMs }) => noticesWithinMs));
+  const caveat =
+    unnotified.length === 0
       ? ''
-      : ` ${namesOf(deaf.map(({ member }) => member))} could not be notified and may keep working for up to ` +
-        `${Math.ceil(notices / 1000)} s.`;
-  if (removed.length > 0) return `${by} removed ${namesOf(removed)} from the queue of lock "${key}".${untold}`;
-  const whom =
-    released.length > 0 ? `, held by ${namesOf(released.map(({ member }) => member))}` : ', which nobody held';
-  return `${by} force-released lock "${key}"${whom}.${untold}`;
+      : ` ${formatMembers(unnotified.map(({ member }) => member))} could not be notified and may keep working for up to ` +
+        `${Math.ceil(longestDelayMs / 1000)} s.`;
+  if (removed.length > 0) return `${by} removed ${formatMembers(removed)} from the queue of lock "${key}".${caveat}`;
+  const holders =
+    released.length > 0 ? `, held by ${formatMembers(released.map(({ member }) => member))}` : ', which nobody held';
+  return `${by} force-released lock "${key}"${holders}.${caveat}`;
 }
 
 /** How many members a message names. */
-const NAMED = 3;
+const MAX_NAMED_MEMBERS = 3;
 
-function namesOf(members: readonly string[]): string {
-  const more = members.length > NAMED ? ` and ${members.length - NAMED} more` : '';
-  return members.slice(0, NAMED).join(', ') + more;
+function formatMembers(members: readonly string[]): string {
+  const more = members.length > MAX_NAMED_MEMBERS ? ` and ${members.length - MAX_NAMED_MEMBERS} more` : '';
+  return members.slice(0, MAX_NAMED_MEMBERS).join(', ') + more;
 }

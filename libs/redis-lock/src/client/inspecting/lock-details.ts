@@ -59,8 +59,8 @@ export function detailsOf({ queued, ...lock }: LockDescription): LockDetails {
   // Holders of version 0.1 don't leave their limit, but those who wait do.
   const limit = lock.limit ?? lock.waiters[0]?.share?.limit;
   const { key, restMs, handedOff } = lock;
-  const holders = lock.holders.map((holder) => holdingOf(holder, limit));
-  const waiters = lock.waiters.map(waiterOf);
+  const holders = lock.holders.map((holder) => toLockHolding(holder, limit));
+  const waiters = lock.waiters.map(toLockWaiter);
   const isClosed = restMs !== undefined || handedOff;
   const mode = holders[0]?.mode ?? waiters[0]?.mode ?? (isClosed ? modeOfLimit(limit) : undefined);
   const kind = mode === 'read' || mode === 'write' ? 'readWrite' : mode;
@@ -68,7 +68,7 @@ export function detailsOf({ queued, ...lock }: LockDescription): LockDetails {
   return { key, kind, holders, waiters, waiting: queued, permits, restMs, handedOff };
 }
 
-export function holdingOf({ nodes, ...holder }: DescribedHolder, limit: number | undefined): LockHolding {
+export function toLockHolding({ nodes, ...holder }: DescribedHolder, limit: number | undefined): LockHolding {
   const { member, token, remainingMs, confirmed, permits } = holder;
   const mode = modeOf(permits === undefined ? undefined : { permits, limit: limit ?? permits });
   const since = Math.floor(token / 1000);
@@ -76,7 +76,7 @@ export function holdingOf({ nodes, ...holder }: DescribedHolder, limit: number |
   return nodes === undefined ? common : { ...common, nodes };
 }
 
-function waiterOf({ member, since, share, listening }: DescribedWaiter): LockWaiter {
+function toLockWaiter({ member, since, share, listening }: DescribedWaiter): LockWaiter {
   const common = { member, ...processOf(member), since, mode: modeOf(share), listening };
   return share ? { ...common, permits: share.permits } : common;
 }

@@ -9,10 +9,10 @@ import {
 import { resolveHealthOptions, type HealthOptions } from '../options/health-options.js';
 import { LockRunner } from '../running/lock-runner.js';
 import { adminOf } from './admin-of.js';
-import { reportForced, type ForcedRelease } from './forced-release.js';
+import { reportForcedRelease, type ForcedRelease } from './forced-release.js';
 import { detailsOf, type LockDetails } from './lock-details.js';
 import { listLocks, type LockPage } from './lock-page.js';
-import { statsOf, type LockStats } from './lock-stats.js';
+import { toLockStats, type LockStats } from './lock-stats.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 
 const SHUTDOWN: LockProblem = {
@@ -52,9 +52,11 @@ export abstract class LockInspector extends LockRunner {
    * invalid option, and if the store can't tell.
    */
   async list(options: ListOptions = {}): Promise<LockPage> {
-    const wanted = resolveListOptions(options);
-    const admin = adminOf(this.deps.store, wanted.match);
-    return listLocks(wanted, async (command) => this.ask(wanted.match, async () => admin.list(command), true));
+    const listOptions = resolveListOptions(options);
+    const admin = adminOf(this.deps.store, listOptions.match);
+    return listLocks(listOptions, async (command) =>
+      this.ask(listOptions.match, async () => admin.list(command), true),
+    );
   }
 
   /**
@@ -71,7 +73,7 @@ export abstract class LockInspector extends LockRunner {
     const admin = adminOf(this.deps.store, name.text);
     // Only once: a second command could take the lock from the next holder.
     const reply = await this.ask(name.text, async () => admin.force({ key: name.text, member, by }), true);
-    return reportForced(this, name, by, reply);
+    return reportForcedRelease(this, name, by, reply);
   }
 
   /**
@@ -79,7 +81,7 @@ export abstract class LockInspector extends LockRunner {
    * processes have their own figures; {@link list} shows the locks of all of them.
    */
   stats(): LockStats {
-    return statsOf(this.engine.monitor.counts, this.engine.activities());
+    return toLockStats(this.engine.monitor.counts, this.engine.activities());
   }
 
   /**

@@ -11,12 +11,12 @@ export interface LockPage {
 /** Asks the store until the page is full. Each question is a short one, however rare the keys are. */
 export async function listLocks(
   { match, limit, cursor }: ListCommand,
-  ask: (command: ListCommand) => Promise<ListReply>,
+  fetchPage: (command: ListCommand) => Promise<ListReply>,
 ): Promise<LockPage> {
   const locks: LockDescription[] = [];
   let next = cursor;
   do {
-    const page = await ask({ match, limit: limit - locks.length, cursor: next });
+    const page = await fetchPage({ match, limit: limit - locks.length, cursor: next });
     locks.push(...page.locks);
     next = page.cursor;
   } while (next !== undefined && locks.length < limit);

@@ -36,43 +36,43 @@ export interface TemplateStats {
 }
 
 /** How many hot keys to list. */
-const HOTTEST = 20;
+const MAX_HOT_KEYS = 20;
 
-interface Now {
+interface CurrentUse {
   held: number;
   waiting: number;
   oldestWaiterMs: number;
 }
 
 /** See LockClient.stats. */
-export function statsOf(counts: LockCounts, activities: Iterable<ObservedCaller>): LockStats {
-  const now = new Map<Counts, Now>();
+export function toLockStats(counts: LockCounts, activities: Iterable<ObservedCaller>): LockStats {
+  const current = new Map<Counts, CurrentUse>();
   for (const { template, waitedMs } of activities) {
     const counted = counts.of(template);
-    const { held, waiting, oldestWaiterMs } = now.get(counted) ?? NOTHING;
-    now.set(
+    const { held, waiting, oldestWaiterMs } = current.get(counted) ?? UNUSED;
+    current.set(
       counted,
       waitedMs === undefined
         ? { held: held + 1, waiting, oldestWaiterMs }
         : { held, waiting: waiting + 1, oldestWaiterMs: Math.max(oldestWaiterMs, waitedMs) },
     );
   }
-  const templates = [...counts.entries()].sort(([, one], [, other]) => waitedIn(other) - waitedIn(one));
+  const templates = [...counts.entries()].sort(([, one], [, other]) => totalWait(other) - totalWait(one));
   return {
     since: counts.since,
-    templates: templates.map(([template, each]) => templateStats(template, each, now.get(each) ?? NOTHING)),
-    hotKeys: counts.hottest(HOTTEST),
+    templates: templates.map(([template, each]) => toTemplateStats(template, each, current.get(each) ?? UNUSED)),
+    hotKeys: counts.hottest(MAX_HOT_KEYS),
   };
 }
 
-const NOTHING: Now = { held: 0, waiting: 0, oldestWaiterMs: 0 };
+const UNUSED: CurrentUse = { held: 0, waiting: 0, oldestWaiterMs: 0 };
 
-function waitedIn({ waits }: Counts): number {
+function totalWait({ waits }: Counts): number {
   return waits.count === 0 ? 0 : waits.mean * waits.count;
 }
 
-function templateStats(template: string, { waits, ...counts }: Counts, now: Now): TemplateStats {
+function toTemplateStats(template: string, { waits, ...counts }: Counts, current: CurrentUse): TemplateStats {
   const inMs = (us: number): number => (waits.count === 0 ? 0 : us / 1_000);
   const waitMs = { p50: inMs(waits.percentile(50)), p99: inMs(waits.percentile(99)), max: inMs(waits.max) };
-  return { template, ...now, ...counts, waitMs };
+  return { template, ...current, ...counts, waitMs };
 }

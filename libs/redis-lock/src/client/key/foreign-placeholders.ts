@@ -43,7 +43,7 @@ export function inOurSyntax(template: string, resolve: ResolvePath): string {
     const index = groups.findIndex((group) => group !== undefined);
     const kind = KINDS[index];
     if (kind === undefined) return text;
-    const path = kind === 'next' ? [String(position++)] : pathOf(String(groups[index]), text);
+    const path = kind === 'next' ? [String(position++)] : parsePath(String(groups[index]), text);
     const found = resolve(path) ?? (kind === 'certain' || ID_IN_BRACES.test(text) ? path.join('.') : undefined);
     if (found === undefined) return text;
     if (kind === 'certain') return `<${found}>`;
@@ -54,7 +54,7 @@ export function inOurSyntax(template: string, resolve: ResolvePath): string {
 }
 
 /** `args[0].id`, Spring's `#p0.id` and SQL's `$1.id` all mean `0.id`. */
-function pathOf(written: string, text: string): string[] {
+function parsePath(written: string, text: string): string[] {
   const path = written
     .replaceAll('?', '')
     .replaceAll(/\[(\d+)\]/gu, '.$1')

@@ -1,9 +1,9 @@
 import { inspect } from 'node:util';
 import {
   checkSeparators,
-  flawOf,
+  describeInvalidValue,
   fromObjectId,
-  hasLostDigits,
+  hasLostPrecision,
   isMissing,
   isTooLong,
   PLACEHOLDER,
@@ -107,8 +107,8 @@ export class KeyTemplate {
     } catch (error) {
       const sources = this.placeholders.filter(({ root }) => fromRequest(root)).map(({ source }) => source);
       const what = error instanceof Error ? error.message : String(error);
-      const blame = sources.length > 0 ? { fromRequest: sources.join(', ') } : {};
-      throw new LockArgumentError(`${this.where}: ${what}`, this.source, { cause: error, ...blame });
+      const requestInfo = sources.length > 0 ? { fromRequest: sources.join(', ') } : {};
+      throw new LockArgumentError(`${this.where}: ${what}`, this.source, { cause: error, ...requestInfo });
     }
   }
 
@@ -120,14 +120,14 @@ export class KeyTemplate {
     value = fromObjectId(value);
     const { source, type, isOptional } = placeholder;
     if (isOptional && isMissing(value)) return '';
-    let problem = flawOf(value, `<${source.replace(/(?=:|$)/, '?')}>`);
+    let problem = describeInvalidValue(value, `<${source.replace(/(?=:|$)/, '?')}>`);
     if (problem === undefined) {
       // The key as a whole is refused if a value is too long.
       if (type === 'plain' || isTooLong(value)) return value as KeyValue;
       if (TYPES[type].accepts(value as KeyValue)) return String(value).toLowerCase();
       problem = `it is ${JSON.stringify(String(value))}, which is not ${TYPES[type].what}.`;
     }
-    const hint = hasLostDigits(value) ? { hint: 'a number this large loses precision: send it as a string' } : {};
+    const hint = hasLostPrecision(value) ? { hint: 'a number this large loses precision: send it as a string' } : {};
     throw new LockArgumentError(
       `${this.where}: placeholder <${source}> of "${this.source}": ${problem}`,
       this.source,

@@ -124,7 +124,7 @@ export function isMissing(value: unknown): boolean {
 }
 
 /** Whether a number is too large to be exact, so that several IDs may have become the same number. */
-export function hasLostDigits(value: unknown): boolean {
+export function hasLostPrecision(value: unknown): boolean {
   return Number.isFinite(value) && Math.abs(value as number) > Number.MAX_SAFE_INTEGER;
 }
 
@@ -161,21 +161,21 @@ export function lockKey(literals: TemplateStringsArray, ...values: (KeyValue | {
   checkSeparators(literals, name);
   const plain = values.map(fromObjectId);
   for (const value of plain) {
-    const flaw = flawOf(value, 'a fallback string such as "none"');
-    if (flaw !== undefined) throw new LockArgumentError(`lockKey\`${name}\`: ${flaw}`, name);
+    const problem = describeInvalidValue(value, 'a fallback string such as "none"');
+    if (problem !== undefined) throw new LockArgumentError(`lockKey\`${name}\`: ${problem}`, name);
   }
   return LockKey.compose(literals, plain as KeyValue[]);
 }
 
 /**
  * Explains why a value can't be part of a key, and what to do about it. Returns undefined if it can.
- * @param forNone what to write if the value may be missing.
+ * @param optionalHint what to write if the value may be missing.
  */
-export function flawOf(value: unknown, forNone: string): string | undefined {
+export function describeInvalidValue(value: unknown, optionalHint: string): string | undefined {
   if (isMissing(value)) {
     const what = 'so all calls without a value would share one lock';
     const shown = typeof value === 'string' ? JSON.stringify(value.slice(0, 40)) : String(value);
-    return `a placeholder is ${shown}, ${what}. Give it a value, or ${forNone} if that is intended.`;
+    return `a placeholder is ${shown}, ${what}. Give it a value, or ${optionalHint} if that is intended.`;
   }
   if (!isKeyValue(value)) {
     return (
@@ -183,7 +183,7 @@ export function flawOf(value: unknown, forNone: string): string | undefined {
       'be a string, a finite number, a bigint or a boolean. Use an identifying property, such as its id.'
     );
   }
-  if (!hasLostDigits(value)) return undefined;
+  if (!hasLostPrecision(value)) return undefined;
   return (
     `a placeholder is ${String(value)}, which is beyond Number.MAX_SAFE_INTEGER, so different ids could share ` +
     'one lock. Read and pass it as a bigint or a string.'
@@ -214,8 +214,8 @@ const escapes = new WeakMap<readonly string[], (value: string) => string>();
 
 /** Escapes `%`, `:`, braces and every separator between two placeholders of this template. */
 function valueEscape(literals: readonly string[]): (value: string) => string {
-  const known = escapes.get(literals);
-  if (known) return known;
+  const cached = escapes.get(literals);
+  if (cached) return cached;
   const escaped = new Set(['%', ':', '{', '}']);
   for (const between of literals.slice(1, -1)) {
     for (const char of between) if (SEPARATOR.test(char)) escaped.add(char);

@@ -31,7 +31,7 @@ export interface ForceReleaseOptions {
 }
 
 /** The most locks on a page. */
-const MOST_LISTED = 1_000;
+const MAX_PAGE_SIZE = 1_000;
 
 /** Twice the longest key. Matching costs up to the product of both lengths, for each key. */
 const MAX_PATTERN_LENGTH = 2_048;
@@ -40,15 +40,15 @@ const MAX_PATTERN_LENGTH = 2_048;
 export function resolveListOptions(options: ListOptions): { match: string; limit: number; cursor: string | undefined } {
   assertKnownOptions(options, ['match', 'limit', 'cursor'], 'list');
   const { match = '*', limit = 100, cursor } = options;
-  if (typeof match !== 'string' || match === '') refuseListed('match', match, "a pattern such as 'order:*'");
+  if (typeof match !== 'string' || match === '') throwInvalidListOption('match', match, "a pattern such as 'order:*'");
   if (match.length > MAX_PATTERN_LENGTH) {
-    refuseListed('match', `${match.slice(0, 40)}…`, `at most ${MAX_PATTERN_LENGTH} characters long`);
+    throwInvalidListOption('match', `${match.slice(0, 40)}…`, `at most ${MAX_PATTERN_LENGTH} characters long`);
   }
-  if (!Number.isInteger(limit) || limit < 1 || limit > MOST_LISTED) {
-    refuseListed('limit', limit, `a whole number from 1 to ${MOST_LISTED}`);
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_PAGE_SIZE) {
+    throwInvalidListOption('limit', limit, `a whole number from 1 to ${MAX_PAGE_SIZE}`);
   }
   if (cursor !== undefined && typeof cursor !== 'string')
-    refuseListed('cursor', cursor, 'the cursor of an earlier page');
+    throwInvalidListOption('cursor', cursor, 'the cursor of an earlier page');
   return { match, limit, cursor };
 }
 
@@ -64,7 +64,7 @@ export function resolveForceOptions(options: ForceReleaseOptions, lock: string):
   return { member, by };
 }
 
-function refuseListed(option: string, value: unknown, expected: string): never {
+function throwInvalidListOption(option: string, value: unknown, expected: string): never {
   const given = inspect(value, { depth: 0 });
   throw new LockArgumentError(`list: option "${option}" must be ${expected} (got ${given}).`, 'list');
 }

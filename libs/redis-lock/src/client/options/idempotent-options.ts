@@ -2,7 +2,7 @@ import { parseDuration, RETENTION, type Duration } from '../../shared/duration.j
 import type { AccessOptions, LockOptions } from './lock-options.js';
 import type { LockKey } from '../key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { refuseMisplaced } from './option-table.js';
+import { assertAllowedAt } from './option-table.js';
 import { throwInvalidOption, assertOptionsObject } from '../../shared/invalid-option.js';
 
 /** Options of an idempotent call: those of its lock, and how its result is stored. */
@@ -35,7 +35,7 @@ const DEFAULT_KEEP_MS = 86_400_000;
 /** API responses are a few KiB. A million results of this size would exceed the memory of most servers. */
 export const DEFAULT_MAX_BYTES = 65_536;
 
-const MOST_BYTES = 16_777_216;
+const MAX_BYTES_LIMIT = 16_777_216;
 
 /**
  * Validates how the result is stored, and separates those options from the ones of the lock.
@@ -49,9 +49,9 @@ export function splitIdempotentOptions(
   refuseSeveral(key, `Idempotent call "${lock}"`);
   assertOptionsObject(options, `Lock "${lock}"`);
   const { keep = DEFAULT_KEEP_MS, maxBytes = DEFAULT_MAX_BYTES, ...lockOptions } = options;
-  refuseMisplaced(lockOptions, 'idempotent', `Lock "${lock}"`, lock);
-  if (!Number.isSafeInteger(maxBytes) || maxBytes < 1 || maxBytes > MOST_BYTES) {
-    throwInvalidOption('maxBytes', maxBytes, `a whole number from 1 to ${MOST_BYTES}`, lock);
+  assertAllowedAt(lockOptions, 'idempotent', `Lock "${lock}"`, lock);
+  if (!Number.isSafeInteger(maxBytes) || maxBytes < 1 || maxBytes > MAX_BYTES_LIMIT) {
+    throwInvalidOption('maxBytes', maxBytes, `a whole number from 1 to ${MAX_BYTES_LIMIT}`, lock);
   }
   return { keepMs: parseDuration(keep, 'keep', lock, RETENTION), maxBytes, lockOptions };
 }

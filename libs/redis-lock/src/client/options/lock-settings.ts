@@ -1,18 +1,18 @@
 import type { ClientSettings, LockSettings } from '../../engine/model/settings.js';
 import { throwInvalidOption, assertOptionsObject, assertKnownOptions } from '../../shared/invalid-option.js';
 import type { LockStore } from '../../store/lock-store.js';
-import { refuseCoalesce } from './lock-coalescing.js';
+import { assertNoCoalesce } from './lock-coalescing.js';
 import type { LockClientDefaults, LockOptions } from './lock-options.js';
 import {
   CLIENT_OPTIONS,
   DEFAULTS,
   LOCK_OPTIONS,
-  namesAt,
+  optionsAllowedAt,
   PARSED_OPTIONS,
-  refuseMisplaced,
+  assertAllowedAt,
   type Place,
 } from './option-table.js';
-import { permitsOf, refusePermits } from './permit-options.js';
+import { parseShare, assertSupportsPermits } from './permit-options.js';
 
 /**
  * Validates the options of a client.
@@ -26,10 +26,14 @@ export function resolveClientSettings(
   extra: readonly string[] = [],
 ): ClientSettings {
   assertOptionsObject(options, owner);
-  refuseMisplaced(options, 'client', owner);
-  refuseCoalesce(options, owner);
-  assertKnownOptions(givenIn(options), [...namesAt('client'), ...Object.keys(CLIENT_OPTIONS), ...extra], owner);
-  const settings: Record<string, unknown> = { lock: settingsOf(options, DEFAULT_SETTINGS, owner) };
+  assertAllowedAt(options, 'client', owner);
+  assertNoCoalesce(options, owner);
+  assertKnownOptions(
+    givenIn(options),
+    [...optionsAllowedAt('client'), ...Object.keys(CLIENT_OPTIONS), ...extra],
+    owner,
+  );
+  const settings: Record<string, unknown> = { lock: toLockSettings(options, DEFAULT_SETTINGS, owner) };
   for (const [name, option] of Object.entries(CLIENT_OPTIONS)) {
     const { [name as keyof typeof CLIENT_OPTIONS]: value = option.default } = options;
     settings[option.setting] = option.parse(value, name, owner);
@@ -38,14 +42,14 @@ export function resolveClientSettings(
 }
 
 /** The settings you get from the defaults alone. */
-export const DEFAULT_SETTINGS: LockSettings = settingsOf(
+export const DEFAULT_SETTINGS: LockSettings = toLockSettings(
   DEFAULTS,
   { signal: undefined, share: undefined } as LockSettings,
   'DEFAULTS',
 );
 
 /** Where options come from, and what messages call that place. By default, they belong to a single call. */
-export interface Given {
+export interface OptionsOrigin {
   readonly at?: Place;
   readonly where?: string;
   /** Options that are allowed there besides those of a lock. */
@@ -61,33 +65,33 @@ export function resolveLockSettings(
   options: LockOptions | undefined,
   defaults: LockSettings,
   lock: string,
-  given?: Given,
+  origin?: OptionsOrigin,
 ): LockSettings {
   if (options === undefined) return defaults;
-  const { at = 'call', where = `Lock "${lock}"`, extra = NONE } = given ?? {};
+  const { at = 'call', where = `Lock "${lock}"`, extra = NONE } = origin ?? {};
   assertOptionsObject(options, where);
-  if (given) refuseMisplaced(options, at, where, lock);
-  const names = namesAt(at);
+  if (origin) assertAllowedAt(options, at, where, lock);
+  const names = optionsAllowedAt(at);
   if (!Object.keys(options).every((name) => names.has(name) || extra.includes(name))) {
-    if (!extra.includes('coalesce')) refuseCoalesce(options, where, lock);
+    if (!extra.includes('coalesce')) assertNoCoalesce(options, where, lock);
     assertKnownOptions(givenIn(options), [...names, ...extra], where);
   }
-  return settingsOf(options, defaults, lock);
+  return toLockSettings(options, defaults, lock);
 }
 
 const NONE: readonly string[] = [];
 
 /** Options without those of a lock that are undefined: they count as not given, in every place. */
 export function givenIn<Options extends object>(options: Options): Options {
-  const isOfLock = (name: string): boolean => name === 'coalesce' || Object.hasOwn(LOCK_OPTIONS, name);
+  const isLockOption = (name: string): boolean => name === 'coalesce' || Object.hasOwn(LOCK_OPTIONS, name);
   return Object.fromEntries(
-    Object.entries(options).filter(([name, value]) => value !== undefined || !isOfLock(name)),
+    Object.entries(options).filter(([name, value]) => value !== undefined || !isLockOption(name)),
   ) as Options;
 }
 
 /** Options may be getters, or come from a prototype, as those of a configuration class do. */
-function settingsOf(options: LockOptions, defaults: LockSettings, lock: string): LockSettings {
-  const settings: Record<string, unknown> = { ...defaults, signal: undefined, share: permitsOf(options, lock) };
+function toLockSettings(options: LockOptions, defaults: LockSettings, lock: string): LockSettings {
+  const settings: Record<string, unknown> = { ...defaults, signal: undefined, share: parseShare(options, lock) };
   for (const [name, option] of PARSED_OPTIONS) {
     const value = options[name];
     if (value !== undefined) settings[option.setting] = option.parse(value, name, lock);
@@ -103,7 +107,7 @@ function settingsOf(options: LockOptions, defaults: LockSettings, lock: string):
 }
 
 /** @throws LockArgumentError if the store doesn't support an option. */
-export function refuseUnsupported(
+export function assertSupported(
   store: Partial<LockStore>,
   { fair, replicas, share }: LockSettings,
   lock: string,
@@ -113,7 +117,7 @@ export function refuseUnsupported(
     const why = 'false, because this store has no wait queue (Redlock "nodes" never do)';
     throwInvalidOption('fair', fair, why, lock);
   }
-  if (share) refusePermits(store, lock);
+  if (share) assertSupportsPermits(store, lock);
   if (replicas && unsupported?.includes('replicas')) {
     throwInvalidOption(
       'replicas',

@@ -13,7 +13,7 @@ interface Option<Settings> {
 }
 
 /** `permitsOf` validates these three together, because they depend on each other. */
-const TOGETHER = {} as const;
+const PARSED_TOGETHER = {} as const;
 
 /** Without the annotation, tsc would import this type from the main entry, and the types of `/core` would need Nest. */
 const parseReplicas: parse.Parse<ReplicaDemand | undefined> = parse.replicas;
@@ -32,10 +32,10 @@ export const LOCK_OPTIONS = {
   onLost: { setting: 'onLost', parse: parse.onLost, default: 'throw' },
   release: { setting: 'release', parse: parse.release, default: 'await' },
   replicas: { setting: 'replicas', parse: parseReplicas, default: false },
-  permits: TOGETHER,
-  take: TOGETHER,
-  mode: TOGETHER,
-} as const satisfies Record<keyof LockOptions, Option<LockSettings> | typeof TOGETHER>;
+  permits: PARSED_TOGETHER,
+  take: PARSED_TOGETHER,
+  mode: PARSED_TOGETHER,
+} as const satisfies Record<keyof LockOptions, Option<LockSettings> | typeof PARSED_TOGETHER>;
 
 /** Those of them that are checked one by one. */
 export const PARSED_OPTIONS = Object.entries(LOCK_OPTIONS).flatMap(([name, option]) =>
@@ -64,25 +64,25 @@ export const DEFAULTS = {
   'replicas.timeout': parse.REPLICAS_TIMEOUT_MS,
 } as const;
 
-const KIND = ['permits', 'take', 'mode'] as const;
+const KIND_OPTIONS = ['permits', 'take', 'mode'] as const;
 
 /** Which lock options are allowed in which place, and why the others aren't. */
 const PLACES = {
   call: { names: without(), why: undefined },
-  client: { names: without('signal', ...KIND), why: () => 'can only be set per lock' },
-  class: { names: without('signal', ...KIND), why: () => 'can only be set per lock' },
+  client: { names: without('signal', ...KIND_OPTIONS), why: () => 'can only be set per lock' },
+  class: { names: without('signal', ...KIND_OPTIONS), why: () => 'can only be set per lock' },
   method: { names: without('signal'), why: () => 'can only be set per call; use LockService.run' },
   task: {
-    names: without('signal', 'reentrant', ...KIND),
+    names: without('signal', 'reentrant', ...KIND_OPTIONS),
     why: () => 'does not apply to scheduled tasks; remove it',
   },
   idempotent: {
-    names: without(...KIND),
+    names: without(...KIND_OPTIONS),
     why: (value: unknown) =>
       `must be omitted, because an idempotent call is always exclusive (got ${inspect(value, { depth: 0 })})`,
   },
   semaphore: { names: without('permits', 'mode'), why: () => 'cannot be overridden here; remove it' },
-  readWrite: { names: without(...KIND), why: () => 'cannot be overridden here; remove it' },
+  readWrite: { names: without(...KIND_OPTIONS), why: () => 'cannot be overridden here; remove it' },
   election: { names: only('ttl', 'minHold', 'maxHold', 'replicas'), why: undefined },
   join: { names: only('ttl', 'renew', 'maxHold'), why: undefined },
 } as const satisfies Record<string, { readonly names: ReadonlySet<string>; readonly why: unknown }>;
@@ -90,12 +90,12 @@ const PLACES = {
 export type Place = keyof typeof PLACES;
 
 /** The lock options that are allowed in a place. */
-export function namesAt(place: Place): ReadonlySet<string> {
+export function optionsAllowedAt(place: Place): ReadonlySet<string> {
   return PLACES[place].names;
 }
 
 /** @throws LockArgumentError for a lock option that isn't allowed in this place; the message says why. */
-export function refuseMisplaced(options: object, place: Place, where: string, key = where): void {
+export function assertAllowedAt(options: object, place: Place, where: string, key = where): void {
   const { names, why } = PLACES[place];
   if (!why) return;
   for (const name of Object.keys(LOCK_OPTIONS)) {

@@ -18,31 +18,31 @@ export function duration(rule: DurationRule): Parse<number> {
 }
 
 export const flag: Parse<boolean> = (value, option, lock) => {
-  const read = flagFromText(value);
-  return typeof read === 'boolean' ? read : throwInvalidOption(option, value, 'true or false', lock);
+  const parsed = flagFromText(value);
+  return typeof parsed === 'boolean' ? parsed : throwInvalidOption(option, value, 'true or false', lock);
 };
 
 /** The shortest time between two renewals, in ms. */
-const RENEW_MS = 20;
+const MIN_RENEW_MS = 20;
 
 export const renew: Parse<boolean | number> = (value, option, lock) => {
   // Here '1' is a duration.
-  const read = flagFromText(numberFromText(value));
-  return typeof read === 'boolean' ? read : parseDuration(value, option, lock, { min: RENEW_MS });
+  const parsed = flagFromText(numberFromText(value));
+  return typeof parsed === 'boolean' ? parsed : parseDuration(value, option, lock, { min: MIN_RENEW_MS });
 };
 
 export const waiters: Parse<number> = (value, option, lock) => {
-  const read = numberFromText(value);
-  return read === Infinity || (Number.isSafeInteger(read) && Number(read) >= 0)
-    ? Number(read)
+  const parsed = numberFromText(value);
+  return parsed === Infinity || (Number.isSafeInteger(parsed) && Number(parsed) >= 0)
+    ? Number(parsed)
     : throwInvalidOption(option, value, 'a non-negative integer or Infinity', lock);
 };
 
 function either<const Choice extends string>(one: Choice, other: Choice): Parse<Choice> {
   return (value, option, lock) => {
-    const read = typeof value === 'string' ? value.trim() : value;
-    return read === one || read === other
-      ? (read as Choice)
+    const parsed = typeof value === 'string' ? value.trim() : value;
+    return parsed === one || parsed === other
+      ? (parsed as Choice)
       : throwInvalidOption(option, value, `'${one}' or '${other}'`, lock);
   };
 }

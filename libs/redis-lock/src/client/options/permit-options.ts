@@ -6,7 +6,7 @@ import { throwInvalidOption } from '../../shared/invalid-option.js';
 import { MAX_PERMITS, READER, WRITER } from '../../engine/model/shares.js';
 
 /** @throws LockArgumentError if the store doesn't support semaphores and read/write locks. */
-export function refusePermits(store: Partial<LockStore>, lock: string): void {
+export function assertSupportsPermits(store: Partial<LockStore>, lock: string): void {
   if ('holders' in store && !store.unsupported?.includes('shares')) return;
   throw new LockArgumentError(
     `Lock "${lock}": this store does not support semaphores or read/write locks (Redlock "nodes" never do). Use ` +
@@ -16,7 +16,7 @@ export function refusePermits(store: Partial<LockStore>, lock: string): void {
 }
 
 /** @throws LockArgumentError if `permits`, `take` or `mode` is invalid, or if they contradict each other. */
-export function permitsOf({ permits, take, mode }: LockOptions, lock: string): Share | undefined {
+export function parseShare({ permits, take, mode }: LockOptions, lock: string): Share | undefined {
   if (mode !== undefined) {
     if (mode !== 'read' && mode !== 'write') throwInvalidOption('mode', mode, "'read' or 'write'", lock);
     if (permits !== undefined) throwInvalidOption('permits', permits, 'omitted when "mode" is set', lock);
@@ -27,10 +27,10 @@ export function permitsOf({ permits, take, mode }: LockOptions, lock: string): S
     if (take !== undefined) throwInvalidOption('take', take, 'omitted unless "permits" is set', lock);
     return undefined;
   }
-  const wanted = take === undefined ? 1 : numberFromText(take);
-  if (!isCount(wanted)) throwInvalidOption('take', take, 'a positive integer', lock);
-  if (typeof permits === 'function') return new LiveShare(wanted, permits, lock);
-  return { permits: wanted, limit: checkPermits(permits, lock, wanted) };
+  const count = take === undefined ? 1 : numberFromText(take);
+  if (!isCount(count)) throwInvalidOption('take', take, 'a positive integer', lock);
+  if (typeof permits === 'function') return new LiveShare(count, permits, lock);
+  return { permits: count, limit: checkPermits(permits, lock, count) };
 }
 
 /**
@@ -49,29 +49,29 @@ export function checkPermits(given: unknown, lock: string, take = 1): number {
 
 /** A share of a semaphore whose number of permits can change. */
 class LiveShare implements Share {
-  private last: number;
+  private lastLimit: number;
 
   /** @throws LockArgumentError */
   constructor(
     readonly permits: number,
-    private readonly ask: () => number,
+    private readonly getLimit: () => number,
     private readonly lock: string,
   ) {
-    this.last = this.asked();
+    this.lastLimit = this.readLimit();
   }
 
   /** The last valid number, if the function now returns an invalid one. */
   get limit(): number {
     try {
-      this.last = this.asked();
+      this.lastLimit = this.readLimit();
     } catch {
       // There's no caller to report this to.
     }
-    return this.last;
+    return this.lastLimit;
   }
 
-  private asked(): number {
-    return checkPermits(this.ask(), this.lock, this.permits);
+  private readLimit(): number {
+    return checkPermits(this.getLimit(), this.lock, this.permits);
   }
 }
 

@@ -39,35 +39,35 @@ export class Coalescer {
     const { key, mode } = call;
     const caller = new RunCaller(mode, runningScopes());
     const running = this.runningByKey.get(key.text);
-    if (running?.admits(caller)) return this.follow(running, caller, call);
+    if (running?.canAdmit(caller)) return this.follow(running, caller, call);
     const run = this.pendingByKey.get(key.text) ?? new SharedRun();
     this.pendingByKey.set(key.text, run);
     // Whichever request is granted, the work starts after this `await`, in the async context of its own call.
-    const lock = await this.untilStarted(run, caller, call);
+    const lock = await this.waitForStart(run, caller, call);
     return lock ? this.lead(run, lock, call) : this.follow(run, caller, call);
   }
 
   /** Resolves to the lock if the run is to do the work of this caller. */
-  private async untilStarted<T>(
+  private async waitForStart<T>(
     run: SharedRun,
     caller: RunCaller,
     { key, settings }: CoalescedCall<T>,
   ): Promise<ScopeHandle | undefined> {
-    const asked = now();
+    const startedAt = now();
     const leave = (error: unknown): void => {
       if (!run.remove(caller)) return;
       if (run.callers.size === 0) this.pendingByKey.delete(key.text);
       caller.refuse(
-        isLockError(error) ? this.engine.reportRefusal({ key, settings }, error, elapsedSince(asked)) : error,
+        isLockError(error) ? this.engine.reportRefusal({ key, settings }, error, elapsedSince(startedAt)) : error,
       );
     };
     run.callers.add(caller);
-    const forgetSignal = watchSignal(key, settings, leave);
+    const unwatchSignal = watchSignal(key, settings, leave);
     this.request(run, caller, key, settings).catch(leave);
     try {
       return await caller.started;
     } finally {
-      forgetSignal?.();
+      unwatchSignal?.();
     }
   }
 
@@ -105,20 +105,20 @@ export class Coalescer {
   private follow<T>(run: SharedRun, caller: RunCaller, { key, settings }: CoalescedCall<T>): StartedRun<T> {
     this.engine.monitor.onCoalesced(key, settings);
     run.callers.add(caller);
-    let forgetSignal: (() => void) | undefined;
+    let unwatchSignal: (() => void) | undefined;
     const outcome = new Promise<T>((resolve, reject) => {
       (run.outcome as Promise<T>).then(resolve, reject);
-      forgetSignal = watchSignal(key, settings, reject);
+      unwatchSignal = watchSignal(key, settings, reject);
     }).finally(() => {
       run.callers.delete(caller);
-      forgetSignal?.();
+      unwatchSignal?.();
     });
     return { outcome };
   }
 }
 
 /** Whether a call may share a run. If not, it's an ordinary call. */
-export function mayShare(key: LockKey, { reentrant, signal }: LockSettings): boolean {
+export function canCoalesce(key: LockKey, { reentrant, signal }: LockSettings): boolean {
   // A rollback would undo what the other callers were told is done.
   if (presumedTransactions().length > 0 || signal?.aborted) return false;
   return !reentrant || !runningScopes().some(({ hold }) => hold.key.text === key.text);

@@ -2,7 +2,7 @@ import type { LockRunner, LockedWork } from './lock-runner.js';
 import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { AccessOptions, LockOptions } from '../options/lock-options.js';
-import { refuseMisplaced } from '../options/option-table.js';
+import { assertAllowedAt } from '../options/option-table.js';
 import { assertOptionsObject } from '../../shared/invalid-option.js';
 import type { TryRunResult } from './try-run.js';
 
@@ -47,7 +47,7 @@ export class LockAccess<Options extends AccessOptions = AccessOptions> {
   private with(options: Options | undefined): LockOptions {
     if (options === undefined) return this.kind;
     assertOptionsObject(options, `Lock "${this.key}"`);
-    refuseMisplaced(options, 'mode' in this.kind ? 'readWrite' : 'semaphore', `Lock "${this.key}"`, this.key);
+    assertAllowedAt(options, 'mode' in this.kind ? 'readWrite' : 'semaphore', `Lock "${this.key}"`, this.key);
     return { ...options, ...this.kind };
   }
 }

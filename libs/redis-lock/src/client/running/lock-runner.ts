@@ -9,13 +9,13 @@ import type { Warnings } from '../../shared/warnings.js';
 import type { Holders, LockStore } from '../../store/lock-store.js';
 import { LockKey, type LockKeys } from '../key/lock-key.js';
 import { SeveralKeys } from './several-keys.js';
-import { Coalescer, mayShare, type StartedRun } from './coalescer.js';
+import { Coalescer, canCoalesce, type StartedRun } from './coalescer.js';
 import { checkCoalesce, refuseSeveralToCoalesce } from '../options/lock-coalescing.js';
 import type { LockOptions, RunOptions } from '../options/lock-options.js';
-import { refuseUnsupported, resolveLockSettings, type Given } from '../options/lock-settings.js';
-import { refusePermits } from '../options/permit-options.js';
-import { TaskNames } from './task-names.js';
-import { orNotObtained, type TryRunResult } from './try-run.js';
+import { assertSupported, resolveLockSettings, type OptionsOrigin } from '../options/lock-settings.js';
+import { assertSupportsPermits } from '../options/permit-options.js';
+import { TaskRegistry } from './task-names.js';
+import { catchNotAcquired, type TryRunResult } from './try-run.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 
 /** Work that runs under a lock. */
@@ -40,7 +40,7 @@ export class LockRunner {
   /** By the method whose calls share runs. For `run` and `tryRun`, that is this client. */
   private readonly coalescers = new WeakMap<object, Coalescer>();
   /** @internal */
-  readonly tasks: TaskNames;
+  readonly tasks: TaskRegistry;
   /** @internal */
   protected closing: Promise<void> | undefined;
 
@@ -50,7 +50,7 @@ export class LockRunner {
     readonly deps: LockClientDeps,
   ) {
     this.warnings = deps.warnings;
-    this.tasks = new TaskNames(deps.warnings);
+    this.tasks = new TaskRegistry(deps.warnings);
     this.events = new LockEventEmitter(deps.warnings);
     this.engine = new LockEngine(deps, this.events);
     this.tryDefaults = { ...deps.settings.lock, waitMs: 0, optional: true };
@@ -70,7 +70,7 @@ export class LockRunner {
     if (options?.coalesce !== undefined) {
       return (await this.coalesce(this, key, work, options, this.deps.settings.lock)).outcome;
     }
-    const wanted = this.prepare(key, options, this.deps.settings.lock, work);
+    const wanted = this.validateCall(key, options, this.deps.settings.lock, work);
     return this.complete(await this.acquireChecked(wanted), work, wanted.settings.onLost);
   }
 
@@ -80,11 +80,11 @@ export class LockRunner {
    */
   async tryRun<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<TryRunResult<T>> {
     if (options?.coalesce !== undefined) {
-      const run = await orNotObtained(this.coalesce(this, key, work, options, this.tryDefaults));
+      const run = await catchNotAcquired(this.coalesce(this, key, work, options, this.tryDefaults));
       return typeof run === 'string' ? { ran: false, reason: run } : { ran: true, value: await run.outcome };
     }
-    const wanted = this.prepare(key, options, this.tryDefaults, work);
-    const lock = await orNotObtained(this.acquireChecked(wanted));
+    const wanted = this.validateCall(key, options, this.tryDefaults, work);
+    const lock = await catchNotAcquired(this.acquireChecked(wanted));
     return typeof lock === 'string'
       ? { ran: false, reason: lock }
       : { ran: true, value: await this.complete(lock, work, wanted.settings.onLost) };
@@ -97,7 +97,7 @@ export class LockRunner {
    * LockArgumentError.
    */
   async acquire(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
-    return this.acquireChecked(this.prepare(key, options, this.deps.settings.lock));
+    return this.acquireChecked(this.validateCall(key, options, this.deps.settings.lock));
   }
 
   /**
@@ -105,7 +105,7 @@ export class LockRunner {
    * @throws the same errors as `acquire`, except for LockBusyError and LockTimeoutError.
    */
   async tryAcquire(key: LockKeys, options?: LockOptions): Promise<LockHandle | null> {
-    const lock = await orNotObtained(this.acquireChecked(this.prepare(key, options, this.tryDefaults)));
+    const lock = await catchNotAcquired(this.acquireChecked(this.validateCall(key, options, this.tryDefaults)));
     return typeof lock === 'string' ? null : lock;
   }
 
@@ -115,7 +115,7 @@ export class LockRunner {
    */
   async acquireOptional(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
     const { lock } = this.deps.settings;
-    return this.acquireChecked(this.prepare(key, options, { ...lock, optional: true }));
+    return this.acquireChecked(this.validateCall(key, options, { ...lock, optional: true }));
   }
 
   /**
@@ -140,15 +140,15 @@ export class LockRunner {
    */
   async holdersOf(name: LockKey): Promise<Holders> {
     const { store } = this.deps;
-    refusePermits(store, name.text);
-    return this.ask(name.text, async () => (await store.holders?.(name.text)) ?? NOBODY);
+    assertSupportsPermits(store, name.text);
+    return this.ask(name.text, async () => (await store.holders?.(name.text)) ?? NO_HOLDERS);
   }
 
   /**
    * Makes callers that wait here for a semaphore ask again.
    * @internal
    */
-  askAgain(name: LockKey): void {
+  retryWaiters(name: LockKey): void {
     this.engine.pollWaiters(name);
   }
 
@@ -175,26 +175,26 @@ export class LockRunner {
    * Validates everything the caller passed before anything is sent.
    * @internal
    */
-  protected prepare(
+  protected validateCall(
     key: LockKeys,
     options: LockOptions | undefined,
     defaults: LockSettings,
     work: unknown = noWork,
-    given?: Given,
+    origin?: OptionsOrigin,
   ): CheckedCall {
     const wanted = LockKey.any(key);
     const name = wanted instanceof LockKey ? wanted.text : wanted.join(', ');
     if (typeof work !== 'function') {
       throw new LockArgumentError(`Lock "${name}": the work must be a function; the options come last.`, name);
     }
-    const settings = resolveLockSettings(options, defaults, name, given);
-    this.check(settings, options, name);
+    const settings = resolveLockSettings(options, defaults, name, origin);
+    this.checkSettings(settings, options, name);
     return { key: wanted, settings };
   }
 
   /** @internal */
-  protected check(settings: LockSettings, options: object | undefined, name: string): void {
-    refuseUnsupported(this.deps.store, settings, name);
+  protected checkSettings(settings: LockSettings, options: object | undefined, name: string): void {
+    assertSupported(this.deps.store, settings, name);
     warnIfMeantAsSeconds(this.warnings, options, name);
   }
 
@@ -202,9 +202,9 @@ export class LockRunner {
    * Asks the store something that isn't part of an acquisition.
    * @internal
    */
-  async ask<T>(key: string, question: (store: LockStore) => Promise<T>, once = false): Promise<T> {
+  async ask<T>(key: string, command: (store: LockStore) => Promise<T>, once = false): Promise<T> {
     if (this.closing) throw new LockShutdownError(key);
-    return this.engine.send(key, question, once);
+    return this.engine.send(key, command, once);
   }
 
   private acquireChecked({ key, settings }: CheckedCall): Promise<LockHandle> {
@@ -219,12 +219,12 @@ export class LockRunner {
     options: RunOptions,
     defaults: LockSettings,
   ): Promise<StartedRun<T>> {
-    const { key, settings } = this.prepare(keys, options, defaults, work, { extra: ['coalesce'] });
+    const { key, settings } = this.validateCall(keys, options, defaults, work, { extra: ['coalesce'] });
     if (!(key instanceof LockKey)) refuseSeveralToCoalesce(key.join(', '));
     const mode = checkCoalesce(options, key.text);
     const complete = async (lock: LockHandle, onWorkEnd?: () => void): Promise<T> =>
       this.complete(lock, async () => (async () => work(lock))().finally(onWorkEnd), settings.onLost);
-    if (!this.deps.settings.enabled || !mayShare(key, settings)) {
+    if (!this.deps.settings.enabled || !canCoalesce(key, settings)) {
       return { outcome: complete(await this.engine.acquire(key, settings)) };
     }
     const coalescer = this.coalescers.get(method) ?? new Coalescer(this.engine);
@@ -239,13 +239,13 @@ export class LockRunner {
   async acquireTask(
     key: LockKey,
     options: LockOptions,
-    rest: (minHoldMs: number) => number,
+    cooldown: (minHoldMs: number) => number,
     retryMs?: number,
   ): Promise<ScopeHandle> {
-    const { settings } = this.prepare(key, options, this.deps.settings.lock);
+    const { settings } = this.validateCall(key, options, this.deps.settings.lock);
     return this.engine.acquire(key, {
       ...settings,
-      minHoldMs: rest(settings.minHoldMs),
+      minHoldMs: cooldown(settings.minHoldMs),
       retryMs,
       internal: true,
       optional: true,
@@ -256,8 +256,8 @@ export class LockRunner {
    * Acquires the lock of one tick, with its own settings.
    * @internal
    */
-  async takeTick(key: LockKey, own: Partial<LockSettings>): Promise<ScopeHandle> {
-    return this.engine.acquire(key, { ...this.deps.settings.lock, ...own }, true);
+  async takeTick(key: LockKey, overrides: Partial<LockSettings>): Promise<ScopeHandle> {
+    return this.engine.acquire(key, { ...this.deps.settings.lock, ...overrides }, true);
   }
 
   /**
@@ -285,4 +285,4 @@ interface CheckedCall {
 
 function noWork(): void {}
 
-const NOBODY: Holders = { holders: [], permits: 0, queued: 0 };
+const NO_HOLDERS: Holders = { holders: [], permits: 0, queued: 0 };

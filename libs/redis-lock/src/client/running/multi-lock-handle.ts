@@ -80,8 +80,8 @@ export class MultiLockHandle extends LockHandle {
       listener(error);
     };
     if (this.loss) listener(this.loss);
-    const forget = this.handles.map((handle) => handle.onLost(once));
-    return () => forget.forEach((each) => each());
+    const unsubscribes = this.handles.map((handle) => handle.onLost(once));
+    return () => unsubscribes.forEach((each) => each());
   }
 
   protected override async doExtend(leaseMs: number | undefined): Promise<void> {

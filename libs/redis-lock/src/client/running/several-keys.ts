@@ -10,13 +10,13 @@ import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { isRetryable } from '../../engine/commands/retries.js';
 
 /** How many times a caller releases what it has because another key is busy. */
-const GIVES_BACK = 3;
+const MAX_FULL_RELEASES = 3;
 
 /**
  * How long a caller keeps the key it has just waited for while it waits for the next one, in ms. The previous holder of
  * both is releasing them right now, but not at the same instant.
  */
-const MOMENT_MS = 50;
+const BRIEF_WAIT_MS = 50;
 
 /** A key that couldn't be acquired at once, and why. */
 interface Busy {
@@ -27,13 +27,13 @@ interface Busy {
 /**
  * Acquires all of several keys, or none. It tries all of them at once. If one is busy, it releases the others and
  * queues for the busy one while holding nothing; once that's granted, it tries the rest again. After releasing its keys
- * {@link GIVES_BACK} times, a caller keeps those that sort before the busy one, so that each wait gets it further. The
+ * {@link MAX_FULL_RELEASES} times, a caller keeps those that sort before the busy one, so that each wait gets it further. The
  * order is the same for every caller, and nobody waits for a key that sorts before one they hold, so waiting callers
  * can't form a cycle.
  */
 export class SeveralKeys {
-  private readonly started = now();
-  private readonly inOrder: readonly LockKey[];
+  private readonly startedAt = now();
+  private readonly sortedKeys: readonly LockKey[];
   private readonly held = new Map<LockKey, ScopeHandle>();
   /** What was held during the last wait. */
   private kept: ReadonlySet<ScopeHandle> = new Set();
@@ -45,42 +45,44 @@ export class SeveralKeys {
     private readonly keys: readonly LockKey[],
     private readonly settings: LockSettings,
   ) {
-    this.inOrder = keys.toSorted((one, other) => (one.text < other.text ? -1 : 1));
+    this.sortedKeys = keys.toSorted((one, other) => (one.text < other.text ? -1 : 1));
   }
 
   /** Rejects with a LockError that names the key it couldn't get. */
   async acquire(): Promise<MultiLockHandle> {
     try {
-      for (let busy = await this.tryRest(); busy; busy = await this.tryRest()) await this.waitFor(busy);
-      await this.beginAnew();
+      for (let busy = await this.tryRemaining(); busy; busy = await this.tryRemaining()) await this.waitFor(busy);
+      await this.restartFixedLeases();
       return new MultiLockHandle(this.keys.map((key) => this.held.get(key) as ScopeHandle));
     } catch (error) {
-      const givenBack = this.release(() => true);
+      const released = this.release(() => true);
       // A caller that made one attempt gets its error when the other keys are free again. One whose deadline has passed
       // gets it at once.
-      if (error instanceof LockBusyError) await givenBack;
-      throw isLockError(error) ? this.refused(error) : error;
+      if (error instanceof LockBusyError) await released;
+      throw isLockError(error) ? this.reportRejection(error) : error;
     }
   }
 
   /** Tries all keys that aren't held yet, and returns the first one that's busy. */
-  private async tryRest(): Promise<Busy | undefined> {
+  private async tryRemaining(): Promise<Busy | undefined> {
     void this.release((_, { held }) => !held);
-    const rest = this.inOrder.filter((key) => !this.held.has(key));
+    const remaining = this.sortedKeys.filter((key) => !this.held.has(key));
     const { waitMs } = this.settings;
     // A caller that waits sits out a failure in the queue, where it doesn't hold the other keys.
     const retryMs = waitMs ? 0 : undefined;
-    const once = {
+    const attemptSettings = {
       ...this.settings,
-      firstRequestedAt: this.started,
+      firstRequestedAt: this.startedAt,
       waitMs: waitMs && Math.max(1, this.remainingMs),
       maxWaiters: 0,
       retryMs,
     };
-    const tried = await Promise.allSettled(rest.map(async (key) => this.engine.acquire(key, once, true)));
+    const outcomes = await Promise.allSettled(
+      remaining.map(async (key) => this.engine.acquire(key, attemptSettings, true)),
+    );
     const failures: Busy[] = [];
-    tried.forEach((outcome, index) => {
-      const key = rest[index] as LockKey;
+    outcomes.forEach((outcome, index) => {
+      const key = remaining[index] as LockKey;
       if (outcome.status === 'fulfilled') this.held.set(key, outcome.value);
       else failures.push({ key, error: outcome.reason as LockError });
     });
@@ -91,8 +93,8 @@ export class SeveralKeys {
   /** Queues for a busy key without holding any key that sorts after it. */
   private async waitFor(busy: Busy): Promise<void> {
     void this.release(({ text }) => text > busy.key.text);
-    if (this.held.size > 0 && this.timesReleased < GIVES_BACK) {
-      if (this.hasWaited && (await this.queue(busy, MOMENT_MS))) return;
+    if (this.held.size > 0 && this.timesReleased < MAX_FULL_RELEASES) {
+      if (this.hasWaited && (await this.queue(busy, BRIEF_WAIT_MS))) return;
       this.timesReleased++;
       void this.release(() => true);
     }
@@ -109,43 +111,43 @@ export class SeveralKeys {
       const waitMs = Math.min(remainingMs, limitMs);
       this.held.set(
         key,
-        await this.engine.acquire(key, { ...this.settings, firstRequestedAt: this.started, waitMs }, true),
+        await this.engine.acquire(key, { ...this.settings, firstRequestedAt: this.startedAt, waitMs }, true),
       );
       return true;
-    } catch (refusal) {
-      if (limitMs < remainingMs && isWorthWaiting(refusal)) return false;
-      throw refusal;
+    } catch (queueError) {
+      if (limitMs < remainingMs && isWorthWaiting(queueError)) return false;
+      throw queueError;
     }
   }
 
   /** Fixed leases begin when the last key is granted. */
-  private async beginAnew(): Promise<void> {
+  private async restartFixedLeases(): Promise<void> {
     if (this.settings.renew) return;
     const kept = [...this.held.values()].filter((handle) => this.kept.has(handle));
     await Promise.all(kept.map(async (handle) => handle.extend()));
   }
 
-  private async release(which: (key: LockKey, handle: ScopeHandle) => boolean): Promise<void> {
-    const given = [...this.held].filter(([key, handle]) => which(key, handle));
-    for (const [key] of given) this.held.delete(key);
-    await Promise.all(given.map(async ([, handle]) => handle.releaseUnused()));
+  private async release(shouldRelease: (key: LockKey, handle: ScopeHandle) => boolean): Promise<void> {
+    const selected = [...this.held].filter(([key, handle]) => shouldRelease(key, handle));
+    for (const [key] of selected) this.held.delete(key);
+    await Promise.all(selected.map(async ([, handle]) => handle.releaseUnused()));
   }
 
   private get waitedMs(): number {
-    return elapsedSince(this.started);
+    return elapsedSince(this.startedAt);
   }
 
   private get remainingMs(): number {
     return this.settings.waitMs - this.waitedMs;
   }
 
-  private refused(error: LockError): LockError {
+  private reportRejection(error: LockError): LockError {
     const key = this.keys.find(({ text }) => text === error.key) ?? this.keys[0];
     if (!key) return error;
     // The error only knows how long the caller waited for that key.
-    const whole =
+    const overallError =
       error instanceof LockTimeoutError ? this.timedOut(key, error.holder, error.waiting, error.likelyCause) : error;
-    return this.engine.reportRefusal({ key, settings: this.settings }, whole, this.waitedMs);
+    return this.engine.reportRefusal({ key, settings: this.settings }, overallError, this.waitedMs);
   }
 
   private timedOut(

@@ -49,7 +49,7 @@ export class SharedRun {
   }
 
   /** Whether a new call may join this run, which has started. */
-  admits(caller: RunCaller): boolean {
+  canAdmit(caller: RunCaller): boolean {
     // Work that has released its lock early has left its scope, so its own calls couldn't be told from others.
     const isLocked = !this.lock?.lost && (this.lock?.scope.running === true || this.hasWorkEnded);
     return caller.mode === 'running' && isLocked && !this.waitsFor(caller);
@@ -59,8 +59,8 @@ export class SharedRun {
    * Whether the call comes from the work of this run, or from that of a run which this one waits for. A joined call has
    * no deadline, so the two would wait for each other forever.
    */
-  private waitsFor({ around }: RunCaller): boolean {
-    return around.some((scope) => {
+  private waitsFor({ outerScopes }: RunCaller): boolean {
+    return outerScopes.some((scope) => {
       const run = runsByScope.get(scope);
       return run === this || [...(run?.callers ?? [])].some((caller) => this.waitsFor(caller));
     });
@@ -75,10 +75,10 @@ export class RunCaller {
   private reject!: (error: unknown) => void;
   private readonly request = new AbortController();
 
-  /** @param around the locks that the call was made inside of. */
+  /** @param outerScopes the locks that the call was made inside of. */
   constructor(
     readonly mode: CoalesceMode,
-    readonly around: readonly LockScope[],
+    readonly outerScopes: readonly LockScope[],
   ) {
     this.started = new Promise((resolve, reject) => {
       this.resolve = resolve;

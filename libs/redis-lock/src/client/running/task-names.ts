@@ -1,31 +1,31 @@
 import type { Warnings } from '../../shared/warnings.js';
 import type { LockKey } from '../key/lock-key.js';
-import { Turns } from './turns.js';
+import { StartThrottle } from './turns.js';
 
 /** See TaskRunner. */
-interface Runnable {
+interface RegisteredTask {
   startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }>;
-  declared(): { readonly schedule?: string | undefined; readonly nextTick?: number | undefined } | undefined;
+  declaredSchedule(): { readonly schedule?: string | undefined; readonly nextTick?: number | undefined } | undefined;
   refresh(): void;
   logFailure(error: unknown): void;
 }
 
-interface Named {
-  readonly runnable: WeakRef<Runnable>;
+interface Entry {
+  readonly runnable: WeakRef<RegisteredTask>;
   readonly task: string;
   readonly isReplaceable: boolean;
 }
 
 /** A client's scheduled tasks. Warns if two have the same key, because each would skip its run during the other's. */
-export class TaskNames {
+export class TaskRegistry {
   /** Looks up a job in the application's scheduler, if there is one. */
   findJob: ((name: string) => { readonly cronTime: unknown } | undefined) | undefined;
   /** Whether the application's startup hooks are still running. No task recovers before they're done. */
   isStarting = false;
   /** Called for each task that is added. */
   onAdd: (() => void) | undefined;
-  readonly turns = new Turns();
-  private readonly latest = new Map<string, Named>();
+  readonly startThrottle = new StartThrottle();
+  private readonly latest = new Map<string, Entry>();
   private readonly dropped = new FinalizationRegistry<string>((text) => {
     if (!this.find(text)) this.latest.delete(text);
   });
@@ -48,15 +48,15 @@ export class TaskNames {
    * @param task names the task in messages: `Jobs.report`.
    * @returns what a replaceable task calls before each run.
    */
-  add(key: LockKey, runnable: Runnable, task: string, isReplaceable = false): () => void {
-    const own: Named = { runnable: new WeakRef(runnable), task, isReplaceable };
-    this.latest.set(key.text, own);
+  add(key: LockKey, runnable: RegisteredTask, task: string, isReplaceable = false): () => void {
+    const entry: Entry = { runnable: new WeakRef(runnable), task, isReplaceable };
+    this.latest.set(key.text, entry);
     this.dropped.register(runnable, key.text);
     this.onAdd?.();
     let hasWarned = false;
     return () => {
       const latest = this.latest.get(key.text);
-      if (hasWarned || latest === own || !latest?.isReplaceable) return;
+      if (hasWarned || latest === entry || !latest?.isReplaceable) return;
       hasWarned = true;
       // Never thrown: a timer makes this call, and wouldn't handle its rejection.
       this.warnings.report('DUPLICATE_TASK', duplicateWarning(key, task, latest.task));
@@ -64,7 +64,7 @@ export class TaskNames {
   }
 
   /** The latest task with this key. */
-  find(key: string): Runnable | undefined {
+  find(key: string): RegisteredTask | undefined {
     return this.latest.get(key)?.runnable.deref();
   }
 
@@ -72,7 +72,7 @@ export class TaskNames {
     return [...this.latest.keys()];
   }
 
-  all(): Runnable[] {
+  all(): RegisteredTask[] {
     return this.keys().flatMap((key) => this.find(key) ?? []);
   }
 }

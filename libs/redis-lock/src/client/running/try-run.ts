@@ -5,7 +5,7 @@ export type TryRunResult<T> =
   { readonly ran: true; readonly value: T } | { readonly ran: false; readonly reason: 'busy' | 'timeout' };
 
 /** Turns LockBusyError and LockTimeoutError into a reason, and rethrows all other errors. */
-export async function orNotObtained<Lock extends object>(lock: Promise<Lock>): Promise<Lock | 'busy' | 'timeout'> {
+export async function catchNotAcquired<Lock extends object>(lock: Promise<Lock>): Promise<Lock | 'busy' | 'timeout'> {
   try {
     return await lock;
   } catch (error) {

@@ -7,12 +7,12 @@ const PER_ITERATION = 32;
  * Lets many callers go on a few at a time. Thousands of tasks that start at once would block the event loop, and the
  * locks of the whole process would outlast their leases.
  */
-export class Turns {
+export class StartThrottle {
   /** The callers of this iteration and of the following ones. */
   private readonly batches: (() => void)[][] = [];
 
   /** Resolves at once for the first few callers. */
-  async next(): Promise<void> {
+  async wait(): Promise<void> {
     const { batches } = this;
     if (batches.length === 0) time.setImmediate(() => this.advance());
     let batch = batches.at(-1);

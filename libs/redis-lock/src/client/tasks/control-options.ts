@@ -32,19 +32,19 @@ export interface PauseTaskOptions extends ResumeTaskOptions {
 }
 
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+-]\d\d:\d\d)$/;
-const A_TIME = "a Date, ms since 1970, or text with an offset such as '2026-03-01T02:00Z'";
+const TIME_FORMATS = "a Date, ms since 1970, or text with an offset such as '2026-03-01T02:00Z'";
 
 /** Any earlier time is seconds since 1970, or a duration. */
 const EARLIEST = Date.UTC(2000, 0);
 
-const BY_LENGTH = 200;
+const MAX_BY_LENGTH = 200;
 
 /** @throws LockArgumentError */
 export function resolveRunOptions(options: RunTaskOptions, key: string): { tick: number | undefined; by: string } {
   const by = resolveBy(options, ['tick'], 'runTask', key);
   if (options.tick === undefined) return { tick: undefined, by };
-  const tick = parseTime(options.tick) ?? refuse('runTask', 'tick', options.tick, A_TIME, key);
-  if (tick > time.wallNow()) refuse('runTask', 'tick', options.tick, 'in the past', key);
+  const tick = parseTime(options.tick) ?? throwInvalidOption('runTask', 'tick', options.tick, TIME_FORMATS, key);
+  if (tick > time.wallNow()) throwInvalidOption('runTask', 'tick', options.tick, 'in the past', key);
   return { tick, by };
 }
 
@@ -56,8 +56,9 @@ export function resolvePauseOptions(options: PauseTaskOptions, key: string): { u
   const now = time.wallNow();
   const isDuration = typeof given === 'string' && /^\d+(\.\d+)? ?(ms|s|m|h|d)$/.test(given);
   const until = isDuration ? now + parseDuration(given, 'until', key, RETENTION) : parseTime(given);
-  if (until === undefined) return refuse('pauseTask', 'until', given, `a duration such as '8h', ${A_TIME}`, key);
-  if (until <= now) refuse('pauseTask', 'until', given, 'in the future', key);
+  if (until === undefined)
+    return throwInvalidOption('pauseTask', 'until', given, `a duration such as '8h', ${TIME_FORMATS}`, key);
+  if (until <= now) throwInvalidOption('pauseTask', 'until', given, 'in the future', key);
   return { until, by };
 }
 
@@ -65,8 +66,8 @@ export function resolvePauseOptions(options: PauseTaskOptions, key: string): { u
 export function resolveBy(options: ResumeTaskOptions, others: readonly string[], call: string, key: string): string {
   assertKnownOptions(options, [...others, 'by'], call);
   const { by = processName() } = options;
-  if (typeof by === 'string' && by !== '' && by.length <= BY_LENGTH && by.isWellFormed()) return by;
-  return refuse(call, 'by', by, `a name of up to ${BY_LENGTH} characters`, key);
+  if (typeof by === 'string' && by !== '' && by.length <= MAX_BY_LENGTH && by.isWellFormed()) return by;
+  return throwInvalidOption(call, 'by', by, `a name of up to ${MAX_BY_LENGTH} characters`, key);
 }
 
 function parseTime(value: unknown): number | undefined {
@@ -82,7 +83,7 @@ function parseText(text: string): number {
   return isDay ? Date.parse(`${day}T${clock}${offset}`) : NaN;
 }
 
-function refuse(call: string, option: string, value: unknown, expected: string, key: string): never {
+function throwInvalidOption(call: string, option: string, value: unknown, expected: string, key: string): never {
   const given = inspect(value, { depth: 0, maxStringLength: 100 });
   throw new LockArgumentError(`${call}: option "${option}" must be ${expected} (got ${given}).`, key);
 }

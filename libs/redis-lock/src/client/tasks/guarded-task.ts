@@ -28,7 +28,7 @@ export interface GuardOptions extends TaskOptions {
 }
 
 /** `SchedulerRegistry.getCronJob` throws for a job that isn't there yet, or that has been deleted, as on shutdown. */
-function jobFrom(job: GuardOptions['job']): CronJobLike | undefined {
+function tryGetJob(job: GuardOptions['job']): CronJobLike | undefined {
   try {
     return job?.();
   } catch {
@@ -60,7 +60,7 @@ export function guardTask<Args extends unknown[], Result>(
   const registeredJob = (): CronJobLike | undefined => (every === undefined ? locks.tasks.findJob?.(name) : undefined);
   // Once the task has been replaced, the job with its name belongs to its successor.
   const findJob = (): CronJobLike | undefined =>
-    locks.tasks.find(task.key.text) === runner ? (jobFrom(job) ?? firedBy ?? registeredJob()) : firedBy;
+    locks.tasks.find(task.key.text) === runner ? (tryGetJob(job) ?? firedBy ?? registeredJob()) : firedBy;
   const tooLong = task.warnOfSkippedTicks(locks.warnings, where, () => intervalMs);
   if (tooLong) throw tooLong;
   const workAsJob = (): unknown => Reflect.apply(work, findJob()?.context ?? findJob(), []);
@@ -99,7 +99,7 @@ export function guardTask<Args extends unknown[], Result>(
     if (!findJob()) await Promise.resolve();
     const known = findJob();
     // A replaced task still has the job that it was given.
-    const found = (isCronTime(caller?.cronTime) ? caller : undefined) ?? known ?? jobFrom(job) ?? caller;
+    const found = (isCronTime(caller?.cronTime) ? caller : undefined) ?? known ?? tryGetJob(job) ?? caller;
     if (caller && found === caller) firedBy = caller;
     checkSchedule(found, known !== undefined);
     const call = async (): Promise<Result | undefined> => runner.call(() => work.apply(this, args), found);

@@ -37,10 +37,10 @@ const HOUR_MS = 3_600_000;
 const LONGEST_CHANGE_MS = 2 * HOUR_MS;
 
 /** Counting stops here: a task that runs every second may have been down for weeks. */
-const MOST_COUNTED = 100;
+const MAX_COUNTED_TICKS = 100;
 
 /** How many schedules are shared, and how many results each of them remembers. */
-const [MOST_SHARED, MOST_RESULTS] = [1_000, 32];
+const [MAX_CACHED_SCHEDULES, MAX_CACHED_RESULTS] = [1_000, 32];
 
 export function isCronTime(value: unknown): value is CronTimeLike {
   return typeof (value as Partial<CronTimeLike> | null | undefined)?.getNextDateFrom === 'function';
@@ -71,7 +71,7 @@ export class Schedule {
     const text = realDate ? String(Number(source)) : `${String(source)} ${timeZone ?? utcOffset ?? zone}`;
     const name = `${text} ${zone}`;
     schedule = Schedule.byText.get(name) ?? new Schedule(time, zone, text);
-    if (typeof source === 'string') remember(Schedule.byText, name, schedule, MOST_SHARED);
+    if (typeof source === 'string') setBounded(Schedule.byText, name, schedule, MAX_CACHED_SCHEDULES);
     Schedule.byTime.set(time, schedule);
     return schedule;
   }
@@ -102,7 +102,7 @@ export class Schedule {
     if (tick === undefined) return undefined;
     const firstTick = this.next(after);
     let count = 1;
-    for (let at = firstTick; at < tick && count < MOST_COUNTED; at = this.next(at)) count++;
+    for (let at = firstTick; at < tick && count < MAX_COUNTED_TICKS; at = this.next(at)) count++;
     return { firstTick, tick, count };
   }
 
@@ -145,12 +145,12 @@ export class Schedule {
 
   private calculate(after: number): number | undefined {
     const second = Math.floor(after / 1_000);
-    if (!this.results.has(second)) remember(this.results, second, this.ask(after), MOST_RESULTS);
+    if (!this.results.has(second)) setBounded(this.results, second, this.calculateUncached(after), MAX_CACHED_RESULTS);
     return this.results.get(second);
   }
 
   /** Returns undefined if no later date is found, as for February 30. */
-  private ask(after: number): number | undefined {
+  private calculateUncached(after: number): number | undefined {
     try {
       const date = this.time.getNextDateFrom(new Date(after), this.zone);
       const earlier = date.toMillis() - LONGEST_CHANGE_MS;
@@ -176,7 +176,7 @@ function zoneOf(time: CronTimeLike): string | undefined {
 }
 
 /** Adds an entry, and drops the oldest one beyond a limit. */
-function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, limit: number): void {
+function setBounded<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, limit: number): void {
   map.set(key, value);
   if (map.size > limit) map.delete(map.keys().next().value as Key);
 }

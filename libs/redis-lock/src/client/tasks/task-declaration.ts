@@ -1,10 +1,10 @@
 import { time } from '../../shared/time.js';
 import type { Warnings } from '../../shared/warnings.js';
-import { isStopped, type CronJobLike, type TaskJob } from './task-job.js';
+import { isStopped, type CronJobLike, type JobTracker } from './task-job.js';
 import type { Declared } from './task-record.js';
 
 /** At how many of its own ticks a node must have found another schedule before it warns. */
-const DISAGREEMENTS = 3;
+const DISAGREEMENTS_BEFORE_WARNING = 3;
 
 /** How long a task may have two schedules or two methods, in ms. A rolling deployment that changes one is over by then. */
 const DEPLOYMENT_MS = 10 * 60_000;
@@ -16,7 +16,7 @@ interface DeclaredSource {
 }
 
 /** What this node tells the others about a task's schedule, compared with what they tell. */
-export class TaskDeclaration {
+export class ScheduleDeclaration {
   private calls = 0;
   private disagreement: { schedule: string; since: number; count: number; atCall: number } | undefined;
 
@@ -24,7 +24,7 @@ export class TaskDeclaration {
     private readonly warnings: Warnings,
     private readonly name: string,
     private readonly source: DeclaredSource,
-    private readonly job: TaskJob,
+    private readonly job: JobTracker,
   ) {}
 
   own(): Declared {
@@ -67,7 +67,7 @@ export class TaskDeclaration {
     if (disagreement.atCall === this.calls) return;
     disagreement.atCall = this.calls;
     const mayBeDeployment = !(isOtherCode && isOtherSchedule) && at - disagreement.since < DEPLOYMENT_MS;
-    if (++disagreement.count < DISAGREEMENTS || mayBeDeployment) return;
+    if (++disagreement.count < DISAGREEMENTS_BEFORE_WARNING || mayBeDeployment) return;
     this.warnings.warn(
       'TASK_SCHEDULES_DIFFER',
       `Nodes disagree about the task "${this.name}": ${called} has "${schedule}" here, and ` +
@@ -79,6 +79,6 @@ export class TaskDeclaration {
 
   private isStarted(): boolean {
     const job = this.source.job();
-    return job !== undefined && this.job.see(job) !== undefined && !isStopped(job);
+    return job !== undefined && this.job.observe(job) !== undefined && !isStopped(job);
   }
 }

@@ -21,7 +21,7 @@ export interface CronJobLike {
 }
 
 /** What one node has seen of a schedule. Times are in ms since 1970. */
-export interface LocalView {
+export interface ScheduleView {
   readonly schedule: Schedule;
   /** The job got that schedule at some time between these two. */
   readonly knownSince: number;
@@ -45,33 +45,33 @@ export interface TaskCall extends Timing {
 }
 
 /** `cron` fires at once for a tick that has passed while the job was starting, up to this long ago, in ms. */
-const STARTING_MS = 1_000;
+const STARTUP_FIRING_MS = 1_000;
 
 /** How soon after a firing a second call may be the job's too, in ms. */
-const TWICE_MS = 250;
+const DOUBLE_FIRING_MS = 250;
 
 /** The jobs that fire outside of all locks. */
 const detached = new WeakSet<object>();
 
 /** Follows the cron job of a task on this node, and tells the job's calls from those of the application. */
-export class TaskJob {
+export class JobTracker {
   /** Undefined until a job has been seen. */
-  view: LocalView | undefined;
+  view: ScheduleView | undefined;
   /** If so, a job that is stopped has been stopped on purpose, and isn't one that is yet to be started. */
   hasBeenActive = false;
   private hasWarned = false;
-  private previous: LocalView | undefined;
-  private lookedAt = time.wallNow();
+  private previous: ScheduleView | undefined;
+  private observedAt = time.wallNow();
   /** The firings that a call has been taken for. `cron` makes a new `Date` for each. */
   private readonly claimed = new WeakSet<Date>();
 
   /** Catches up with the job's schedule. Returns undefined if it has none. */
-  see(job: CronJobLike | undefined): LocalView | undefined {
+  observe(job: CronJobLike | undefined): ScheduleView | undefined {
     if (!isCronTime(job?.cronTime)) return undefined;
     detach(job);
     const schedule = Schedule.of(job.cronTime);
-    const [knownSince, now] = [this.lookedAt, time.wallNow()];
-    this.lookedAt = now;
+    const [knownSince, now] = [this.observedAt, time.wallNow()];
+    this.observedAt = now;
     // Somebody has set the clock back.
     if (this.view && now < knownSince) this.view.next = -Infinity;
     if (this.view?.schedule.text === schedule.text) return this.view;
@@ -88,11 +88,11 @@ export class TaskJob {
   }
 
   /**
-   * Like {@link see}, and notes the ticks that pass while the job is stopped. Call it at each tick.
+   * Like {@link observe}, and notes the ticks that pass while the job is stopped. Call it at each tick.
    * Returns undefined for a job that is stopped or gone.
    */
-  seeActive(job: CronJobLike | undefined): LocalView | undefined {
-    const isActive = job !== undefined && this.see(job) !== undefined && !isStopped(job);
+  observeActive(job: CronJobLike | undefined): ScheduleView | undefined {
+    const isActive = job !== undefined && this.observe(job) !== undefined && !isStopped(job);
     const { view } = this;
     if (!view) return undefined;
     const now = time.wallNow();
@@ -120,7 +120,7 @@ export class TaskJob {
 
   /** The first call after the job has fired is the job's. For that call, returns when it fired. */
   claimFiring(job: CronJobLike | undefined): number | undefined {
-    const firing = job && this.see(job) && lastFiring(job);
+    const firing = job && this.observe(job) && lastFiring(job);
     if (!firing || this.claimed.has(firing)) return undefined;
     this.claimed.add(firing);
     this.hasBeenActive = true;
@@ -132,8 +132,8 @@ export class TaskJob {
    * last minute, because that tick must not run twice.
    * @returns undefined if the job has no schedule.
    */
-  identify(job: CronJobLike | undefined, firedAt: number | undefined): TaskCall | undefined {
-    const view = this.see(job);
+  identifyCall(job: CronJobLike | undefined, firedAt: number | undefined): TaskCall | undefined {
+    const view = this.observe(job);
     if (!job || !view) return undefined;
     const now = time.wallNow();
     let fired = firedAt && tickOfFiring(view, firedAt);
@@ -163,7 +163,7 @@ export function isStopped(job: CronJobLike): boolean {
 /** A job that is behind can fire twice at once. One that doesn't tell when it fires gets the benefit of the doubt. */
 function mayBeCalling(job: CronJobLike, now: number): boolean {
   if (!job.lastDate && job.lastExecution === undefined) return true;
-  return now - (lastFiring(job)?.getTime() ?? 0) < TWICE_MS;
+  return now - (lastFiring(job)?.getTime() ?? 0) < DOUBLE_FIRING_MS;
 }
 
 function lastFiring(job: CronJobLike): Date | null | undefined {
@@ -177,8 +177,8 @@ export function warnOfUnreadableJob(warnings: Notices): void {
 }
 
 /** A tick from before the job had its schedule can't be the reason: `runOnInit` fires a job too. */
-function tickOfFiring({ schedule, knownSince, next, last }: LocalView, firedAt: number): number | undefined {
-  const after = Math.min(knownSince, firedAt - STARTING_MS);
+function tickOfFiring({ schedule, knownSince, next, last }: ScheduleView, firedAt: number): number | undefined {
+  const after = Math.min(knownSince, firedAt - STARTUP_FIRING_MS);
   const tick = schedule.recent(firedAt, next <= firedAt ? next : last) ?? schedule.last(after, firedAt);
   return tick !== undefined && tick > after ? tick : undefined;
 }

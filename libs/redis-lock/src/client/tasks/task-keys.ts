@@ -28,7 +28,7 @@ export function historyKey(name: string): string {
 }
 
 /** The names of the tasks that a stored key may belong to. */
-export function namesIn(key: string): string[] {
+export function parseTaskNames(key: string): string[] {
   if (key.startsWith(SETTINGS_PREFIX)) return [key.slice(SETTINGS_PREFIX.length)];
   if (!key.startsWith(TASK_PREFIX)) return [];
   const name = key.slice(TASK_PREFIX.length);

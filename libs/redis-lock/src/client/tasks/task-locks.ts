@@ -8,10 +8,10 @@ import { retryOnSplitVote } from './split-vote.js';
 import type { TaskDefinition } from './task-definition.js';
 import { tickKey } from './task-keys.js';
 import { BRIEF_LOCK } from './task-ledger.js';
-import { cooldownOf, type Timing } from './task-timing.js';
+import { cooldownFor, type Timing } from './task-timing.js';
 
 /** A run that this node tries to start. */
-export interface Due extends Timing {
+export interface DueRun extends Timing {
   /** Who starts it by hand. */
   readonly by?: string | undefined;
   /** Set if the node starts it by itself, for `catchUp` or `attempts`. */
@@ -21,7 +21,7 @@ export interface Due extends Timing {
 }
 
 /** Whether a run belongs to a tick or an interval of the schedule. */
-export function isTimed({ tick, periodMs, by }: Due): boolean {
+export function isScheduled({ tick, periodMs, by }: DueRun): boolean {
   return by === undefined && (tick ?? periodMs) !== undefined;
 }
 
@@ -39,40 +39,40 @@ export class TaskLocks {
   ) {}
 
   /** @throws LockBusyError if the tick is taken, and what else `acquire` throws. */
-  async takeTick(tick: number, due: Due): Promise<ScopeHandle> {
+  async acquireTick(tick: number, due: DueRun): Promise<ScopeHandle> {
     const { locks } = this;
     const key = LockKey.of(tickKey(this.task.name, tick));
     const lease = this.recovers ? BRIEF_LOCK : { ...BRIEF_LOCK, ttlMs: TICK_WINDOW_MS };
-    return retryOnSplitVote(locks, key, async () => locks.takeTick(key, { ...lease, retryMs: retryMsOf(due) }));
+    return retryOnSplitVote(locks, key, async () => locks.takeTick(key, { ...lease, retryMs: remainingRetryMs(due) }));
   }
 
   /** Releases the lock of a tick that has started. If it can't stay closed, the record still excludes who reads it. */
-  async closeTick(tickLock: ScopeHandle): Promise<void> {
+  async startTickCooldown(tickLock: ScopeHandle): Promise<void> {
     if (this.recovers) await tickLock.extend(TICK_WINDOW_MS).catch(() => undefined);
     tickLock.hold.minHoldMs = TICK_WINDOW_MS;
     await tickLock.release();
   }
 
   /** Whether a node has started a tick in the last minute: its lock then rests, with the token 0. */
-  async isTickClosed(tick: number): Promise<boolean> {
+  async isTickInCooldown(tick: number): Promise<boolean> {
     const key = tickKey(this.task.name, tick);
     const state = await this.locks.ask(key, async (store) => store.inspect(key));
     return state.status === 'held' && state.token === 0;
   }
 
   /** @throws what `acquire` throws. */
-  async takeTask(due: Due): Promise<ScopeHandle> {
+  async acquireTask(due: DueRun): Promise<ScopeHandle> {
     const { locks, task } = this;
     // Only a plain call may re-enter a lock that it finds itself in. No cooldown follows a run by hand.
-    const options = { ...task.options, ...((isTimed(due) || due.by) && { reentrant: false }) };
-    const cooldown = (minHoldMs: number): number => (due.by ? 0 : cooldownOf(minHoldMs, due));
+    const options = { ...task.options, ...((isScheduled(due) || due.by) && { reentrant: false }) };
+    const cooldown = (minHoldMs: number): number => (due.by ? 0 : cooldownFor(minHoldMs, due));
     const wait = due.attempt === undefined ? (options.wait ?? 0) : 0;
-    const acquire = async (within = wait): Promise<ScopeHandle> =>
-      locks.acquireTask(task.key, { ...options, wait: within }, cooldown, retryMsOf(due));
-    const isInterval = isTimed(due) && due.tick === undefined;
+    const acquire = async (waitFor = wait): Promise<ScopeHandle> =>
+      locks.acquireTask(task.key, { ...options, wait: waitFor }, cooldown, remainingRetryMs(due));
+    const isInterval = isScheduled(due) && due.tick === undefined;
     return (isInterval ? retryOnSplitVote(locks, task.key, acquire) : acquire()).catch(async (error: unknown) => {
       // The outage has outlasted `wait`, but not the tick.
-      if (wait !== 0 && mayRetry(due, error)) return acquire(0);
+      if (wait !== 0 && canRetry(due, error)) return acquire(0);
       throw error;
     });
   }
@@ -84,10 +84,10 @@ export class TaskLocks {
 }
 
 /** Whether a run has the time to try again after an error. */
-export function mayRetry(due: Due, error: unknown): boolean {
-  return isRetryable(error) && (retryMsOf(due) ?? 0) > 0;
+export function canRetry(due: DueRun, error: unknown): boolean {
+  return isRetryable(error) && (remainingRetryMs(due) ?? 0) > 0;
 }
 
-function retryMsOf({ retryUntil }: Due): number | undefined {
+function remainingRetryMs({ retryUntil }: DueRun): number | undefined {
   return retryUntil === undefined ? undefined : retryUntil - time.wallNow();
 }

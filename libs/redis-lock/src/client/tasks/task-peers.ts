@@ -5,9 +5,9 @@ import { time } from '../../shared/time.js';
 import { setTimeoutAfterIo } from '../../shared/timeout.js';
 import type { PeerSubscription } from '../../store/lock-store.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import { orNotObtained } from '../running/try-run.js';
+import { catchNotAcquired } from '../running/try-run.js';
 import { taskKey } from './task-keys.js';
-import { errorText, isTime, parseJson } from './task-record.js';
+import { formatError, isTime, parseJson } from './task-record.js';
 
 /** A run by hand that has begun. */
 export interface StartedTask {
@@ -18,7 +18,7 @@ export interface StartedTask {
 }
 
 /** Which run to start. */
-interface Order {
+interface RunRequest {
   readonly name: string;
   readonly tick: number | undefined;
   readonly by: string;
@@ -37,13 +37,13 @@ type Reply =
 type Message =
   | { readonly type: 'changed'; readonly name: string }
   | { readonly type: 'find'; readonly id: string; readonly name: string }
-  | (Order & { readonly type: 'run'; readonly id: string; readonly node: string })
+  | (RunRequest & { readonly type: 'run'; readonly id: string; readonly node: string })
   | (Reply & { readonly id: string });
 
 const CHANNEL = 'tasks';
 
 /** How long nodes have to offer, how often the chosen one says that it's alive, and when it counts as gone, in ms. */
-const [OFFER_MS, ALIVE_MS, SILENCE_MS] = [3_000, 2_000, 30_000];
+const [OFFER_TIMEOUT_MS, HEARTBEAT_MS, CONTACT_TIMEOUT_MS] = [3_000, 2_000, 30_000];
 
 /** Lets clients start each other's tasks, and tell each other of a pause. No tick depends on these messages. */
 export class TaskPeers {
@@ -80,8 +80,8 @@ export class TaskPeers {
   }
 
   /** @throws LockArgumentError if no node has the task. LockUnavailableError, LockShutdownError. */
-  async startElsewhere(order: Order): Promise<StartedTask | 'busy' | 'timeout'> {
-    const { name } = order;
+  async startOnOtherNode(request: RunRequest): Promise<StartedTask | 'busy' | 'timeout'> {
+    const { name } = request;
     const key = taskKey(name);
     if (this.locks.engine.isShuttingDown) throw new LockShutdownError(key);
     const id = time.randomBytes(12).toString('hex');
@@ -90,7 +90,7 @@ export class TaskPeers {
     this.listen();
     return new Promise((resolve, reject) => {
       // Until the run has begun, its end is the end of this call.
-      let settle = (error?: Error): void => reject(error ?? lostContact(key));
+      let settle = (error?: Error): void => reject(error ?? lostContactError(key));
       const end = (error?: Error): void => {
         time.clearTimeout(timer);
         this.requests.delete(id);
@@ -103,25 +103,25 @@ export class TaskPeers {
       this.requests.set(id, (reply) => {
         if (reply instanceof Error) return end(reply);
         if (reply.type === 'offer' && node !== undefined) return;
-        expectWithin(SILENCE_MS, () => lostContact(key));
-        if (reply.type === 'offer') void this.send({ type: 'run', id, node: (node = reply.node), ...order });
+        expectWithin(CONTACT_TIMEOUT_MS, () => lostContactError(key));
+        if (reply.type === 'offer') void this.send({ type: 'run', id, node: (node = reply.node), ...request });
         if (reply.type === 'busy') resolve(reply.reason);
         if (reply.type === 'busy') end();
         if (reply.type === 'invalid') end(new LockArgumentError(reply.message, key));
-        if (reply.type === 'ended') end(reply.error === undefined ? undefined : errorFrom(reply.error));
+        if (reply.type === 'ended') end(reply.error === undefined ? undefined : parseError(reply.error));
         if (reply.type !== 'started' || ended) return;
         ended = new Promise<void>((done, fail) => (settle = (error) => (error ? fail(error) : done())));
         resolve({ host: reply.host, pid: reply.pid, ended });
       });
-      const noMessages = (): Error =>
+      const noMessagesError = (): Error =>
         new LockUnavailableError(key, 'the store passes no messages, so only a node that has the task can run it', {
           retryable: false,
         });
-      expectWithin(OFFER_MS + this.locks.deps.settings.commandTimeoutMs, noMessages);
+      expectWithin(OFFER_TIMEOUT_MS + this.locks.deps.settings.commandTimeoutMs, noMessagesError);
       void this.isOpen?.then(async (isOpen) => {
-        if (!isOpen) return end(noMessages());
+        if (!isOpen) return end(noMessagesError());
         if (!this.requests.has(id)) return;
-        expectWithin(OFFER_MS, () => noNode(name));
+        expectWithin(OFFER_TIMEOUT_MS, () => noNodeError(name));
         await this.send({ type: 'find', id, name });
       });
     });
@@ -142,20 +142,22 @@ export class TaskPeers {
     if (!task || tasks.isStarting || engine.isShuttingDown) return;
     const offer = (): void => void this.send({ type: 'offer', id: message.id, node: engine.instance });
     // A node whose job is disabled leaves the run to one that follows the schedule, if there is one.
-    if (task.declared()) offer();
-    else time.setTimeout(offer, OFFER_MS / 4).unref();
+    if (task.declaredSchedule()) offer();
+    else time.setTimeout(offer, OFFER_TIMEOUT_MS / 4).unref();
   }
 
-  private async serve(id: string, { name, tick, by }: Order): Promise<void> {
+  private async serve(id: string, { name, tick, by }: RunRequest): Promise<void> {
     if (this.serving.has(id) || typeof by !== 'string' || by === '' || !isTime(tick ?? 0)) return;
     this.serving.add(id);
     const reply = async (message: Reply): Promise<void> => this.send({ ...message, id });
-    const alive = runOutsideContext(() => time.setInterval(() => void reply({ type: 'alive' }), ALIVE_MS).unref());
+    const heartbeat = runOutsideContext(() =>
+      time.setInterval(() => void reply({ type: 'alive' }), HEARTBEAT_MS).unref(),
+    );
     const task = this.locks.tasks.find(taskKey(name));
     let hasStarted = false;
     try {
-      if (!task) throw noNode(name);
-      const started = await orNotObtained(task.startByHand(tick, by));
+      if (!task) throw noNodeError(name);
+      const started = await catchNotAcquired(task.startByHand(tick, by));
       if (typeof started === 'string') return await reply({ type: 'busy', reason: started });
       hasStarted = true;
       void reply({ type: 'started', host: hostname(), pid: process.pid });
@@ -165,10 +167,12 @@ export class TaskPeers {
       // Only this node's log can have the stack.
       if (hasStarted) task?.logFailure(error);
       const isInvalid = !hasStarted && error instanceof LockArgumentError;
-      await reply(isInvalid ? { type: 'invalid', message: error.message } : { type: 'ended', error: errorText(error) });
+      await reply(
+        isInvalid ? { type: 'invalid', message: error.message } : { type: 'ended', error: formatError(error) },
+      );
     } finally {
-      time.clearInterval(alive);
-      time.setTimeout(() => this.serving.delete(id), SILENCE_MS).unref();
+      time.clearInterval(heartbeat);
+      time.setTimeout(() => this.serving.delete(id), CONTACT_TIMEOUT_MS).unref();
     }
   }
 
@@ -178,7 +182,7 @@ export class TaskPeers {
   }
 }
 
-function noNode(name: string): LockArgumentError {
+function noNodeError(name: string): LockArgumentError {
   return new LockArgumentError(
     `runTask: no node that has the task "${name}" is up. Start the application, and try again. Nodes of earlier ` +
       'releases do not reply.',
@@ -186,13 +190,13 @@ function noNode(name: string): LockArgumentError {
   );
 }
 
-function lostContact(key: string): LockUnavailableError {
+function lostContactError(key: string): LockUnavailableError {
   const what = 'the node that took the run no longer replies; listTasks shows what has become of it';
   return new LockUnavailableError(key, what, { retryable: false, mayHaveRun: true });
 }
 
 /** Reverses `errorText`. */
-function errorFrom(text: string): Error {
+function parseError(text: string): Error {
   const [, name = 'Error', message = text] = /^(\w+): (.*)$/s.exec(text) ?? [];
   return Object.assign(new Error(message), { name });
 }

@@ -1,10 +1,10 @@
 import { TICK_WINDOW_MS } from './schedule.js';
-import type { LocalView } from './task-job.js';
+import type { ScheduleView } from './task-job.js';
 import type { TaskState } from './task-ledger.js';
-import type { Due } from './task-locks.js';
+import type { DueRun } from './task-locks.js';
 import type { Recovery } from './task-options.js';
 import type { Skipped, TaskProblem } from './task-reporter.js';
-import { isRunning, withoutRunning, type Attempt, type TaskRecord } from './task-record.js';
+import { isRunning, markAbandoned, type Attempt, type TaskRecord } from './task-record.js';
 import { hasStarted, isAttempt, type NewRun } from './task-runs.js';
 import { currentPause, isPausedTick, unpausedSpans, type TaskSettings } from './task-settings.js';
 import { RETRY_MS } from './task-timing.js';
@@ -29,25 +29,25 @@ export interface Plan {
  */
 export function planTask(
   { record: stored, settings }: TaskState,
-  view: LocalView | undefined,
+  view: ScheduleView | undefined,
   recovery: Recovery | undefined,
   now: number,
 ): Plan {
-  const problems: TaskProblem[] = abandonedIn(stored);
+  const problems: TaskProblem[] = findAbandoned(stored);
   const isClockWrong = Math.max(stored.tick, stored.since, stored.open?.retryAt ?? 0) > now + WRONG_CLOCK_MS;
   const isPaused = currentPause(settings, now) !== undefined;
-  let record = withoutRunning(stored);
+  let record = markAbandoned(stored);
   if (view && recovery)
-    record = aligned(isClockWrong ? { ...record, since: now, tick: 0 } : record, settings, view, now);
+    record = withLocalKnowledge(isClockWrong ? { ...record, since: now, tick: 0 } : record, settings, view, now);
 
   if (record.open) {
     const { tick, attempt, attempts = recovery ? 0 : Infinity } = record.open;
     const retryAt = record.open.retryAt ?? now;
-    const mayRetry = attempt < (recovery?.attempts ?? 1);
+    const canRetry = attempt < (recovery?.attempts ?? 1);
     // A node that allows fewer attempts gives the others time to make theirs.
     const isForOthers = attempt < attempts && (isPaused || now < retryAt + RETRY_MS);
-    if ((mayRetry || isForOthers) && !isClockWrong) {
-      const run = mayRetry && retryAt <= now && !isPaused ? { tick, attempt: attempt + 1 } : undefined;
+    if ((canRetry || isForOthers) && !isClockWrong) {
+      const run = canRetry && retryAt <= now && !isPaused ? { tick, attempt: attempt + 1 } : undefined;
       return { record: { ...record, open: { ...record.open, retryAt } }, problems, run, isSettled: false };
     }
     problems.push({ kind: 'exhausted', tick, attempt, cause: undefined });
@@ -62,7 +62,7 @@ export function planTask(
 
 /** The run that a node with the task's lock starts for a call, or why it starts none. */
 export function chooseRun(
-  { tick, by, attempt = 1 }: Due,
+  { tick, by, attempt = 1 }: DueRun,
   { record, settings }: TaskState,
   { run }: Plan,
   { recovery, hasRecord, now }: { recovery: Recovery | undefined; hasRecord: boolean; now: number },
@@ -81,7 +81,7 @@ export function chooseRun(
 function planTick(
   record: TaskRecord,
   settings: TaskSettings,
-  { schedule, fired }: LocalView,
+  { schedule, fired }: ScheduleView,
   { catchUpMs, graceMs }: Recovery,
   now: number,
 ): Plan {
@@ -97,9 +97,9 @@ function planTick(
 
   const ageMs = now - tick;
   const isDoneByHand = record.runs.some((run) => run.tick === tick && run.by !== undefined && !run.failed);
-  const mayRun = !isDoneByHand && (ageMs < catchUpMs || (tick === fired?.tick && now < fired.startBy));
+  const canRun = !isDoneByHand && (ageMs < catchUpMs || (tick === fired?.tick && now < fired.startBy));
   // Until then, a node on which it has fired may still start it.
-  const isMissed = !isDoneByHand && !mayRun && ageMs >= graceMs;
+  const isMissed = !isDoneByHand && !canRun && ageMs >= graceMs;
   const spans = unpausedSpans(settings, after, isMissed ? tick : tick - 1);
   const missed = spans.flatMap((span) => schedule.between(...span) ?? []);
   const last = missed.at(-1);
@@ -110,13 +110,13 @@ function planTick(
       missed: last ? { tick: last.tick, count: last.count } : record.missed,
     },
     problems: missed.map((range) => ({ kind: 'missed', ...range })),
-    run: mayRun ? { tick, attempt: 1 } : undefined,
+    run: canRun ? { tick, attempt: 1 } : undefined,
     isSettled: isMissed || isDoneByHand,
   };
 }
 
 /** The attempts at a tick that never ended, and that nobody has reported. */
-function abandonedIn({ runs, open }: TaskRecord): TaskProblem[] {
+function findAbandoned({ runs, open }: TaskRecord): TaskProblem[] {
   const others = runs.filter((run) => isRunning(run) && !(open && isAttempt(run, open)));
   return [...(open && open.retryAt === undefined ? [open] : []), ...others].flatMap(({ tick, attempt = 1 }) =>
     tick === undefined ? [] : [{ kind: 'abandoned', tick, attempt }],
@@ -124,7 +124,7 @@ function abandonedIn({ runs, open }: TaskRecord): TaskProblem[] {
 }
 
 /** Adds what this node knows to the record. */
-function aligned(record: TaskRecord, settings: TaskSettings, view: LocalView, now: number): TaskRecord {
+function withLocalKnowledge(record: TaskRecord, settings: TaskSettings, view: ScheduleView, now: number): TaskRecord {
   const stoppedAt = (settings.stoppedAt ?? 0) > now + WRONG_CLOCK_MS ? 0 : (settings.stoppedAt ?? 0);
   // A job that was stopped before a restart, and is stopped after it, has been stopped all the while.
   const isStillStopped = stoppedAt > Math.max(record.since, record.tick);
@@ -137,7 +137,11 @@ function aligned(record: TaskRecord, settings: TaskSettings, view: LocalView, no
 }
 
 /** Since when the record's ticks have been those of this node's schedule. */
-function followedSince({ schedule: text, since, declared }: TaskRecord, { schedule }: LocalView, now: number): number {
+function followedSince(
+  { schedule: text, since, declared }: TaskRecord,
+  { schedule }: ScheduleView,
+  now: number,
+): number {
   if (text === schedule.text) return since;
   // Another spelling, or another schedule with the same next tick, still owes that tick.
   const isSameTick = declared?.schedule === text && declared.nextTick === schedule.next(declared.at);

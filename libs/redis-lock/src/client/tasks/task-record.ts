@@ -9,7 +9,7 @@ export const KEPT_RUNS = 20;
 export const KEPT_MS = 35 * 24 * 3_600_000;
 
 /** How many characters of an error are kept. */
-const ERROR_LENGTH = 200;
+const MAX_ERROR_LENGTH = 200;
 
 /** One attempt at a tick. */
 export interface Attempt {
@@ -61,23 +61,23 @@ export function parseRecord(text: string | undefined): TaskRecord | undefined {
   if (!numbers.every(isTime)) return undefined;
   return {
     ...record,
-    runs: runsIn(record.runs),
-    lastFailure: runsIn([lastFailure])[0],
+    runs: parseRuns(record.runs),
+    lastFailure: parseRuns([lastFailure])[0],
     missed: isTime(missed?.tick) ? missed : undefined,
-    declared: declaredIn(declared),
+    declared: parseDeclared(declared),
   };
 }
 
 /** Reads a list of runs that is stored without a record; undefined if there are none. */
 export function parseHistory(text: string | undefined): TaskRecord | undefined {
-  const runs = runsIn(parseJson(text));
+  const runs = parseRuns(parseJson(text));
   const success = runs.find(({ ms, failed }) => ms !== undefined && !failed);
   const lastSuccess = success && success.at + (success.ms ?? 0);
   return runs.length > 0 ? { ...NO_RECORD, runs, lastSuccess } : undefined;
 }
 
 /** Marks the runs that never ended. Only whoever has the task's lock, or finds it free, knows that they never will. */
-export function withoutRunning(record: TaskRecord): TaskRecord {
+export function markAbandoned(record: TaskRecord): TaskRecord {
   const running = record.runs.findIndex(isRunning);
   if (running < 0) return record;
   const runs = record.runs.map((run) => (isRunning(run) ? { ...run, failed: true, abandoned: true } : run));
@@ -89,19 +89,19 @@ export function isRunning({ ms, abandoned }: RecordedRun): boolean {
 }
 
 /** An error's name and first line, short and safe to print. */
-export function errorText(error: unknown): string {
+export function formatError(error: unknown): string {
   const { name, message } = Object(error) as Partial<Error>;
   const text =
     typeof message === 'string'
       ? `${typeof name === 'string' ? name : 'Error'}: ${message.trimStart()}`
       : inspect(error, { depth: 0, breakLength: Infinity });
-  const line = printable(text.slice(0, ERROR_LENGTH + 1).split(/\r?\n/, 1)[0] ?? '');
-  return (line.length > ERROR_LENGTH ? `${line.slice(0, ERROR_LENGTH - 1)}…` : line).toWellFormed();
+  const line = printable(text.slice(0, MAX_ERROR_LENGTH + 1).split(/\r?\n/, 1)[0] ?? '');
+  return (line.length > MAX_ERROR_LENGTH ? `${line.slice(0, MAX_ERROR_LENGTH - 1)}…` : line).toWellFormed();
 }
 
-export function declaredIn(value: Declared | undefined): Declared | undefined {
-  const isSound = isTime(value?.at) && typeof (value.schedule ?? '') === 'string' && isTime(value.nextTick ?? 0);
-  return isSound ? value : undefined;
+export function parseDeclared(value: Declared | undefined): Declared | undefined {
+  const isValid = isTime(value?.at) && typeof (value.schedule ?? '') === 'string' && isTime(value.nextTick ?? 0);
+  return isValid ? value : undefined;
 }
 
 /** Whether a `Date` can hold it. */
@@ -117,6 +117,6 @@ export function parseJson(text = 'null'): unknown {
   }
 }
 
-function runsIn(list: unknown): RecordedRun[] {
+function parseRuns(list: unknown): RecordedRun[] {
   return Array.isArray(list) ? (list as RecordedRun[]).filter((run) => isTime(run?.at) && isTime(run.tick ?? 0)) : [];
 }

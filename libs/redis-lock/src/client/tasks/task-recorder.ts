@@ -2,21 +2,21 @@ import { isRetryable } from '../../engine/commands/retries.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import type { TaskDeclaration } from './task-declaration.js';
+import type { ScheduleDeclaration } from './task-declaration.js';
 import { latestDeclared, NO_STATE, TaskLedger, type TaskState } from './task-ledger.js';
-import { mayRetry, type Due } from './task-locks.js';
+import { canRetry, type DueRun } from './task-locks.js';
 import type { Recovery } from './task-options.js';
 import type { TaskRecord } from './task-record.js';
 import type { TaskReporter } from './task-reporter.js';
 import { LONGEST_PERIOD_MS } from './task-timing.js';
 
 /** The pause before a record is read again, in ms. */
-const READ_AGAIN_MS = 50;
+const READ_RETRY_MS = 50;
 
 interface RecorderDeps {
   readonly recovery: Recovery | undefined;
   readonly reporter: TaskReporter;
-  readonly declaration: TaskDeclaration;
+  readonly declaration: ScheduleDeclaration;
 }
 
 /**
@@ -24,21 +24,21 @@ interface RecorderDeps {
  * where the store can't keep it.
  */
 export class TaskRecorder {
-  private readonly ledger: TaskLedger;
+  private readonly recordStore: TaskLedger;
 
   constructor(
     private readonly locks: LockRunner,
     name: string,
     private readonly deps: RecorderDeps,
   ) {
-    this.ledger = new TaskLedger(locks, name);
+    this.recordStore = new TaskLedger(locks, name);
   }
 
   /** @throws LockUnavailableError */
   async read(): Promise<TaskState> {
-    const state = (await this.ledger.read()) ?? NO_STATE;
+    const state = (await this.recordStore.read()) ?? NO_STATE;
     this.deps.declaration.compare(latestDeclared(state));
-    this.deps.reporter.recorded(state.record, state.settings);
+    this.deps.reporter.reportRecord(state.record, state.settings);
     return state;
   }
 
@@ -46,14 +46,14 @@ export class TaskRecorder {
    * Waits out an outage for as long as the run may be late, because the task may be paused.
    * @throws LockUnavailableError
    */
-  async readForRun(due: Due): Promise<TaskState> {
+  async readForRun(due: DueRun): Promise<TaskState> {
     for (;;) {
       try {
         return await this.read();
       } catch (error) {
         if (!this.deps.recovery && !isRetryable(error)) return NO_STATE;
-        if (!mayRetry(due, error)) throw error;
-        await time.pause(READ_AGAIN_MS);
+        if (!canRetry(due, error)) throw error;
+        await time.pause(READ_RETRY_MS);
       }
     }
   }
@@ -64,9 +64,9 @@ export class TaskRecorder {
     const record = { ...changed, declared: declaration.active() ?? changed.declared };
     const periodMs = record.declared && Math.max(0, (record.declared.nextTick ?? 0) - time.wallNow());
     let isStored = true;
-    if (recovery) await this.ledger.write(lock, record, recovery.catchUpMs + (periodMs ?? LONGEST_PERIOD_MS));
-    else isStored = await this.ledger.tryWrite(lock, record, periodMs ?? 0);
-    if (!lock.lost) reporter.recorded(record);
+    if (recovery) await this.recordStore.write(lock, record, recovery.catchUpMs + (periodMs ?? LONGEST_PERIOD_MS));
+    else isStored = await this.recordStore.tryWrite(lock, record, periodMs ?? 0);
+    if (!lock.lost) reporter.reportRecord(record);
     return { record, isStored };
   }
 
@@ -80,6 +80,6 @@ export class TaskRecorder {
     const declared = declaration.isNewerThan(latestDeclared(state)) && { declared: declaration.own() };
     const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
     if (!this.locks.deps.store.answers || !(declared || stopped)) return;
-    await this.ledger.changeSettings((settings) => ({ ...settings, ...declared, ...stopped }), 0);
+    await this.recordStore.changeSettings((settings) => ({ ...settings, ...declared, ...stopped }), 0);
   }
 }

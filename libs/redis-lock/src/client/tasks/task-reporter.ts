@@ -23,11 +23,17 @@ export interface Skipped {
 
 const CODES = { missed: 'TASK_MISSED', abandoned: 'TASK_ABANDONED', exhausted: 'TASK_EXHAUSTED' } as const;
 
-const SKIPS: readonly LockErrorCode[] = ['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_UNAVAILABLE', 'LOCK_SHUTDOWN', 'LOCK_LOST'];
+const SKIP_CODES: readonly LockErrorCode[] = [
+  'LOCK_BUSY',
+  'LOCK_TIMEOUT',
+  'LOCK_UNAVAILABLE',
+  'LOCK_SHUTDOWN',
+  'LOCK_LOST',
+];
 
 /** Whether an error means that this node can't have the task's lock now. */
 export function isReasonToSkip(error: unknown): error is LockError {
-  return isLockError(error) && SKIPS.includes(error.code);
+  return isLockError(error) && SKIP_CODES.includes(error.code);
 }
 
 /** Tells what becomes of a task's runs: in the log, as events, and to telemetry. */
@@ -41,12 +47,12 @@ export class TaskReporter {
     private readonly called: string,
   ) {}
 
-  ran(isSuccess: boolean): void {
+  reportRun(isSuccess: boolean): void {
     this.locks.engine.monitor.onTaskDue({ template: this.key.template, outcome: isSuccess ? 'run' : 'failed' });
   }
 
   /** @param isDirect whether the application has made the call, and so counts on its work. */
-  skipped({ error, takenTick: tick, isPaused }: Skipped, isDirect: boolean): undefined {
+  reportSkip({ error, takenTick: tick, isPaused }: Skipped, isDirect: boolean): undefined {
     const { locks, called } = this;
     const { text, template } = this.key;
     const code = error?.code === 'LOCK_LOST' ? 'LOCK_UNAVAILABLE' : (error?.code ?? 'LOCK_BUSY');
@@ -65,10 +71,10 @@ export class TaskReporter {
     locks.events.emitSafely('skipped', { key: text, template, code, tick, ...(isPaused && { paused: true }) });
   }
 
-  problems(problems: readonly TaskProblem[]): void {
+  reportProblems(reportProblems: readonly TaskProblem[]): void {
     const { locks } = this;
     const { text, template } = this.key;
-    for (const problem of problems) {
+    for (const problem of reportProblems) {
       const { kind, ...details } = problem;
       locks.warnings.warn(CODES[kind], `${this.called} ${describe(problem)}`);
       locks.engine.monitor.onTaskProblem({ template, kind, count: problem.kind === 'missed' ? problem.count : 1 });
@@ -77,12 +83,12 @@ export class TaskReporter {
   }
 
   /** An error that no caller gets. */
-  failed(error: unknown): void {
+  reportFailure(error: unknown): void {
     this.locks.warnings.warn('TASK_FAILED', `${this.called} failed: ${inspect(error)}`);
   }
 
   /** This node has read or written the record. */
-  recorded({ lastSuccess, missed, runs }: TaskRecord, settings?: TaskSettings): void {
+  reportRecord({ lastSuccess, missed, runs }: TaskRecord, settings?: TaskSettings): void {
     if (settings) {
       const pause = currentPause(settings, time.wallNow());
       this.pausedUntil = pause && (pause.until ?? Infinity);

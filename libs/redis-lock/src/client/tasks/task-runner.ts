@@ -8,19 +8,19 @@ import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { findTask, runsByLock } from './current-task.js';
 import { TICK_WINDOW_MS } from './schedule.js';
-import { TaskDeclaration } from './task-declaration.js';
+import { ScheduleDeclaration } from './task-declaration.js';
 import type { TaskDefinition } from './task-definition.js';
-import { TaskJob, type CronJobLike, type LocalView, type TaskCall } from './task-job.js';
+import { JobTracker, type CronJobLike, type ScheduleView, type TaskCall } from './task-job.js';
 import { BRIEF_LOCK, type TaskState } from './task-ledger.js';
-import { isTimed, TaskLocks, type Due } from './task-locks.js';
+import { isScheduled, TaskLocks, type DueRun } from './task-locks.js';
 import type { Recovery } from './task-options.js';
 import { chooseRun, planTask } from './task-plan.js';
 import { TaskRecorder } from './task-recorder.js';
 import { hasStarted, withEnd, withStart } from './task-runs.js';
 import { isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
-import { errorText, type Declared, type TaskRecord } from './task-record.js';
-import { LONGEST_PERIOD_MS, retriedUntil } from './task-timing.js';
-import { TaskWatch } from './task-watch.js';
+import { formatError, type Declared, type TaskRecord } from './task-record.js';
+import { LONGEST_PERIOD_MS, retryDeadline } from './task-timing.js';
+import { CheckTimer } from './task-watch.js';
 
 /** How a client reaches a task without a call from the scheduler. */
 export interface TaskSource {
@@ -44,15 +44,15 @@ interface Started {
  */
 export class TaskRunner {
   private readonly recovery: Recovery | undefined;
-  private readonly job = new TaskJob();
+  private readonly job = new JobTracker();
   private readonly recorder: TaskRecorder;
   private readonly taskLocks: TaskLocks;
   private readonly reporter: TaskReporter;
-  private readonly declaration: TaskDeclaration;
-  private watch: TaskWatch | undefined;
+  private readonly declaration: ScheduleDeclaration;
+  private checkTimer: CheckTimer | undefined;
   private warnIfReplaced: (() => void) | undefined;
   /** How many calls are trying to start their run. */
-  private calling = 0;
+  private pendingCalls = 0;
 
   constructor(
     private readonly locks: LockRunner,
@@ -63,7 +63,7 @@ export class TaskRunner {
     this.recovery = settings.enabled && store.answers ? task.recovery : undefined;
     this.taskLocks = new TaskLocks(locks, task, this.recovery !== undefined);
     this.reporter = new TaskReporter(locks, task.key, source.called);
-    this.declaration = new TaskDeclaration(locks.warnings, task.name, source, this.job);
+    this.declaration = new ScheduleDeclaration(locks.warnings, task.name, source, this.job);
     const { recovery, reporter, declaration } = this;
     this.recorder = new TaskRecorder(locks, task.name, { recovery, reporter, declaration });
   }
@@ -86,12 +86,12 @@ export class TaskRunner {
     }
     this.warnIfReplaced = locks.tasks.add(task.key, this, source.called, isReplaceable);
     if (!locks.deps.settings.enabled) return;
-    this.watch = new TaskWatch(locks, {
+    this.checkTimer = new CheckTimer(locks, {
       job: this.job,
       recovers: this.recovery !== undefined,
       findJob: source.job,
       check: async (view) => this.check(view),
-      failed: (error) => this.reporter.failed(error),
+      onError: (error) => this.reporter.reportFailure(error),
     });
   }
 
@@ -108,15 +108,15 @@ export class TaskRunner {
     const { locks, task, source } = this;
     this.warnIfReplaced?.();
     const firedAt = this.job.claimFiring(job);
-    if (firedAt !== undefined) await locks.tasks.turns.next();
-    const call = this.job.identify(job, firedAt) ?? { periodMs: source.intervalMs, isDirect };
+    if (firedAt !== undefined) await locks.tasks.startThrottle.wait();
+    const call = this.job.identifyCall(job, firedAt) ?? { periodMs: source.intervalMs, isDirect };
     if (firedAt !== undefined && call.tick === undefined) this.job.warnIfUnreadable(locks.warnings);
-    if (!isTimed(call) && findTask()?.name === task.name) {
+    if (!isScheduled(call) && findTask()?.name === task.name) {
       // A task that calls itself is still in the same run.
       return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), async () => work());
     }
     const started = await this.startCall(call);
-    return 'lock' in started ? this.finish(started, work) : this.reporter.skipped(started, call.isDirect);
+    return 'lock' in started ? this.runToEnd(started, work) : this.reporter.reportSkip(started, call.isDirect);
   }
 
   /**
@@ -124,25 +124,25 @@ export class TaskRunner {
    * @throws LockArgumentError if the task has no such tick, and what `acquire` throws.
    */
   async startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }> {
-    if (tick !== undefined) await this.refuseUnknownTick(tick);
+    if (tick !== undefined) await this.assertKnownTick(tick);
     const started = await this.start({ tick, by }, undefined);
     if (!('lock' in started)) throw new LockShutdownError(this.task.key.text);
-    return { ended: this.finish(started, this.source.work) };
+    return { ended: this.runToEnd(started, this.source.work) };
   }
 
   /** The schedule that this node follows; undefined if it follows none. */
-  declared(): Declared | undefined {
+  declaredSchedule(): Declared | undefined {
     return this.declaration.active();
   }
 
   /** Another client has changed the task's settings, or may have. */
   refresh(): void {
-    this.watch?.hurry(1);
+    this.checkTimer?.checkSoon(1);
   }
 
   /** Logs the error of a run that no caller on this node waits for. */
   logFailure(error: unknown): void {
-    this.reporter.failed(error);
+    this.reporter.reportFailure(error);
   }
 
   private async startCall(call: TaskCall): Promise<Started | Skipped> {
@@ -154,34 +154,34 @@ export class TaskRunner {
       view.fired = { firstTick: view.fired?.firstTick ?? tick, tick, startBy };
     }
     if (!call.isDirect) this.declaration.countCall();
-    if (view && this.watch?.isIdle) this.watch.hurry();
-    this.calling++;
+    if (view && this.checkTimer?.isIdle) this.checkTimer.checkSoon();
+    this.pendingCalls++;
     try {
-      const started = await this.start({ ...call, retryUntil: retriedUntil(call) }, view);
-      if (!('lock' in started) && recovery) this.watch?.hurry();
+      const started = await this.start({ ...call, retryUntil: retryDeadline(call) }, view);
+      if (!('lock' in started) && recovery) this.checkTimer?.checkSoon();
       return started;
     } catch (error) {
       if (!isReasonToSkip(error)) throw error;
       // No tick wakes the watch of an interval.
-      if (recovery || (tick === undefined && error instanceof LockBusyError)) this.watch?.hurry();
+      if (recovery || (tick === undefined && error instanceof LockBusyError)) this.checkTimer?.checkSoon();
       return { error };
     } finally {
-      this.calling--;
+      this.pendingCalls--;
     }
   }
 
   /** @throws what `acquire` throws, and LockLostError. */
-  private async start(due: Due, view: LocalView | undefined): Promise<Started | Skipped> {
+  private async start(due: DueRun, view: ScheduleView | undefined): Promise<Started | Skipped> {
     const { taskLocks } = this;
     const { tick, attempt = 1 } = due;
-    if (isTimed(due)) this.refuseInShutdown();
+    if (isScheduled(due)) this.assertNotShuttingDown();
     let tickLock: ScopeHandle | undefined;
     let lock: ScopeHandle | undefined;
     let started: Started | Skipped | undefined;
     try {
-      if (isTimed(due) && tick !== undefined && attempt === 1) tickLock = await taskLocks.takeTick(tick, due);
-      lock = await taskLocks.takeTask(due);
-      return (started = await this.begin(lock, tickLock, due, view));
+      if (isScheduled(due) && tick !== undefined && attempt === 1) tickLock = await taskLocks.acquireTick(tick, due);
+      lock = await taskLocks.acquireTask(due);
+      return (started = await this.planAndRecordStart(lock, tickLock, due, view));
     } catch (error) {
       if (error instanceof LockBusyError && error.key !== this.task.key.text) return { takenTick: tick };
       throw error;
@@ -189,51 +189,51 @@ export class TaskRunner {
       const run = started && 'lock' in started ? started.record.runs[0] : undefined;
       if (!run) await lock?.releaseUnused();
       // Another node may still run a tick that hasn't started.
-      if (tickLock) await (run?.tick === tick ? taskLocks.closeTick(tickLock) : tickLock.releaseUnused());
+      if (tickLock) await (run?.tick === tick ? taskLocks.startTickCooldown(tickLock) : tickLock.releaseUnused());
     }
   }
 
   /** Decides by the record, now that nobody else can change it. Without `due`, it only brings the record up to date. */
-  private async begin(
+  private async planAndRecordStart(
     lock: ScopeHandle,
     tickLock: ScopeHandle | undefined,
-    due: Due | undefined,
-    view: LocalView | undefined,
+    due: DueRun | undefined,
+    view: ScheduleView | undefined,
   ): Promise<Started | Skipped> {
     const { recovery, reporter } = this;
     const hasRecord = this.locks.deps.store.answers !== undefined;
     const state = await this.recorder.readForRun(due ?? {});
     const plan = planTask(state, view, recovery, time.wallNow());
     const run = due ? chooseRun(due, state, plan, { recovery, hasRecord, now: time.wallNow() }) : {};
-    const isLate = (): boolean => due !== undefined && isTimed(due) && this.locks.engine.isShuttingDown;
+    const isLate = (): boolean => due !== undefined && isScheduled(due) && this.locks.engine.isShuttingDown;
     const record =
       'attempt' in run && !isLate() ? withStart(plan.record, run, recovery?.attempts, time.wallNow()) : plan.record;
     lock.assertHeld();
     tickLock?.assertHeld();
     // Before the write, so that a crash in between repeats a report instead of losing it.
-    if (recovery) reporter.problems(plan.problems);
+    if (recovery) reporter.reportProblems(plan.problems);
     const written = isSame(record, state.record) ? undefined : await this.recorder.write(lock, record);
     // A task that goes on without its record would repeat them at every run.
-    if (!recovery && written?.isStored) reporter.problems(plan.problems);
+    if (!recovery && written?.isStored) reporter.reportProblems(plan.problems);
     lock.assertHeld();
     if (isLate()) {
       // The write may have waited out an outage, and the shutdown has begun since.
       if (record !== plan.record) await this.recorder.write(lock, plan.record);
-      this.refuseInShutdown();
+      this.assertNotShuttingDown();
     }
     return 'attempt' in run ? { lock, record: written?.record ?? record } : run;
   }
 
   /** Does the work, records how it ended, and releases the lock. */
-  private async finish<T>({ lock, record }: Started, work: () => T | PromiseLike<T>): Promise<T> {
+  private async runToEnd<T>({ lock, record }: Started, work: () => T | PromiseLike<T>): Promise<T> {
     const { locks, task, source, reporter } = this;
     const { tick, attempt = 1 } = record.runs[0] ?? {};
     // In a transaction that holds the lock, the outcome is known only once that has ended.
     const end = async (failure?: { readonly cause: unknown }): Promise<void> => {
-      const error = failure ? errorText(failure.cause) : lock.lost && errorText(lock.lost);
+      const error = failure ? formatError(failure.cause) : lock.lost && formatError(lock.lost);
       const ended = withEnd(record, error, time.wallNow());
       if (tick !== undefined && ended.runs[0]?.exhausted && !lock.lost) {
-        reporter.problems([{ kind: 'exhausted', tick, attempt, cause: failure?.cause }]);
+        reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause: failure?.cause }]);
       }
       let isSuccess = false;
       try {
@@ -241,9 +241,9 @@ export class TaskRunner {
         isSuccess = !failure;
       } catch (cause) {
         if (!failure) throw cause;
-        reporter.failed(cause);
+        reporter.reportFailure(cause);
       } finally {
-        reporter.ran(isSuccess);
+        reporter.reportRun(isSuccess);
       }
     };
     const run = async (): Promise<T> => {
@@ -265,12 +265,12 @@ export class TaskRunner {
     try {
       return await locks.complete(asCall(lock, { name: source.called }), run, task.options.onLost);
     } finally {
-      if (this.recovery) this.watch?.hurry();
+      if (this.recovery) this.checkTimer?.checkSoon();
     }
   }
 
   /** See {@link Watched.check}. */
-  private async check(view: LocalView | undefined): Promise<boolean> {
+  private async check(view: ScheduleView | undefined): Promise<boolean> {
     const { locks, task, job, recovery } = this;
     // Not a job that is kept off this node, nor one whose task has been replaced.
     const wasStopped = recovery && !view && job.hasBeenActive && locks.tasks.find(task.key.text) === this;
@@ -281,30 +281,30 @@ export class TaskRunner {
       await this.recorder.declare(state, wasStopped ? job.view?.stoppedAt : undefined);
       return true;
     } catch (error) {
-      if (recovery && !isReasonToSkip(error)) this.reporter.failed(error);
+      if (recovery && !isReasonToSkip(error)) this.reporter.reportFailure(error);
       return !recovery && !isRetryable(error);
     }
   }
 
   /** Starts the run that `catchUp` or `attempts` call for. Returns whether the task is settled until its next tick. */
-  private async recover(state: TaskState, view: LocalView | undefined): Promise<boolean> {
+  private async recover(state: TaskState, view: ScheduleView | undefined): Promise<boolean> {
     const { locks, task, taskLocks } = this;
     if (view) await this.noteStarted(state.record, view);
     const { run, record, isSettled } = planTask(state, view, this.recovery, time.wallNow());
     if (!run && isSame(record, state.record)) return isSettled;
     // Asking for a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
     // the arguments, and waits for the result or the error.
-    if ((await taskLocks.isTaskLocked()) || this.calling > 0) return false;
-    this.refuseInShutdown();
+    if ((await taskLocks.isTaskLocked()) || this.pendingCalls > 0) return false;
+    this.assertNotShuttingDown();
     if (run) {
       const started = await this.start({ ...run, periodMs: view?.schedule.periodAfter(run.tick) }, view);
       // No scheduler is there to log the error.
       if ('lock' in started)
-        this.finish(started, this.source.work).catch((error: unknown) => this.reporter.failed(error));
+        this.runToEnd(started, this.source.work).catch((error: unknown) => this.reporter.reportFailure(error));
     } else {
       const lock = await locks.takeTick(task.key, BRIEF_LOCK);
       try {
-        await this.begin(lock, undefined, undefined, view);
+        await this.planAndRecordStart(lock, undefined, undefined, view);
       } finally {
         await lock.release();
       }
@@ -313,17 +313,17 @@ export class TaskRunner {
   }
 
   /** The closed lock of its tick is all that a node of an earlier release may leave. */
-  private async noteStarted({ tick }: TaskRecord, view: LocalView): Promise<void> {
+  private async noteStarted({ tick }: TaskRecord, view: ScheduleView): Promise<void> {
     const now = time.wallNow();
     if (view.fired && view.fired.tick <= tick && tick <= now) view.fired = undefined;
     const recent = view.schedule.last(Math.max(view.started, tick, now - 2 * TICK_WINDOW_MS), now);
-    if (recent === undefined || !(await this.taskLocks.isTickClosed(recent))) return;
+    if (recent === undefined || !(await this.taskLocks.isTickInCooldown(recent))) return;
     view.started = Math.max(view.started, recent);
   }
 
-  private async refuseUnknownTick(tick: number): Promise<void> {
+  private async assertKnownTick(tick: number): Promise<void> {
     const { source, task } = this;
-    const schedule = this.job.see(source.job())?.schedule;
+    const schedule = this.job.observe(source.job())?.schedule;
     if (schedule?.recent(tick) === tick) return;
     // The schedule may have changed since.
     const { record } = await this.recorder.read();
@@ -336,7 +336,7 @@ export class TaskRunner {
     throw new LockArgumentError(`runTask: ${new Date(tick).toISOString()} ${reason}.${hint}`, task.key.text);
   }
 
-  private refuseInShutdown(): void {
+  private assertNotShuttingDown(): void {
     if (this.locks.engine.isShuttingDown) throw new LockShutdownError(this.task.key.text);
   }
 }

@@ -1,4 +1,4 @@
-import { declaredIn, isTime, parseJson, type Declared } from './task-record.js';
+import { parseDeclared, isTime, parseJson, type Declared } from './task-record.js';
 
 /** How many pauses are remembered, for nodes that were down all the while. */
 const KEPT_PAUSES = 20;
@@ -29,7 +29,7 @@ export function parseSettings(text: string | undefined): TaskSettings | undefine
   if (!Array.isArray(settings?.pauses)) return undefined;
   const pauses = (settings.pauses as readonly Pause[]).filter((each) => isTime(each?.since) && isTime(each.until ?? 0));
   const stoppedAt = isTime(settings.stoppedAt) ? settings.stoppedAt : undefined;
-  return { ...settings, pauses, declared: declaredIn(settings.declared), stoppedAt };
+  return { ...settings, pauses, declared: parseDeclared(settings.declared), stoppedAt };
 }
 
 /** The pause that is in force. Its start doesn't matter: it comes from another clock. */
@@ -56,14 +56,14 @@ export function unpausedSpans({ pauses }: TaskSettings, start: number, end: numb
 }
 
 /** Starts a pause, or gives the current one another end. */
-export function paused(settings: TaskSettings, { since, until, by }: Pause): TaskSettings {
+export function withPause(settings: TaskSettings, { since, until, by }: Pause): TaskSettings {
   const current = currentPause(settings, since);
   const earlier = settings.pauses.filter((pause) => pause !== current);
   return { ...settings, pauses: [...earlier, { since: current?.since ?? since, until, by }].slice(-KEPT_PAUSES) };
 }
 
 /** Ends the current pause, if there is one. */
-export function resumed(settings: TaskSettings, now: number, by: string): TaskSettings {
+export function withResume(settings: TaskSettings, now: number, by: string): TaskSettings {
   const current = currentPause(settings, now);
   if (!current) return settings;
   return { ...settings, pauses: [...settings.pauses.slice(0, -1), { ...current, until: now, resumedBy: by }] };

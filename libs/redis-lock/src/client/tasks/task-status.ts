@@ -3,7 +3,7 @@ import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { taskKey } from './task-keys.js';
 import { latestDeclared, NO_STATE, TaskLedger, type TaskState } from './task-ledger.js';
-import { isRunning, isTime, KEPT_RUNS, withoutRunning, type TaskRecord } from './task-record.js';
+import { isRunning, isTime, KEPT_RUNS, markAbandoned, type TaskRecord } from './task-record.js';
 import { currentPause } from './task-settings.js';
 
 /** A scheduled task as all nodes know it. Times are in ms since 1970. */
@@ -34,18 +34,21 @@ export interface TaskStatus {
  * @throws LockUnavailableError
  */
 export async function readStatus(locks: LockRunner, name: string): Promise<TaskStatus | undefined> {
-  const ledger = new TaskLedger(locks, name);
+  const recordStore = new TaskLedger(locks, name);
   const local = locks.tasks.find(taskKey(name));
-  const [stored, history] = await Promise.all([readSettled(locks, ledger, name), ledger.readHistory()]);
+  const [stored, history] = await Promise.all([
+    readMarkingAbandoned(locks, recordStore, name),
+    recordStore.readHistory(),
+  ]);
   if (!stored && !local) return undefined;
   const state = stored ?? NO_STATE;
-  const { runs, lastSuccess, lastFailure, missed, open } = history ? merged(state.record, history) : state.record;
-  const { schedule, nextTick } = local?.declared() ?? latestDeclared(state) ?? {};
+  const { runs, lastSuccess, lastFailure, missed, open } = history ? mergeHistory(state.record, history) : state.record;
+  const { schedule, nextTick } = local?.declaredSchedule() ?? latestDeclared(state) ?? {};
   const pause = currentPause(state.settings, time.wallNow());
   const { until, resumedBy } = state.settings.pauses.at(-1) ?? {};
   return {
     name,
-    schedule: schedule && readable(schedule),
+    schedule: schedule && formatSchedule(schedule),
     nextTick,
     runs,
     lastSuccess,
@@ -58,21 +61,25 @@ export async function readStatus(locks: LockRunner, name: string): Promise<TaskS
 }
 
 /** A run whose node has died stays in the record as running until another node takes the task's lock. */
-async function readSettled(locks: LockRunner, ledger: TaskLedger, name: string): Promise<TaskState | undefined> {
-  const state = await ledger.read();
+async function readMarkingAbandoned(
+  locks: LockRunner,
+  recordStore: TaskLedger,
+  name: string,
+): Promise<TaskState | undefined> {
+  const state = await recordStore.read();
   const running = state?.record.runs.find(isRunning);
   if (!running) return state;
   const key = taskKey(name);
   const lock = await locks.ask(key, async (store) => store.inspect(key));
   if (lock.status === 'held' && lock.token !== 0) return state;
   // It may just have ended.
-  const later = await ledger.read();
+  const later = await recordStore.read();
   const isDead = later?.record.runs.find(isRunning)?.at === running.at;
-  return later && isDead ? { ...later, record: withoutRunning(later.record) } : later;
+  return later && isDead ? { ...later, record: markAbandoned(later.record) } : later;
 }
 
 /** Adds the runs of nodes of earlier releases that keep no record. */
-function merged(record: TaskRecord, history: TaskRecord): TaskRecord {
+function mergeHistory(record: TaskRecord, history: TaskRecord): TaskRecord {
   const isKnown = ({ at, pid }: RecordedRun): boolean => record.runs.some((run) => run.at === at && run.pid === pid);
   const added = history.runs.filter((run) => !isKnown(run) && !isRunning(run));
   const lastSuccess = Math.max(record.lastSuccess ?? 0, history.lastSuccess ?? 0) || undefined;
@@ -80,7 +87,7 @@ function merged(record: TaskRecord, history: TaskRecord): TaskRecord {
 }
 
 /** A single date and an offset are stored as bare numbers. */
-function readable(schedule: string): string {
+function formatSchedule(schedule: string): string {
   if (isTime(Number(schedule))) return new Date(Number(schedule)).toISOString();
   return schedule.replace(/ (-?\d+)$/, ' (utcOffset $1)');
 }

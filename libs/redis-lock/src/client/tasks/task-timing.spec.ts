@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { cooldownOf } from './task-timing.js';
+import { cooldownFor } from './task-timing.js';
 
 const TICK = Date.UTC(2026, 0, 1);
 
@@ -16,6 +16,6 @@ describe('The cooldown of a task with a minHold of 1 s', () => {
     { when: 'in time, with a rest beyond the period, which leaves out ticks', lateMs: 0, periodMs: 500, rest: 1_000 },
   ])('a run that begins $when → $rest ms', ({ lateMs, periodMs, rest }) => {
     jest.setSystemTime(TICK + lateMs);
-    expect(cooldownOf(1_000, { tick: TICK, periodMs })).toBe(rest);
+    expect(cooldownFor(1_000, { tick: TICK, periodMs })).toBe(rest);
   });
 });

@@ -24,7 +24,7 @@ const FREE_MS = 500;
  * Until when a run is retried while Redis is unavailable, in ms since 1970. Undefined for a call outside of a schedule.
  * An interval that started any later would still be locked when it's due again.
  */
-export function retriedUntil({ tick, periodMs }: Timing): number | undefined {
+export function retryDeadline({ tick, periodMs }: Timing): number | undefined {
   if (tick !== undefined) return tick + Math.min(RETRY_MS, (periodMs ?? Infinity) * (1 - FREE_SHARE));
   return periodMs === undefined ? undefined : time.wallNow() + Math.min(RETRY_MS, periodMs * FREE_SHARE);
 }
@@ -35,7 +35,7 @@ export function retriedUntil({ tick, periodMs }: Timing): number | undefined {
  * start, this time alone limits them to one run per period. A run that starts late gets less of it, or the next tick
  * would be skipped.
  */
-export function cooldownOf(minHoldMs: number, { tick, periodMs }: Timing): number {
+export function cooldownFor(minHoldMs: number, { tick, periodMs }: Timing): number {
   if (periodMs === undefined || minHoldMs > periodMs) return minHoldMs;
   const freeMs = periodMs * FREE_SHARE;
   if (tick === undefined) return Math.floor(periodMs - freeMs);

@@ -17,23 +17,23 @@ export interface ClsAdapterLike {
   optionsFactory: (...args: unknown[]) => AdapterOptions;
 }
 
-const prepared = new WeakSet<ClsAdapterLike>();
+const wrappedAdapters = new WeakSet<ClsAdapterLike>();
 
 /** See `holdLocksUntilCommit`. */
-export function holdLocksWith(adapter: ClsAdapterLike): void {
-  if (prepared.has(adapter)) return;
-  prepared.add(adapter);
+export function holdLocksInAdapter(adapter: ClsAdapterLike): void {
+  if (wrappedAdapters.has(adapter)) return;
+  wrappedAdapters.add(adapter);
   const create = adapter.optionsFactory.bind(adapter);
-  adapter.optionsFactory = (...args: unknown[]): AdapterOptions => holding(create(...args));
+  adapter.optionsFactory = (...args: unknown[]): AdapterOptions => withLockHolding(create(...args));
 }
 
-function holding(adapter: AdapterOptions): AdapterOptions {
+function withLockHolding(adapter: AdapterOptions): AdapterOptions {
   const own = new WeakSet<Transaction>();
   const wrapWithTransaction: Wrap = async (options, work, ...rest) => {
     const transaction = new Transaction({ holdsLocks: true });
     own.add(transaction);
     const result = await runTransaction(transaction, async () =>
-      adapter.wrapWithTransaction(options, verified(work, transaction), ...rest),
+      adapter.wrapWithTransaction(options, withLockCheck(work, transaction), ...rest),
     );
     // Its statements aren't seen, so the locks around it learn only here that part of their work is final.
     for (const scope of runningScopes()) {
@@ -56,7 +56,7 @@ function holding(adapter: AdapterOptions): AdapterOptions {
 }
 
 /** Asks for the transaction's locks between the work and the commit. */
-function verified(work: Work, transaction: Transaction): Work {
+function withLockCheck(work: Work, transaction: Transaction): Work {
   return (...args) => {
     const result = work(...args);
     // A synchronous driver, such as better-sqlite3, refuses a promise.

@@ -8,8 +8,8 @@ const rootManagers = new WeakSet<EntityManagerLike>();
 
 /** Makes the transactions of a TypeORM data source visible to locks. Calling it again has no effect. */
 export function watchDataSource(dataSource: DataSourceLike): TransactionSubscriber {
-  const known = subscribers.get(dataSource);
-  if (known) return known;
+  const existing = subscribers.get(dataSource);
+  if (existing) return existing;
   const subscriber = new TransactionSubscriber(new SqlDatabase(dataSource));
   subscribers.set(dataSource, subscriber);
   subscribe(dataSource, subscriber);
@@ -22,7 +22,7 @@ export function watchDataSource(dataSource: DataSourceLike): TransactionSubscrib
 }
 
 /** See `holdLocksUntilCommit`. */
-export function holdLocksIn(dataSource: DataSourceLike): void {
+export function holdLocksInDataSource(dataSource: DataSourceLike): void {
   const subscriber = watchDataSource(dataSource);
   if (subscriber.holdsLocks) return;
   subscriber.holdsLocks = true;
@@ -33,7 +33,7 @@ export function holdLocksIn(dataSource: DataSourceLike): void {
   dataSource.createEntityManager = (runner?: QueryRunnerLike): EntityManagerLike => {
     if (runner && !runners.has(runner)) {
       runners.add(runner);
-      followRunner(runner, subscriber);
+      watchRunner(runner, subscriber);
     }
     return wrapTransactions(create(runner), subscriber);
   };
@@ -58,12 +58,14 @@ function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSub
   manager.transaction = (...args: unknown[]): Promise<unknown> => {
     // A savepoint commits nothing, so its locks belong to the transaction around it.
     if (manager.queryRunner?.isTransactionActive) return transaction(...args);
-    return subscriber.around(() => transaction(...subscriber.hookCheck.around(args, subscriber.holdsLocks)));
+    return subscriber.runCallbackTransaction(() =>
+      transaction(...subscriber.hookCheck.wrapArguments(args, subscriber.holdsLocks)),
+    );
   };
   return manager;
 }
 
-function followRunner(runner: QueryRunnerLike, subscriber: TransactionSubscriber): void {
+function watchRunner(runner: QueryRunnerLike, subscriber: TransactionSubscriber): void {
   subscriber.onRunnerCreated(runner);
   // No hook tells of a runner that is released in mid-transaction, whose locks would be renewed forever.
   const release = runner.release.bind(runner);

@@ -1,6 +1,6 @@
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { holdLocksWith, type ClsAdapterLike } from './cls-adapter.js';
-import { holdLocksIn } from './data-source.js';
+import { holdLocksInAdapter, type ClsAdapterLike } from './cls-adapter.js';
+import { holdLocksInDataSource } from './data-source.js';
 import type { DataSourceLike } from './typeorm-shapes.js';
 
 /**
@@ -21,8 +21,8 @@ export function holdLocksUntilCommit<Source extends { createEntityManager: unkno
   source: Source,
 ): Source {
   const given = source as Partial<DataSourceLike & ClsAdapterLike> | null | undefined;
-  if (typeof given?.createEntityManager === 'function') holdLocksIn(given as DataSourceLike);
-  else if (typeof given?.optionsFactory === 'function') holdLocksWith(given as ClsAdapterLike);
+  if (typeof given?.createEntityManager === 'function') holdLocksInDataSource(given as DataSourceLike);
+  else if (typeof given?.optionsFactory === 'function') holdLocksInAdapter(given as ClsAdapterLike);
   else {
     throw new LockArgumentError(
       'holdLocksUntilCommit: pass a TypeORM DataSource, or an adapter of @nestjs-cls/transactional.',

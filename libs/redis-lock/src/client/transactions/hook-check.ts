@@ -10,12 +10,12 @@ export class HookCheck {
   /** Without Nest, a data source belongs to no lock client. */
   warnings: Notices = new Warnings(console);
   /** Whether TypeORM has ever reported a transaction, and a new query runner. */
-  readonly hasSeen = { transaction: false, runner: false };
+  readonly hasReported = { transaction: false, runner: false };
   /** The value of `holdsLocks` with which it has checked. */
   private checkedWith: boolean | undefined;
 
   /** The arguments of a `transaction()`, with a callback that checks first if that's still due. */
-  around(args: unknown[], holdsLocks: boolean): unknown[] {
+  wrapArguments(args: unknown[], holdsLocks: boolean): unknown[] {
     if (this.checkedWith === holdsLocks) return args;
     return args.map((work) => {
       if (typeof work !== 'function') return work;
@@ -30,7 +30,7 @@ export class HookCheck {
   private check(holdsLocks: boolean): void {
     if (this.checkedWith === holdsLocks) return;
     this.checkedWith = holdsLocks;
-    const { transaction, runner } = this.hasSeen;
+    const { transaction, runner } = this.hasReported;
     if (!transaction) this.warn('DataSource.subscribers', 'a lock can end before the commit without a warning');
     else if (holdsLocks && !runner) {
       this.warn('DataSource.createEntityManager', "a query runner's transaction may not keep its locks");

@@ -29,13 +29,13 @@ export class TransactionSubscriber {
   constructor(private readonly database: SqlDatabase) {}
 
   /** Runs a call of `transaction()` in a context of its own, which hooks can't put around its work. */
-  around<T>(call: () => Promise<T>): Promise<T> {
+  runCallbackTransaction<T>(call: () => Promise<T>): Promise<T> {
     return runTransaction(this.newTransaction(), call);
   }
 
   /** A helper that connects before it starts the transaction leaves only this mark with its caller. */
   onRunnerCreated(runner: QueryRunnerLike): void {
-    this.hookCheck.hasSeen.runner = true;
+    this.hookCheck.hasReported.runner = true;
     addMark(new RunnerMark(runner, this.open));
     if (this.justCreated.push(runner) === 1) void Promise.resolve().then(() => (this.justCreated.length = 0));
   }
@@ -45,8 +45,8 @@ export class TransactionSubscriber {
   }
 
   beforeTransactionStart({ queryRunner }: TransactionEvent): void {
-    this.hookCheck.hasSeen.transaction = true;
-    if (this.unsettled(queryRunner)) return;
+    this.hookCheck.hasReported.transaction = true;
+    if (this.findActive(queryRunner)) return;
     const innermost = openTransactions().at(-1);
     const isAnnounced = innermost?.database === this.database && !innermost.hasConnection;
     const watched = this.begin(queryRunner, isAnnounced ? innermost : undefined);
@@ -57,16 +57,16 @@ export class TransactionSubscriber {
   }
 
   afterTransactionStart({ queryRunner }: TransactionEvent): void {
-    const watched = this.unsettled(queryRunner);
+    const watched = this.findActive(queryRunner);
     if (!watched) return;
     watched.hasStarted = true;
     watched.depth++;
   }
 
   beforeTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> | undefined {
-    const watched = this.unsettled(queryRunner);
+    const watched = this.findActive(queryRunner);
     if (!watched || watched.depth > 1) return undefined;
-    const { transaction, checking } = watched;
+    const { transaction, levelQuery: checking } = watched;
     if (!checking && !transaction.misuse && transaction.requiredHolds.size === 0) return undefined;
     return Promise.resolve(checking).then(async () => transaction.verify());
   }
@@ -86,7 +86,7 @@ export class TransactionSubscriber {
 
   beforeQuery({ queryRunner, query }: QueryEvent): Promise<void> | undefined {
     const statement = classify(query);
-    let watched = this.unsettled(queryRunner);
+    let watched = this.findActive(queryRunner);
     if (!watched && statement.kind === 'begin') {
       watched = this.begin(queryRunner);
       watched.hasStarted = true;
@@ -103,11 +103,11 @@ export class TransactionSubscriber {
     // A rejection would go unhandled where this hook isn't awaited, so a commit in SQL can't wait for the store.
     if (statement.kind === 'commit' && watched.depth === 0) watched.transaction.assertCanCommit();
     watched.onStatement(statement, query);
-    return watched.checking;
+    return watched.levelQuery;
   }
 
   afterQuery({ queryRunner, query, success, error, rawResults }: QueryEvent): Promise<void> | undefined {
-    const watched = this.unsettled(queryRunner);
+    const watched = this.findActive(queryRunner);
     if (!watched) return undefined;
     const { transaction } = watched;
     if (error?.errno === ER_LOCK_DEADLOCK) transaction.rolledBackTo(transaction.beganAt);
@@ -140,12 +140,12 @@ export class TransactionSubscriber {
       this.open.delete(runner);
       return ending;
     }
-    const watched = this.unsettled(runner);
+    const watched = this.findActive(runner);
     if (watched) watched.depth--;
     return undefined;
   }
 
-  private unsettled(runner: QueryRunnerLike): WatchedTransaction | undefined {
+  private findActive(runner: QueryRunnerLike): WatchedTransaction | undefined {
     const watched = this.open.get(runner);
     // Another subscriber may have kept it from starting.
     const isActive = watched && (watched.hasStarted || runner.isTransactionActive) && !watched.transaction.isSettled;

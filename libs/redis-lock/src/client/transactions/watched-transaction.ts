@@ -14,7 +14,7 @@ export class WatchedTransaction {
   /** How many levels TypeORM has started, savepoints included. 0 for a transaction that was started in SQL. */
   depth = 0;
   /** Set while the isolation level is being asked for. Statements wait for it, so that they keep their order. */
-  checking: Promise<void> | undefined;
+  levelQuery: Promise<void> | undefined;
   private snapshotAt: number | undefined;
   /** The previous statement, if it was a write, and the locks that guarded it. */
   private lastWrite: { readonly sql: string; readonly guards: readonly Enlistment[] } | undefined;
@@ -91,12 +91,12 @@ export class WatchedTransaction {
       if (this.level === 'REPEATABLE READ') for (const { scope } of stale) warnOfStaleSnapshot(scope, transaction);
     };
     if (this.level !== undefined) return warn();
-    this.checking ??= this.askForLevel();
-    void this.checking.then(warn);
+    this.levelQuery ??= this.queryLevel();
+    void this.levelQuery.then(warn);
   }
 
-  private async askForLevel(): Promise<void> {
+  private async queryLevel(): Promise<void> {
     this.level = (await this.database.defaultLevelOf(this.runner).catch(() => undefined)) ?? 'UNKNOWN';
-    this.checking = undefined;
+    this.levelQuery = undefined;
   }
 }
