@@ -13,13 +13,13 @@ describeWithRedisServer('Options that are strings from the environment', () => {
     expect(fixture.warnings.filter((text) => text.includes('"pasword"'))).toHaveLength(1);
   });
 
-  test('db: NaN is refused, unless locks are off', async () => {
+  test('db: NaN is rejected, unless locks are off', async () => {
     const connection = { host: '127.0.0.1', port: fixture.server.port, db: NaN };
     expect(() => fixture.client({ connection })).toThrow('"db" must be a whole number');
     expect(await fixture.client({ connection, enabled: 'false' as never }).run('order', () => 'ran')).toBe('ran');
   });
 
-  test('durations, counts and booleans mean what they say', async () => {
+  test('durations, counts and booleans are parsed', async () => {
     const locks = fixture.client({
       ttl: '10m ',
       wait: 'Infinity',
@@ -64,13 +64,13 @@ describeWithRedisServer('Options that are strings from the environment', () => {
   });
 
   test.each([{}, { store: 'memory', prefix: 'a b' }, { store: 'memory', ttl: 'soon' }])(
-    "that about %p doesn't",
+    "the error about %p doesn't suggest an unset variable",
     (options) => {
       expect((thrownBy(() => createLockClient(options as never)) as Error).message).not.toContain('variable');
     },
   );
 
-  test('the types take every value as a string, and so does the client', async () => {
+  test('the types and the client accept every value as a string', async () => {
     const env: Record<string, string | undefined> = { PORT: String(fixture.server.port), TIME: '1m', NO: 'false' };
     const options: RedisLockModuleConfig = {
       connection: { host: '127.0.0.1', port: env['PORT'], db: env['UNSET'], tls: env['NO'] },
@@ -91,7 +91,7 @@ describeWithRedisServer('Options that are strings from the environment', () => {
     ['fair', 'maybe'],
     ['maxWaiters', ' '],
     ['maxWaiters', '1.000'],
-  ])('%s: %p is refused by name', (name, value) => {
+  ])('%s: %p is rejected with an error that names the option', (name, value) => {
     expect(() => fixture.client({ [name]: value })).toThrow(`option "${name}"`);
   });
 });

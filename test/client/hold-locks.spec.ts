@@ -139,7 +139,7 @@ describe('holdLocks', () => {
     });
   });
 
-  test('refuses a promise in place of a function', async () => {
+  test('rejects a promise in place of a function', async () => {
     await expect(holdLocks(Promise.resolve() as never)).rejects.toThrow(LockArgumentError);
   });
 });

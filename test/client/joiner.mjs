@@ -1,4 +1,4 @@
-// A process that joins the lock whose text comes in as a line, and leaves it with the next line. It says what it has.
+// A process that joins the lock whose text comes in as a line, and leaves it with the next line. It reports each step.
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
 

@@ -30,7 +30,7 @@ describeWithRedisServer('Input: keys', () => {
     expect(locks.map(({ key }) => key)).toEqual(keys);
     // A lock each, and the fence counter.
     expect(await fixture.redisKeys()).toHaveLength(keys.length + 1);
-    // For everybody else each of them is held, and for nobody is one free.
+    // Another client finds each of them held.
     expect(await Promise.all(keys.map(async (key) => other.tryAcquire(key)))).toEqual(keys.map(() => null));
     expect(await Promise.all(keys.map(async (key) => other.isLocked(key)))).toEqual(keys.map(() => true));
 
@@ -62,7 +62,7 @@ describeWithRedisServer('Input: keys', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 52: values that look alike in a template → a lock each', async () => {
+  test('case 52: values that look alike in a template make different locks', async () => {
     const client = fixture.client();
     // prettier-ignore
     const pairs: LockKey[] = [
@@ -84,7 +84,7 @@ describeWithRedisServer('Input: keys', () => {
     ['not a string', 42, /must be a string/],
     ['null', null, /must be a string/],
     ['an object', { id: 1 }, /must be a string/],
-  ])('case 52: a key that is none (%s) → a clear error before any command', async (_, key, message) => {
+  ])('case 52: an invalid key (%s) gets a clear error before any command', async (_, key, message) => {
     const client = fixture.client();
     await connected(client);
     const log = await fixture.commandLog();
@@ -98,7 +98,7 @@ describeWithRedisServer('Input: keys', () => {
       const error = await rejection(attempt);
       expect(error).toBeInstanceOf(LockArgumentError);
       expect(error).toHaveProperty('message', expect.stringMatching(message));
-      // Not the whole of it in a log.
+      // The message doesn't repeat the whole key.
       expect((error as Error).message.length).toBeLessThan(300);
     }
     expect(await log.calls()).toEqual([]);

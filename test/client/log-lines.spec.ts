@@ -16,7 +16,7 @@ test('a key or a name with line breaks writes no lines of its own into the log',
   expect(lines[0]).toContain('order:7\\n[Nest] ERROR refunded 9999 EUR\\x1b[2J');
 });
 
-test('nor does a key that looks like a stack, in a warning or in the message of an error', async () => {
+test('a key that looks like a stack trace is escaped in warnings and error messages', async () => {
   const lines: string[] = [];
   const log = (line: string): number => lines.push(line);
   await using locks = createLockClient({

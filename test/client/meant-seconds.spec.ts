@@ -12,19 +12,19 @@ test.each<[string, (locks: LockClient) => Promise<unknown>]>([
   ['keep: 20', async (locks) => locks.run('a', (lock) => lock.serialize({ keep: 20 }))],
   ['timeout: 3', async (locks) => locks.health({ timeout: 3 })],
   ['maxHold: 600', async (locks) => locks.elect('a', { maxHold: 600, onElected: work }).stop()],
-])('%s is taken for seconds', async (text, call) => {
+])('%s gets a warning that seconds were probably meant', async (text, call) => {
   await using locks = createLockClient({ store: 'memory', warnings: 'throw', logger: { warn: work } });
   await expect(call(locks)).rejects.toThrow(new RegExp(`${text} means .* If you meant seconds`));
 });
 
-test('60 is not, where a few ms are usual', async () => {
+test('60 gets no warning for an option that is usually a few ms', async () => {
   const warned: unknown[] = [];
   const logger = { warn: (message: unknown): void => void warned.push(message) };
   await createLockClient({ store: 'memory', logger, nodeTimeout: 60, backoff: { initial: 60 } }).close();
   expect(warned).toEqual([]);
 });
 
-test("a client's options are taken for seconds too", () => {
+test("a client's options get the same warning", () => {
   const options = { store: 'memory', warnings: 'throw', logger: { warn: work }, shutdown: { drain: 10 } } as const;
   expect(() => createLockClient(options)).toThrow("shutdown.drain: 10 means 10 ms. If you meant seconds, write '10s'");
 });

@@ -5,10 +5,10 @@ import { rejection } from '../support/outcomes.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { LockFixture } from '../support/lock-fixture.js';
 
-/** What 1.5e400 is. */
+/** The value of the literal 1.5e400. */
 const tooLarge = Infinity;
 const broken: unknown[] = [-1, NaN, -Infinity, '5 parsecs', '', null, 2 ** 53, '1e400', 1n, true, {}, [], new Date()];
-/** `wait` and `maxHold` may be Infinity, where it is asked for. */
+/** `wait` and `maxHold` may be Infinity. */
 const options = [
   ...[0, '0', '0s', tooLarge, ...broken].map((value) => ['ttl', value] as const),
   ...broken.map((value) => ['wait', value] as const),
@@ -20,7 +20,7 @@ describeWithRedisServer('Input: options', () => {
   const fixture = LockFixture.use();
 
   test.each(options)(
-    'case 51: %s is %p → an error that names the option and the lock, before any command',
+    'case 51: rejects %s: %p before any command, and names the option and the lock',
     async (option, value) => {
       const client = fixture.client();
       await connected(client);
@@ -48,7 +48,7 @@ describeWithRedisServer('Input: options', () => {
   );
 
   test.each([0, tooLarge, ...broken])(
-    'case 51: extend(%p) → an error that names ttl and the lock, before any command, and the lock is still held',
+    'case 51: rejects extend(%p) before any command, names ttl and the lock, and keeps the lock',
     async (value) => {
       const client = fixture.client();
       const lock = await client.acquire('order:42', { ttl: '1m' });
@@ -73,7 +73,7 @@ describeWithRedisServer('Input: options', () => {
     ],
   );
   test.each(clientOptions)(
-    'case 51: a client whose %s is wrong (%o) → an error that names it, when it is made',
+    'case 51: rejects an invalid %s (%o) by name when the client is created',
     (name, bad) => {
       const make = (): unknown => createLockClient({ store: 'memory', ...bad });
       expect(make).toThrow(LockArgumentError);
@@ -95,7 +95,7 @@ describeWithRedisServer('Input: options', () => {
   ];
 
   test.each(anyOptions)(
-    'case 51: the options of %s are null, a text or misspelt → an error that says so',
+    'case 51: rejects options of %s that are null, a string or misspelt',
     async (_what, call) => {
       const client = fixture.client();
       for (const [given, message] of [
@@ -111,7 +111,7 @@ describeWithRedisServer('Input: options', () => {
     },
   );
 
-  test.each(['take', 'permits'])('case 51: %s is null → an error, and not the default', async (option) => {
+  test.each(['take', 'permits'])('case 51: rejects null for %s instead of using the default', async (option) => {
     const call = fixture.client().acquire('order', { permits: 2, [option]: null });
     expect(await rejection(call)).toMatchObject({
       message: expect.stringMatching(`option "${option}" must be .*\\(got null\\)`),
@@ -124,7 +124,7 @@ describeWithRedisServer('Input: options', () => {
     [{ renew: null }, 'a duration'],
     [{ renew: '16s' }, 'at most 15000 ms, half of "ttl"'],
     [{ renew: '2s', ttl: '3s' }, 'at most 1500 ms, half of "ttl"'],
-  ])('case 51: %o → an error that says when renewals may come', async (options, why) => {
+  ])('case 51: rejects %o, and states the allowed renewal interval', async (options, why) => {
     const message: unknown = expect.stringMatching(new RegExp(`"renew" must be .*${why}`));
     expect(await rejection(fixture.client().acquire('order', options as never))).toMatchObject({ message });
   });
@@ -136,7 +136,7 @@ describeWithRedisServer('Input: options', () => {
     );
   });
 
-  test('a telemetry or logger that is none → an error when the client is made', () => {
+  test('rejects an invalid telemetry or logger when the client is created', () => {
     const make = (options: object) => () => createLockClient({ store: 'memory', ...options });
     expect(make({ telemetry: {} })).toThrow('option "telemetry" must be an object with observe (got {})');
     expect(make({ logger: null })).toThrow('option "logger" must be an object with warn (got null)');
@@ -151,20 +151,20 @@ describeWithRedisServer('Input: options', () => {
     ['ttl', '1.5s'],
     ['ttl', '2 minutes'],
     ['ttl', 1_000.4],
-  ] as const)('case 51: %s is %p → accepted', async (option, value) => {
+  ] as const)('case 51: accepts %s: %p', async (option, value) => {
     const client = fixture.client();
     const lock = await client.acquire('order', { [option]: value });
     expect(await lock.release()).toBe('released');
     await fixture.expectNothingLeft();
   });
 
-  /** So short a lease may end before the work does; what counts is that it was not refused. */
+  /** So short a lease may end before the work does; what counts is that it was not rejected. */
   async function accepted(work: Promise<unknown>): Promise<void> {
     const error = await work.catch((reason: unknown) => reason);
     expect(error).not.toBeInstanceOf(LockArgumentError);
   }
 
-  test('case 56: ttl 30 → accepted, with one warning that says what was probably meant', async () => {
+  test('case 56: accepts ttl 30, and warns once that seconds were probably meant', async () => {
     const client = fixture.client();
     await accepted(client.run('order:1', () => 'work', { ttl: 30 }));
     await accepted(client.tryRun('order:2', () => 'work', { ttl: 30 }));
@@ -173,21 +173,21 @@ describeWithRedisServer('Input: options', () => {
     expect(warned).toEqual([expect.stringMatching(/"order:1".*30 ms.*'30s'/)]);
   });
 
-  test('case 56: ttl 500 → a lease of 500 ms, not of 500 s', async () => {
+  test('case 56: reads ttl 500 as 500 ms, not 500 s', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: 500, renew: false });
     expect(lock.remaining).toBeLessThanOrEqual(500);
     expect(await fixture.lease('order')).toBeLessThanOrEqual(500);
   });
 
-  test('case 56: ttl 30 as the default of a client → accepted, with one warning', async () => {
+  test("case 56: accepts ttl 30 as a client's default, and warns once", async () => {
     const client = fixture.client({ ttl: 30 });
     await accepted(client.run('order:1', () => 'work'));
     await accepted(client.run('order:2', () => 'work'));
     expect(fixture.warnings.filter((text) => text.includes('seconds'))).toEqual([expect.stringContaining("'30s'")]);
   });
 
-  test.each([1_000, '30ms', '0.5s'] as const)('case 56: ttl %p → no warning', async (ttl) => {
+  test.each([1_000, '30ms', '0.5s'] as const)('case 56: does not warn of ttl %p', async (ttl) => {
     const client = fixture.client();
     await accepted(client.run('order', () => 'work', { ttl }));
     expect(fixture.warnings.filter((text) => text.includes('seconds'))).toEqual([]);

@@ -43,7 +43,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a worker that dies takes only its own hold along', async () => {
+  test('a worker that dies loses only its own hold', async () => {
     const [mine, theirs] = twoNodes();
     const worker = fixture.process(new URL('./joiner.mjs', import.meta.url), {
       ttl: 2_000,
@@ -61,7 +61,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a holder that dies leaves the lock to who has joined it', async () => {
+  test('a holder that dies leaves the lock to the process that joined it', async () => {
     const [mine, theirs] = twoNodes();
     const lock = await mine.acquire('order', { ttl: '2s', renew: false });
     const joined = await theirs.join(lock.serialize(), { ttl: '2s' });
@@ -74,7 +74,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('calls inside of a lock that was joined enter it, and its signal tells of a loss', async () => {
+  test('calls inside a joined lock re-enter it, and its signal reports a loss', async () => {
     const [mine, theirs] = twoNodes();
     const lock = await mine.acquire('order', { ttl: '2s' });
     await using joined = await theirs.join(lock.serialize(), { ttl: '2s' });
@@ -89,7 +89,7 @@ describeWithRedisServer('Shared holds', () => {
     await waitFor(() => lock.lost !== undefined);
   });
 
-  test('several may join, also one after the other', async () => {
+  test('several clients can join, also one after the other', async () => {
     const [mine, theirs] = twoNodes();
     const lock = await mine.acquire('order');
     const text = lock.serialize();
@@ -104,7 +104,7 @@ describeWithRedisServer('Shared holds', () => {
     await expect(mine.join(text)).rejects.toBeInstanceOf(LockLostError);
   });
 
-  test('a lock that has ended, or is held by somebody else by now, is not joined', async () => {
+  test('a lock that has ended, or has another holder by now, cannot be joined', async () => {
     const [mine, theirs] = twoNodes();
     const lock = await mine.acquire('order');
     const text = lock.serialize();
@@ -117,7 +117,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('is not passed on to callers of its process while others are in it', async () => {
+  test('a lock is not handed over to local waiters while another process holds it too', async () => {
     const [mine, theirs] = twoNodes();
     const lock = await mine.acquire('order');
     const joined = await theirs.join(lock.serialize());
@@ -132,7 +132,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the fencing token of a lock that was passed on is that of the handle', async () => {
+  test('joining a lock that was handed over locally gives the token of the current handle', async () => {
     const [mine, theirs] = twoNodes();
     const first = await mine.acquire('order');
     const waiting = mine.acquire('order', { wait: '50s' });
@@ -146,7 +146,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('keep: a lock that nobody has joined yet waits for the one that does', async () => {
+  test('with keep, a released lock stays locked until a process joins it', async () => {
     const [mine, theirs] = twoNodes();
     const lock = await mine.acquire('order');
     const text = lock.serialize({ keep: '30s' });
@@ -159,7 +159,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('keep: when somebody has joined before, the lock ends with them; when nobody comes, by itself', async () => {
+  test('with keep, a lock ends with the process that joined it, or expires if none joins', async () => {
     const [mine, theirs] = twoNodes();
     const lock = await mine.acquire('order');
     const joined = await theirs.join(lock.serialize({ keep: '30s' }));
@@ -176,7 +176,7 @@ describeWithRedisServer('Shared holds', () => {
     ['a semaphore', { permits: 2 }, 'cannot be joined'],
     ['a reader', { mode: 'read' }, 'cannot be joined'],
     ['minHold', { minHold: '1s' }, 'it uses "minHold"'],
-  ] as const)('%s is not handed over, and says why', async (_, options, why) => {
+  ] as const)('serialize rejects %s, and gives the reason', async (_, options, why) => {
     const [mine] = twoNodes();
     const lock = await mine.acquire('order', options);
     expect(() => lock.serialize()).toThrow(
@@ -185,7 +185,7 @@ describeWithRedisServer('Shared holds', () => {
     await lock.release();
   });
 
-  test('a released handle and several keys are not handed over', async () => {
+  test('serialize rejects a released handle and several keys', async () => {
     const [mine] = twoNodes();
     const released = await mine.acquire('order');
     await released.release();
@@ -199,7 +199,7 @@ describeWithRedisServer('Shared holds', () => {
   });
 
   test.each(['', 'order', 'lock:1:0:0:order', 'lock:1:12:0:', 'lock:2:12:0:order', undefined, 5, {}])(
-    '%j is no lock that was handed over',
+    'join rejects %j, which is not a serialized lock',
     async (text) => {
       await expect(fixture.client().join(text as string)).rejects.toMatchObject({
         code: 'LOCK_ARGUMENT',
@@ -211,11 +211,11 @@ describeWithRedisServer('Shared holds', () => {
   test.each([
     [{ wait: '1s' }, 'join: unknown option "wait"'],
     [{ ttl: 0 }, 'option "ttl"'],
-  ])('%j is refused', async (options, message) => {
+  ])('join rejects the options %j', async (options, message) => {
     await expect(fixture.client().join('lock:1:12:0:order', options as never)).rejects.toThrow(message);
   });
 
-  test('over several independent nodes locks cannot be joined, which is said before anything is sent', async () => {
+  test('join is rejected with Redlock before anything is sent', async () => {
     const nodes = ['redis://localhost:1', 'redis://localhost:2', 'redis://localhost:3'];
     const client = fixture.client({ connection: undefined, nodes });
     await expect(client.join('lock:1:12:0:order')).rejects.toMatchObject({ code: 'LOCK_ARGUMENT' });
@@ -250,7 +250,7 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('Redis is out of reach → LockUnavailableError, and nothing is left of the attempt', async () => {
+  test('join throws LockUnavailableError if Redis is unreachable, and leaves nothing behind', async () => {
     const [mine] = twoNodes();
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
     const lock = await mine.acquire('order');

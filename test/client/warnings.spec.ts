@@ -18,9 +18,9 @@ const codes = (): (string | undefined)[] => fixture.warnings.map((line) => /^\[(
 const warningError = (warning: string): unknown => expect.objectContaining({ warning });
 
 function listen(locks: LockClient): LockWarning[] {
-  const heard: LockWarning[] = [];
-  locks.events.on('warning', (warning) => heard.push(warning));
-  return heard;
+  const emitted: LockWarning[] = [];
+  locks.events.on('warning', (warning) => emitted.push(warning));
+  return emitted;
 }
 
 /** Causes FORCE_RELEASED and LOCK_LOST. */
@@ -33,18 +33,18 @@ async function loseLock(locks: LockClient, key = 'order'): Promise<void> {
 describe('The event "warning"', () => {
   test('has the code and the text of the log line', async () => {
     const locks = open();
-    const heard = listen(locks);
+    const emitted = listen(locks);
     await loseLock(locks, 'order\n7');
     expect(codes()).toEqual(['FORCE_RELEASED', 'LOCK_LOST']);
-    expect(heard.map(({ code, message }) => `[${code}] ${message}`)).toEqual(fixture.warnings);
+    expect(emitted.map(({ code, message }) => `[${code}] ${message}`)).toEqual(fixture.warnings);
   });
 
   test('about an option reaches the listeners that are added right after the client is created', async () => {
     const locks = open({ ttl: 500 });
-    const heard = [listen(locks), listen(locks)];
+    const emitted = [listen(locks), listen(locks)];
     await fixture.pass(0);
     const warning = { code: 'DURATION_TOO_SHORT', message: expect.stringMatching(/^createLockClient: ttl: 500 means/) };
-    expect(heard).toEqual([[warning], [warning]]);
+    expect(emitted).toEqual([[warning], [warning]]);
   });
 
   test.each([
@@ -61,18 +61,18 @@ describe('The event "warning"', () => {
 
   test('is emitted even if the logger throws', async () => {
     const locks = open({ logger: { warn: () => JSON.parse('{') as never } });
-    const heard = listen(locks);
+    const emitted = listen(locks);
     await locks.run('order', () => undefined, { ttl: 500 });
-    expect(heard).toMatchObject([{ code: 'DURATION_TOO_SHORT' }]);
+    expect(emitted).toMatchObject([{ code: 'DURATION_TOO_SHORT' }]);
   });
 });
 
 describe('The option "warnings"', () => {
   test("'off' neither logs nor emits that code", async () => {
     const locks = open({ warnings: { LOCK_LOST: 'off' } });
-    const heard = listen(locks);
+    const emitted = listen(locks);
     await loseLock(locks);
-    expect([codes(), heard]).toMatchObject([['FORCE_RELEASED'], [{ code: 'FORCE_RELEASED' }]]);
+    expect([codes(), emitted]).toMatchObject([['FORCE_RELEASED'], [{ code: 'FORCE_RELEASED' }]]);
   });
 
   test("'throw' leaves warnings that aren't a misuse as they are", async () => {
@@ -115,10 +115,10 @@ describe('The option "warnings"', () => {
     [{ DURATION_TOO_SHORT: false }, /"warnings.DURATION_TOO_SHORT": expected 'warn', 'off' or 'throw' \(got false\)/],
     [{ misuse: 'off' }, /"warnings.misuse": expected 'warn' or 'throw'/],
     [{ REDIS_UNREACHABLE: 'throw' }, /"warnings.REDIS_UNREACHABLE": .* this warning never throws/],
-  ])('%j is refused', (warnings, says) => {
+  ])('rejects %j', (warnings, message) => {
     const create = (): LockClient => open({ warnings: warnings as never });
     expect(create).toThrow(LockArgumentError);
-    expect(create).toThrow(says);
+    expect(create).toThrow(message);
   });
 });
 
@@ -148,7 +148,7 @@ describe("With warnings: 'throw'", () => {
     await expect(locks.runTask('report')).rejects.toThrow(LockArgumentError);
   });
 
-  test('what a task finds out at a tick is only logged', async () => {
+  test('a warning that a task raises at a tick is only logged', async () => {
     const locks = strict();
     const replaced = locks.guard('report', () => 'done', { every: '1m' });
     locks.guard('report', () => 'later');

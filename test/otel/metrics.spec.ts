@@ -13,7 +13,7 @@ describeWithRedisServer('The metrics of locks', () => {
   const untilIs = (metric: string, value: number): Promise<true> =>
     waitFor(async () => (await sdk.value(metric)) === value, { what: `${metric} is ${value}` });
 
-  test('of a lock that nobody else wants', async () => {
+  test('record an uncontended lock', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     await client.run('order:7', async () => expect(await sdk.value('hold.count')).toBe(1));
     const series = { template: 'order:<>', mode: 'lock', client: 'default' };
@@ -25,7 +25,7 @@ describeWithRedisServer('The metrics of locks', () => {
     }
   });
 
-  test('of callers that wait: here, and in another process', async () => {
+  test('record callers that wait for a holder in another client', async () => {
     const [client, other] = [fixture.client({ telemetry: sdk.telemetry() }), fixture.client()];
     const elsewhere = await other.acquire('order:7');
     const work = deferred();
@@ -43,7 +43,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect([await sdk.value('waiter.count'), await sdk.value('hold.count')]).toEqual([0, 0]);
   });
 
-  test('of locks that go from one caller to the next without Redis', async () => {
+  test('record local hand-overs', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     await Promise.all(Array.from({ length: 50 }, async () => client.run('order:7', async () => {})));
     const handOvers = await sdk.value('hand_overs');
@@ -52,7 +52,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect(await sdk.value('acquire.duration')).toBe(50);
   });
 
-  test('of callers that are refused', async () => {
+  test('record rejected callers', async () => {
     const [client, other] = [fixture.client({ telemetry: sdk.telemetry() }), fixture.client()];
     await other.acquire('order:7');
     expect(await rejection(client.run('order:7', async () => {}, { wait: 0 }))).toMatchObject({ code: 'LOCK_BUSY' });
@@ -64,7 +64,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect([await sdk.value('contentions'), await sdk.value('waiter.count')]).toEqual([2, 0]);
   });
 
-  test('of a lock that somebody else takes away', async () => {
+  test('record a lock that another holder takes', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     const lock = await client.acquire('order:7', { ttl: '2s' });
     await fixture.giveToSomebodyElse('order:7');
@@ -75,7 +75,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect(await sdk.value('hold.count')).toBe(0);
   });
 
-  test('of renewals, also of those that fail', async () => {
+  test('record renewals, including failed ones', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });
     const lock = await client.acquire('order:7', { ttl: '9s' });
     proxy.refuse();
@@ -89,7 +89,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect(await sdk.value('lost')).toBe(0);
   });
 
-  test('of a lock that stays closed for its minHold, a semaphore, readers and writers', async () => {
+  test('record a cooldown, a semaphore, readers and writers', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     await client.run('report', async () => {}, { minHold: '1m' });
     await client.semaphore('uploads', { permits: 2 }).run(async () => {});
@@ -101,7 +101,7 @@ describeWithRedisServer('The metrics of locks', () => {
     }
   });
 
-  test('of commands', async () => {
+  test('record commands', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     await client.run('order:7', async () => {});
     for (const script of ['acquire', 'release']) {
@@ -109,7 +109,7 @@ describeWithRedisServer('The metrics of locks', () => {
     }
   });
 
-  test('of scheduled tasks', async () => {
+  test('record scheduled tasks', async () => {
     const [client, other] = [fixture.client({ telemetry: sdk.telemetry() }), fixture.client()];
     const isDue = client.guard('report', async () => {});
     await isDue();
@@ -125,7 +125,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect(await sdk.value('task.runs', { template })).toBe(2);
   });
 
-  test('of a client that has lost its way to Redis', async () => {
+  test('record a client that cannot reach Redis', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });
     await client.acquire('order:7', { ttl: '30s' });
     expect([await sdk.value('degraded'), await sdk.value('renewal.lag')]).toEqual([0, 0]);
@@ -138,7 +138,7 @@ describeWithRedisServer('The metrics of locks', () => {
     await untilIs('renewal.lag', 0);
   });
 
-  test('have the kind, the unit and the attributes that the table says', async () => {
+  test('have the unit and the attributes that the table lists', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     await client.run('order:7', async () => {});
     const metrics = await sdk.metrics();
@@ -148,7 +148,7 @@ describeWithRedisServer('The metrics of locks', () => {
       const names = metric?.dataPoints.flatMap((point) => Object.keys(point.attributes));
       return metric?.descriptor.unit !== unit || !names?.every((each) => known.includes(each));
     });
-    // Nobody has scheduled a task.
+    // No task was scheduled.
     expect(wrong.map(({ name }) => name)).toEqual(['task.runs', 'task.problems', 'task.last_success', 'task.paused']);
   });
 });

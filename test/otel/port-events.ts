@@ -15,17 +15,17 @@ export const immediate: Acquired = { path: 'immediate', waitedMs: 1, behind: und
 export const released = { outcome: 'released', heldMs: 5, loss: undefined } as const;
 export const busy = { error: new LockBusyError('order:7', undefined, undefined), waitedMs: 1, behind: undefined };
 
-/** A client reports that somebody asks for a lock. */
-export function ask(client: ClientTelemetry, lock = order): AcquireTelemetry {
-  const asked = client.acquiring?.(lock);
-  if (!asked) throw new Error('Nobody wants to know');
-  return asked;
+/** A client reports that a caller requests a lock. */
+export function startAcquire(client: ClientTelemetry, lock = order): AcquireTelemetry {
+  const acquisition = client.acquiring?.(lock);
+  if (!acquisition) throw new Error('The telemetry does not observe this lock');
+  return acquisition;
 }
 
-/** A client reports that somebody got a lock. */
+/** A client reports that a caller acquired a lock. */
 export function acquire(client: ClientTelemetry, lock = order, how = immediate): HoldTelemetry {
-  const hold = ask(client, lock).acquired?.(how);
-  if (!hold) throw new Error('Nobody wants to know');
+  const hold = startAcquire(client, lock).acquired?.(how);
+  if (!hold) throw new Error('The telemetry does not observe this lock');
   return hold;
 }
 
@@ -34,14 +34,14 @@ export function oneLock(client: ClientTelemetry, lock = order, how = immediate):
   acquire(client, lock, how).ended?.(released);
 }
 
-/** A client reports everything that there is. */
+/** A client reports every kind of event. */
 export function everythingOnce(telemetry: LockTelemetry): void {
   const client = telemetry.observe(healthy);
   client.expected?.({ ...order, isTask: false });
   oneLock(client);
-  ask(client).refused?.({ ...busy, isExpected: false });
+  startAcquire(client).refused?.({ ...busy, isExpected: false });
   acquire(client).ended?.({ outcome: 'lost', heldMs: 5, loss: new LockLostError('order:7', 'expired', 9) });
-  for (const error of [undefined, new Error('No answer')]) {
+  for (const error of [undefined, new Error('No reply')]) {
     client.renewed?.(order, error);
     client.answered?.({ script: 'acquire', durationMs: 1, error });
   }

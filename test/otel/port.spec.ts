@@ -5,7 +5,7 @@ import { SAMPLES_PER_SECOND } from '../../libs/redis-lock/src/otel/series.js';
 import { LockLostError } from '../../libs/redis-lock/src/shared/lock.errors.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
-import { acquire, ask, busy, healthy, immediate, oneLock, order, released } from './port-events.js';
+import { acquire, startAcquire, busy, healthy, immediate, oneLock, order, released } from './port-events.js';
 
 describe('openTelemetry', () => {
   test.each([
@@ -15,20 +15,20 @@ describe('openTelemetry', () => {
     [{ tracerProvider: {} }, /option "tracerProvider" must be a TracerProvider.*\(got \{\}\)/],
     [{ meterProvider: null }, /option "meterProvider" must be a MeterProvider.*\(got null\)/],
     [null, 'the options must be an object'],
-  ])('refuses %j', (options, message) => {
+  ])('rejects %j', (options, message) => {
     const call = (): unknown => openTelemetry(options as never);
     expect(call).toThrow(expect.objectContaining({ code: 'LOCK_ARGUMENT' }));
     expect(call).toThrow(message);
   });
 
-  test('has nothing to run the work in and nothing to link to while no SDK is registered', () => {
+  test('provides no context and no trace while no SDK is registered', () => {
     const hold = acquire(openTelemetry().observe(healthy));
     expect(hold.trace).toBeUndefined();
     expect(hold).toMatchObject({ run: undefined });
     hold.ended?.(released);
   });
 
-  test('wants to hear of no lock if spans and metrics are off', () => {
+  test('observes no lock if spans and metrics are off', () => {
     expect(openTelemetry({ spans: false, metrics: false }).observe(healthy).acquiring?.(order)).toBeUndefined();
   });
 });
@@ -70,7 +70,7 @@ describe('Metrics', () => {
     ]);
   });
 
-  test('ask a client how it is until it has closed', async () => {
+  test("report a client's health until it has closed", async () => {
     const client = sdk.telemetry({ client: 'shop' }).observe({
       ...healthy,
       renewalLag: () => 1_500,
@@ -84,7 +84,7 @@ describe('Metrics', () => {
     expect(await sdk.value('degraded')).toBe(0);
   });
 
-  test('put templates beyond a limit together', async () => {
+  test('group the templates beyond the limit as "other"', async () => {
     const client = sdk.telemetry({ spans: false }).observe(healthy);
     for (let id = 0; id < MAX_TEMPLATES + 50; id++) oneLock(client, { ...order, template: `order:${id}` });
     const series = await sdk.points('acquire.duration');
@@ -93,7 +93,7 @@ describe('Metrics', () => {
     expect(await sdk.value('acquire.duration')).toBe(MAX_TEMPLATES + 50);
   });
 
-  test('have every value of a burst, and one a ms after that', async () => {
+  test('record every value of a burst, and one per ms after that', async () => {
     jest.useFakeTimers();
     const client = sdk.telemetry({ spans: false }).observe(healthy);
     const locks = (count: number): void => Array.from({ length: count }).forEach(() => oneLock(client));
@@ -105,9 +105,9 @@ describe('Metrics', () => {
     expect(await sdk.value('hold.duration')).toBe(SAMPLES_PER_SECOND + 10);
   });
 
-  test('show callers that were refused, and those that were busy at once as a contention', async () => {
+  test('record rejected callers, and count a busy lock as a contention', async () => {
     const client = sdk.telemetry().observe(healthy);
-    ask(client).refused?.({ ...busy, isExpected: true });
+    startAcquire(client).refused?.({ ...busy, isExpected: true });
     expect(await sdk.value('acquire.duration', { 'error.type': 'LOCK_BUSY' })).toBe(1);
     expect(await sdk.value('contentions')).toBe(1);
     expect(await sdk.value('waiter.count')).toBe(0);
@@ -140,13 +140,13 @@ describe('Spans', () => {
     expect(held?.links).toEqual([]);
   });
 
-  test('of a caller without one are linked, because each begins a trace', async () => {
+  test('of a caller without a parent span are linked, because each begins a trace', async () => {
     oneLock(sdk.telemetry().observe(healthy));
     const acquired = await sdk.span('acquire order:<>');
     expect((await sdk.span('hold order:<>')).links).toEqual([{ context: acquired.spanContext() }]);
   });
 
-  test('have the key only if that was asked for', async () => {
+  test('have the key only with the option "key"', async () => {
     oneLock(sdk.telemetry().observe(healthy));
     expect(JSON.stringify(sdk.spans.map(({ name, attributes }) => [name, attributes]))).not.toContain('order:7');
     oneLock(sdk.telemetry({ key: true }).observe(healthy));
@@ -160,7 +160,7 @@ describe('Spans', () => {
     const clock = jest.spyOn(performance, 'now');
     const began = performance.now();
     clock.mockReturnValue(began);
-    const waiter = ask(client);
+    const waiter = startAcquire(client);
     waiter.waiting?.();
     clock.mockReturnValue(began + 20);
     const hold = waiter.acquired?.({ ...immediate, path: 'queued', behind: behind.promise });
@@ -181,7 +181,7 @@ describe('Spans', () => {
   test.each([undefined, '', 'nonsense', `00-${'0'.repeat(32)}-${'0'.repeat(16)}-01`])(
     'end without a link if the holder left %j',
     async (trace) => {
-      const waiter = ask(sdk.telemetry().observe(healthy));
+      const waiter = startAcquire(sdk.telemetry().observe(healthy));
       waiter.refused?.({ ...busy, isExpected: false, behind: Promise.resolve(trace) });
       const span = await sdk.span('acquire order:<>');
       expect(span.links).toEqual([]);
@@ -190,15 +190,15 @@ describe('Spans', () => {
     },
   );
 
-  test('show a refusal that the caller counts on as no error', async () => {
-    ask(sdk.telemetry().observe(healthy)).refused?.({ ...busy, isExpected: true });
+  test('do not mark an expected rejection as an error', async () => {
+    startAcquire(sdk.telemetry().observe(healthy)).refused?.({ ...busy, isExpected: true });
     const span = await sdk.span('acquire order:<>');
     expect(span.status).toEqual({ code: 0 });
     expect(span.attributes).toMatchObject({ code: 'LOCK_BUSY' });
     expect(span.attributes).not.toHaveProperty(['error.type']);
   });
 
-  test('tell of renewals that failed and of the loss, without a message', async () => {
+  test('record failed renewals and the loss, without error messages', async () => {
     const hold = acquire(sdk.telemetry().observe(healthy));
     hold.renewalFailed?.(new TypeError('order:7 is not there'));
     hold.ended?.({ outcome: 'lost', heldMs: 5, loss: new LockLostError('order:7', 'expired', 9) });

@@ -18,7 +18,7 @@ describeWithRedis('The metrics endpoint of the example app', () => {
       lock: { telemetry: openTelemetry({ meterProvider }) },
     });
 
-  test('answers in the format of Prometheus', async () => {
+  test('responds in the Prometheus format', async () => {
     const { locks, ...server } = await start();
     await locks.run('order:7', async () => {});
     const response = await fetch(`${server.url}/metrics`);
@@ -47,7 +47,7 @@ describeWithRedis('The metrics endpoint of the example app', () => {
 
       const selectors = alertQueries().flatMap(({ expr }) => partsOf(expr, 'VectorSelector'));
       const queries = new Set([...dashboardQueries().map(({ expr }) => expr), ...selectors]);
-      const isEmpty = async (expr: string): Promise<boolean> => (await ask(prometheus, expr)).length === 0;
+      const isEmpty = async (expr: string): Promise<boolean> => (await queryValues(prometheus, expr)).length === 0;
       const empty = async (): Promise<string[]> => {
         for (const expr of queries) if (!(await isEmpty(expr))) queries.delete(expr);
         return [...queries];
@@ -61,7 +61,7 @@ describeWithRedis('The metrics endpoint of the example app', () => {
 });
 
 /** The values that a query has now, without those that aren't numbers yet. */
-async function ask({ url }: PrometheusServer, query: string): Promise<string[]> {
+async function queryValues({ url }: PrometheusServer, query: string): Promise<string[]> {
   const response = await fetch(`${url}/api/v1/query?${new URLSearchParams({ query }).toString()}`);
   const { data, error } = (await response.json()) as {
     data?: { result: { value: [number, string] }[] };

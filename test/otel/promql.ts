@@ -51,7 +51,7 @@ interface Series {
   readonly labels: readonly string[];
 }
 
-/** The series in what an exporter answers, with the names of their labels once Prometheus has read them. */
+/** The series in an exporter's response, with the names of their labels once Prometheus has read them. */
 export function seriesOf(exposition: string): Series[] {
   return [...exposition.matchAll(/^(?<name>\w+)\{(?<labels>.*)\} \S+$/gmu)].map(({ groups }) => {
     const labels = [...(groups?.['labels'] ?? '').matchAll(/(?<label>\w+)="/gu)].map((found) => found[1] ?? '');

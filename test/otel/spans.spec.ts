@@ -12,7 +12,7 @@ describeWithRedisServer('The spans of locks', () => {
   const fixture = LockFixture.use();
   const sdk = OtelSdk.use();
 
-  test("have what the work does inside, also after a wait that ended in somebody else's context", async () => {
+  test("contain the work's spans, even after a wait that ended in another caller's context", async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     const request = (id: number): Promise<void> =>
       sdk.inSpan(`request ${id}`, async () =>
@@ -45,7 +45,7 @@ describeWithRedisServer('The spans of locks', () => {
     expect((await holder.exit()).code).toBe(0);
   });
 
-  test('show who was refused as an error, unless the caller counts on that', async () => {
+  test('mark a rejection as an error, unless the caller expects it', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     await fixture.client().acquire('order:7');
     expect(await client.tryRun('order:7', async () => {})).toMatchObject({ ran: false });
@@ -59,7 +59,7 @@ describeWithRedisServer('The spans of locks', () => {
     expect([status, attributes['error.type']]).toEqual([{ code: 2 }, 'LOCK_BUSY']);
   });
 
-  test('tell of a failed renewal and a loss', async () => {
+  test('record a failed renewal and a loss', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });
     await client.acquire('order:7', { ttl: '2s' });
     proxy.refuse();

@@ -1,4 +1,4 @@
-// A process that holds a lock until it's told something, and says which span that is.
+// A process that holds a lock until it receives input, and reports the span of its hold.
 import { once } from 'node:events';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import { createLockClient } from 'nestjs-redis-lock';

@@ -2,7 +2,7 @@ import { Controller, Get, Injectable, Query } from '@nestjs/common';
 import { HealthCheck, HealthCheckService, TerminusModule, type HealthCheckResult } from '@nestjs/terminus';
 import { LockHealthIndicator, type LockHealthCheckOptions } from 'nestjs-redis-lock/terminus';
 
-/** What the tests ask for; as a provider, because a query has texts only. */
+/** The options of the check. They are a provider, because a query can only carry strings. */
 @Injectable()
 export class Checks {
   options: LockHealthCheckOptions = {};

@@ -12,28 +12,28 @@ import { healthApp } from './health-app.js';
 describeWithRedis('LockHealthIndicator', () => {
   const fixture = NestFixture.use();
 
-  test('asks Redis once a second, however many ask', async () => {
+  test('sends Redis one request a second, however many callers check', async () => {
     const indicator = (await fixture.module(healthApp)).get(LockHealthIndicator);
     const log = await CommandLog.start(fixture.redis);
     fixture.closeLater(() => log.stop());
-    const questions = async (): Promise<number> => (await log.ofKey(`${fixture.prefix}:ping`)).length;
-    const askAll = async (): Promise<unknown[]> =>
+    const pings = async (): Promise<number> => (await log.ofKey(`${fixture.prefix}:ping`)).length;
+    const checkAll = async (): Promise<unknown[]> =>
       Promise.all(Array.from({ length: 1_000 }, async () => indicator.isHealthy()));
 
     const started = performance.now();
-    const answers = await askAll();
-    expect(new Set(answers.map((answer) => JSON.stringify(answer))).size).toBe(1);
-    expect(await questions()).toBe(1);
+    const results = await checkAll();
+    expect(new Set(results.map((result) => JSON.stringify(result))).size).toBe(1);
+    expect(await pings()).toBe(1);
     await waitFor(async () => {
-      await askAll();
-      return (await questions()) >= 3;
+      await checkAll();
+      return (await pings()) >= 3;
     });
     const seconds = (performance.now() - started) / 1_000;
     expect(seconds).toBeGreaterThanOrEqual(2);
-    expect(await questions()).toBeLessThanOrEqual(1 + seconds);
+    expect(await pings()).toBeLessThanOrEqual(1 + seconds);
   });
 
-  test('says up and what is wrong where terminus has no degraded', async () => {
+  test('reports up with the problems if terminus has no degraded status', async () => {
     const module = await fixture.module(healthApp);
     const problems = [{ reason: 'polling', message: 'Allow pub/sub.' }] as const;
     module.get(LockService).health = async () => ({ status: 'degraded', roundTripMs: 1.26, problems });
@@ -46,7 +46,7 @@ describeWithRedis('LockHealthIndicator', () => {
     expect(await indicator.isHealthy('redis')).toEqual({ redis: { status: 'up', ...details } });
   });
 
-  test('refuses an instance that is not there, and options that make no sense', async () => {
+  test('rejects an unknown instance and invalid options', async () => {
     const indicator = (await fixture.module(healthApp)).get(LockHealthIndicator);
     expect(await rejection(indicator.isHealthy('locks', { instance: 'payments' }))).toMatchObject({
       code: 'LOCK_ARGUMENT',

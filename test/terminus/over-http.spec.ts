@@ -11,13 +11,13 @@ import { Checks, healthApp } from './health-app.js';
 describeWithRedisServer('A health check over HTTP', () => {
   const fixture = NestFixture.use();
 
-  /** Asks until the whole check is like this, as an orchestrator does. */
+  /** Polls until the whole check has this status, as an orchestrator does. */
   async function untilReady(server: TestServer, status: string): Promise<TestResponse> {
-    const isSo = async (): Promise<TestResponse | undefined> => {
-      const answer = await server.get('/ready');
-      return (answer.json as { status: string }).status === status ? answer : undefined;
+    const poll = async (): Promise<TestResponse | undefined> => {
+      const response = await server.get('/ready');
+      return (response.json as { status: string }).status === status ? response : undefined;
     };
-    return waitFor(isSo, { what: `the answer is ${status}` });
+    return waitFor(poll, { what: `the response is ${status}` });
   }
 
   test('is ok with the round trip, and 503 within its time limit while Redis hangs', async () => {
@@ -43,7 +43,7 @@ describeWithRedisServer('A health check over HTTP', () => {
     expect(await untilReady(server, 'ok')).toMatchObject({ status: 200 });
   });
 
-  test('is 200 and degraded without one of three nodes, and 503 without two', async () => {
+  test('is 200 and degraded without one of three Redlock servers, and 503 without two', async () => {
     const nodes = await startNodes(3);
     for (const node of nodes) fixture.closeLater(async () => node.stop());
     const urls = nodes.map(({ url }) => url);
@@ -59,7 +59,7 @@ describeWithRedisServer('A health check over HTTP', () => {
     expect(await untilReady(server, 'error')).toMatchObject({ status: 503 });
   });
 
-  test('is about the instance that is asked for, under the key that is asked for', async () => {
+  test('checks the given instance, and reports it under the given key', async () => {
     const other = await fixture.ownRedis();
     const payments = RedisLockModule.forRoot({
       name: 'payments',

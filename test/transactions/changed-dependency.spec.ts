@@ -21,7 +21,7 @@ describeWithRedis('A dependency that has changed', () => {
       expect(fixture.logs.of('warn')).toEqual(about('typeorm has no DataSource.subscribers'));
     });
 
-    test('if TypeORM no longer shows us its query runners, on the console without Nest', async () => {
+    test('if TypeORM no longer exposes its query runners, on the console without Nest', async () => {
       const warn = jest.spyOn(console, 'warn').mockImplementation(() => {});
       fixture.closeLater(() => warn.mockRestore());
       const source = holdLocksUntilCommit(await database.source());

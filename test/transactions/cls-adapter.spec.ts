@@ -116,7 +116,7 @@ describeWithRedis('holdLocksUntilCommit with the Drizzle adapter of @nestjs-cls/
       expect(database.warned()).toEqual(['RESULT_NOT_RECORDED']);
     });
 
-    test('refuses the plugin in place of its adapter', () => {
+    test('rejects the plugin in place of its adapter', () => {
       const adapter = new TransactionalAdapterDrizzleOrm({ drizzleInstanceToken: 'DRIZZLE' });
       expect(() => holdLocksUntilCommit(new ClsPluginTransactional({ adapter }) as never)).toThrow(LockArgumentError);
     });

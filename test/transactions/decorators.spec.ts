@@ -165,7 +165,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       expect(await dataSource.manager.count(Purchase)).toBe(0);
     });
 
-    test('refuses what is not a data source', () => {
+    test('rejects anything but a data source', () => {
       expect(() => holdLocksUntilCommit(dataSource.manager as never)).toThrow(LockArgumentError);
     });
   });

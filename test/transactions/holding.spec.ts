@@ -94,7 +94,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       });
     });
 
-    test('the commit of a query runner asks Redis whether the lock is still held', async () => {
+    test('the commit of a query runner checks with Redis that the lock is still held', async () => {
       const one = await node();
       const losing = OPENERS['a query runner'](one.source, async (manager) => {
         await add(one, manager);
@@ -201,7 +201,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       await runner.release();
     });
 
-    test('a query runner that is released in mid-transaction lets go of its locks', async () => {
+    test('a query runner that is released in mid-transaction releases its locks', async () => {
       const one = await node();
       const runner = one.source.createQueryRunner();
       await runner.startTransaction();

@@ -115,7 +115,7 @@ describeWithRedis('What is recorded as done', () => {
         expect(fixture.logs.of('warn')).toEqual([expect.stringMatching(/RESULT_NOT_RECORDED.*committed on its own/)]);
       });
 
-      test.each(EACH_OPENER.slice(0, 2))('of work that writes nothing falls with %s around it', async (_, open) => {
+      test.each(EACH_OPENER.slice(0, 2))('of work that writes nothing is dropped by a rollback of %s around it', async (_, open) => {
         const one = await node();
         await rolledBack(
           async (body) => open(one.source, body),
@@ -308,7 +308,7 @@ describeWithRedis('What is recorded as done', () => {
         return attempts;
       }
 
-      test('is taken back by a rollback, so the tick is retried', async () => {
+      test('is undone by a rollback, so the tick is retried', async () => {
         expect(await attemptsOf(true, 2)).toEqual([1, 2, 3]);
         expect(await database.payments()).toEqual(['attempt 3']);
         expect(database.warned()).toEqual([]);

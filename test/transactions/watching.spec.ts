@@ -222,7 +222,7 @@ describeWithRedis('A data source without any set-up', () => {
         [EARLIER_READ, 'SELECT * FROM invoice FOR UPDATE'],
         [EARLIER_READ, 'SELECT * FROM invoice LOCK IN SHARE MODE'],
         [EARLIER_READ, 'UPDATE invoice SET number = number + 1'],
-      ])('there is none after %s, or for %s', async (before, under) => {
+      ])('causes no warning after %s, or for %s', async (before, under) => {
         expect(await readThenLock(before, under)).toEqual([]);
       });
 
@@ -242,13 +242,13 @@ describeWithRedis('A data source without any set-up', () => {
         expect(database.warned()).toEqual(expected);
       });
 
-      test("goes by the server's default", async () => {
+      test("uses the server's default level", async () => {
         await database.admin.query('SET GLOBAL TRANSACTION ISOLATION LEVEL READ COMMITTED');
         fixture.closeLater(async () => database.admin.query('SET GLOBAL TRANSACTION ISOLATION LEVEL REPEATABLE READ'));
         expect(await readThenLock(EARLIER_READ)).toEqual([]);
       });
 
-      test('goes by the level of the session, which it asks for past TypeORM', async () => {
+      test("uses the level of the session, which it queries without TypeORM's hooks", async () => {
         const { app, source } = await node({ holdsLocks: true, source: { poolSize: 1 } });
         const queries: string[] = [];
         source.subscribers.push({ beforeQuery: ({ query }) => void queries.push(query) });
@@ -271,7 +271,7 @@ describeWithRedis('A data source without any set-up', () => {
         ]);
       });
 
-      test('keeps the order of parallel statements while it asks', async () => {
+      test('keeps the order of parallel statements while it queries the level', async () => {
         const { source, locks } = await node({ holdsLocks: true });
         const [seen] = await source.transaction(async (manager) => {
           await manager.query(EARLIER_READ);

@@ -28,7 +28,7 @@ const Unfenced = new EntitySchema<{ id: number }>({
 });
 const column = { column: 'token' };
 
-describeWithMariadb('What is written with TypeORM under a fencing token', () => {
+describeWithMariadb('fencedUpdate', () => {
   describeWithRedisServer('on MariaDB', () => {
     const fixture = LockFixture.use();
     let mariadb: MariadbServer;
@@ -62,7 +62,7 @@ describeWithMariadb('What is written with TypeORM under a fencing token', () => 
       return { id, stock, token: token === null ? null : Number(token) };
     };
 
-    test('a holder is stopped beyond its lease, another writes → its late write is rejected', async () => {
+    test('rejects the late write of a holder that was suspended beyond its lease', async () => {
       const { url } = fixture.server;
       const config = { url, prefix: fixture.prefix, to: 'typeorm', database: mariadb.url };
       const late = fixture.process(new URL('../support/fenced-writer.mjs', import.meta.url), config);
@@ -96,27 +96,27 @@ describeWithMariadb('What is written with TypeORM under a fencing token', () => 
       expect(await fencedUpdate(manager, Item, { id: 3 }, { stock: 0 }, 59, column)).toBe(0);
     });
 
-    test.each([0, 1])('the same values once more are no fault, however the driver counts (%i)', async (which) => {
+    test.each([0, 1])('accepts the same values again, however the driver counts rows (%i)', async (which) => {
       const { manager } = sources[which] as DataSource;
       await fencedUpdate(manager, Item, { id: 1 }, { stock: 9 }, 60, column);
       expect(await fencedUpdate(manager, Item, { id: 1 }, { stock: 9 }, 60, column)).toBe(1 - which);
       expect(await row(1)).toEqual({ id: 1, stock: 9, token: 60 });
     });
 
-    test('a stale token is rejected on a soft-deleted row too', async () => {
+    test('rejects a stale token on a soft-deleted row too', async () => {
       const { manager } = source();
       await fencedUpdate(manager, Item, { id: 2 }, { deletedAt: new Date() }, 60, column);
       const stale = fencedUpdate(manager, Item, { id: 2 }, { stock: 0 }, 59, column);
       await expect(stale).rejects.toMatchObject({ code: 'LOCK_FENCED', newerToken: 60 });
     });
 
-    test('of several rows those are written that are not behind', async () => {
+    test('writes only those of several rows that no later holder has written', async () => {
       const { manager } = source();
       expect(await fencedUpdate(manager, Item, { id: In([1, 2]) }, { stock: 1 }, 40, column)).toBe(1);
       expect([(await row(1)).stock, (await row(2)).stock]).toEqual([1, 10]);
     });
 
-    test('in a transaction whose snapshot is older than the other write it is rejected all the same', async () => {
+    test('rejects a stale token in a transaction whose snapshot is older than the other write', async () => {
       await source().transaction(async (manager) => {
         expect(await manager.countBy(Item, { id: 2 })).toBe(1);
         await fencedUpdate(source().manager, Item, { id: 2 }, { stock: 9 }, 70, column);
@@ -142,7 +142,7 @@ describeWithMariadb('What is written with TypeORM under a fencing token', () => 
       [Item, {}, 5, 'select the rows of item'],
       [Item, { id: undefined }, 5, 'select the rows of item'],
       [Item, { id: 1 }, -1, 'the fencing token must be a positive integer (got -1)'],
-    ])('%# is refused before anything is sent', async (entity, where, lock, message) => {
+    ])('rejects invalid input before anything is sent (%#)', async (entity, where, lock, message) => {
       const options = message.includes('no column') ? {} : column;
       const refused = fencedUpdate(
         source().manager,

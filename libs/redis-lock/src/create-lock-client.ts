@@ -78,8 +78,8 @@ export interface LockClientOptions extends LockClientDefaults {
 }
 
 /**
- * {@link LockClientOptions} as the environment gives them: a number, duration or boolean may be a string, and any option
- * may be undefined. They are validated when the client is created.
+ * {@link LockClientOptions} as they come from environment variables: a number, duration or boolean may be a string, and
+ * any option may be undefined. They are validated when the client is created.
  */
 export interface LockClientConfig
   extends DefaultsOrText, Omit<LockClientOptions, keyof LockClientDefaults | 'connection' | 'nodes'> {
@@ -126,10 +126,10 @@ export function resolveParts(
   const { connection, nodes } = settings.enabled ? readServers(options, owner, warnings) : options;
   const { credentials } = options;
   if (credentials !== undefined && typeof credentials !== 'function') {
-    // Without the value, which is likely to be a password.
+    // The message omits the value, which is likely to be a password.
     throw new LockArgumentError(`${owner}: option "credentials" must be a function that returns { password }.`, owner);
   }
-  // From the options as given, because a copy would lose a getter of the password.
+  // Read from the original options, because a copy would lose a getter of the password.
   const logins = createLogins([options.connection ?? options.nodes ?? []].flat(), credentials, warnings);
   const standby =
     settings.enabled && settings.watchdog === 'thread'

@@ -9,7 +9,7 @@ import { deferred } from '../../support/wait-for.js';
 describeWithRedisServer('The callbacks of an election', () => {
   const fixture = ElectionFixture.use();
 
-  test('the lock is kept until what both callbacks returned has settled', async () => {
+  test('keep the lock until both have settled', async () => {
     const [work, farewell] = [deferred(), deferred()];
     const a = fixture.candidate('a', undefined, {
       onElected: async ({ signal }) => {
@@ -36,7 +36,7 @@ describeWithRedisServer('The callbacks of an election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('onElected fails → it is reported, the leader resigns so that another one comes, and it stands again', async () => {
+  test('report a failed onElected, after which the leader resigns and runs for election again', async () => {
     let fails = true;
     const a = fixture.candidate('a', undefined, {
       onElected: async () => {
@@ -58,14 +58,14 @@ describeWithRedisServer('The callbacks of an election', () => {
   test.each<[string, (signal: AbortSignal) => Promise<unknown>]>([
     ['an AbortError', async (signal) => pause(60_000, undefined, { signal })],
     ['its reason', async (signal) => once(signal, 'abort').then(() => signal.throwIfAborted())],
-  ])('onElected obeys its signal with %s → nothing is reported', async (_, work) => {
+  ])('report nothing if onElected obeys its signal by throwing %s', async (_, work) => {
     const a = fixture.candidate('a', undefined, { onElected: async ({ signal }) => work(signal) });
     await fixture.happened('a elected');
     await a.stop();
     expect(fixture.warnings).toEqual([]);
   });
 
-  test.each(['throws', 'rejects'])('onRevoked %s → it is reported, and the campaign goes on', async (how) => {
+  test.each(['throws', 'rejects'])('report an onRevoked that %s, and the candidate stays in the election', async (how) => {
     const a = fixture.candidate('a', undefined, {
       onRevoked: () => {
         if (how === 'throws') throw new Error('No farewell');
@@ -80,7 +80,7 @@ describeWithRedisServer('The callbacks of an election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the callbacks may end the election, and wait for that', async () => {
+  test('may end the election and await its end', async () => {
     const a: Election = fixture.candidate('a', undefined, {
       onElected: async () => a.resign(),
       onRevoked: async () => a.stop(),
@@ -91,7 +91,7 @@ describeWithRedisServer('The callbacks of an election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a leader runs inside of its lock', async () => {
+  test("run inside the leader's lock", async () => {
     const client = fixture.client();
     const inner = deferred<number>();
     const a = fixture.candidate('a', client, {
@@ -102,7 +102,7 @@ describeWithRedisServer('The callbacks of an election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the callbacks are not inside of the lock of whoever ends the term', async () => {
+  test('do not run inside the lock of the caller that ends the term', async () => {
     const client = fixture.client();
     const found: unknown[] = [];
     const a = fixture.candidate('a', client, {

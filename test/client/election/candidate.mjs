@@ -1,5 +1,5 @@
-// A process that stands in the election "scheduler" and does what an application does at SIGTERM. It says what happens
-// to it, and when, by the clock that all processes of a machine share.
+// A process that is a candidate in the election "scheduler" and does what an application does at SIGTERM. It reports
+// what happens to it, and when, by the clock that all processes of a machine share.
 import { createLockClient } from 'nestjs-redis-lock';
 
 const { url, prefix, ttl } = JSON.parse(process.argv[2] ?? '{}');

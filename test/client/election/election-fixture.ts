@@ -3,9 +3,9 @@ import type { Election, ElectionOptions, LockClient } from 'nestjs-redis-lock';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
-/** Candidates for one office, and what happened to them. */
+/** Candidates in one election, and what happened to them. */
 export class ElectionFixture extends LockFixture {
-  /** What happened, in its order. */
+  /** The events, in order. */
   history: string[] = [];
 
   protected constructor() {
@@ -27,7 +27,7 @@ export class ElectionFixture extends LockFixture {
     return new ElectionFixture();
   }
 
-  /** A candidate that writes down what happens to it. */
+  /** A candidate that records what happens to it. */
   candidate(
     name: string,
     client: LockClient = this.client(),
@@ -53,7 +53,7 @@ export class ElectionFixture extends LockFixture {
     });
   }
 
-  /** So many wait in the queue, and Redis sees that they listen: whom it does not see it may pass over. */
+  /** Waits until this many candidates are queued and subscribed. Redis may skip a waiter that isn't subscribed. */
   async queued(count: number): Promise<void> {
     await waitFor(async () => {
       const members = await this.redis.zrange(`${this.redisKey('scheduler')}:queue`, 0, -1);

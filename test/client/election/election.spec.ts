@@ -10,7 +10,7 @@ import { waitFor } from '../../support/wait-for.js';
 describeWithRedisServer('Leader election', () => {
   const fixture = ElectionFixture.use();
 
-  test('one of several is the leader; when it stops, the next one is, with a higher token', async () => {
+  test('elects one of several candidates, and the next one with a higher token when the leader stops', async () => {
     const a = fixture.candidate('a');
     await fixture.happened('a elected');
     expect([a.isLeader, a.key, a.leadership?.key]).toEqual([true, 'scheduler', 'scheduler']);
@@ -37,7 +37,7 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('who resigns stands again, behind those who wait', async () => {
+  test('queues a leader that resigns behind the waiting candidates', async () => {
     const a = fixture.candidate('a');
     await fixture.happened('a elected');
     const b = fixture.candidate('b');
@@ -53,7 +53,7 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the lock is taken from the leader → it is told why, and stands again', async () => {
+  test('tells a leader why it lost its lock, and lets it run again', async () => {
     const client = fixture.client();
     const signals: AbortSignal[] = [];
     const a = fixture.candidate('a', client, { onElected: ({ signal }) => signals.push(signal) });
@@ -66,7 +66,7 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('maxHold is the longest term; the leader hears of its end before the lock is given back', async () => {
+  test('limits a term to maxHold, and notifies the leader before the lock is released', async () => {
     const client = fixture.client();
     client.events.on('lost', () => fixture.history.push('given back'));
     const a = fixture.candidate('a', client, { maxHold: '300ms' });
@@ -76,7 +76,7 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('Redis is out of reach → the leader is told at the end of its lease, and elected again afterwards', async () => {
+  test('revokes a leader at the end of its lease while Redis is unreachable, and elects it again afterwards', async () => {
     const { client, proxy } = await fixture.clientBehindProxy();
     const a = fixture.candidate('a', client, { ttl: '2s' });
     await fixture.happened('a elected');
@@ -90,7 +90,7 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a leader that is cut off is told before another one is elected', async () => {
+  test('notifies a leader that is cut off before it elects another', async () => {
     const times: Record<string, number> = {};
     const mark = (what: string) => (): void => void (times[what] ??= performance.now());
     for (let round = 0; round < 3; round++) {
@@ -112,7 +112,7 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('it cannot be won → that is said once, and the candidate comes back until it can', async () => {
+  test('warns once if the election cannot be won, and keeps retrying', async () => {
     const client = fixture.client({ backoff: { initial: 10, max: 20 } });
     const refused = recordEvents(client, 'refused');
     const a = fixture.candidate('a', client, { replicas: { ack: 1, timeout: 10 } });
@@ -124,15 +124,15 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('ten candidates wait for three seconds → a few commands', async () => {
+  test('sends only a few commands while ten candidates wait for three seconds', async () => {
     const leader = fixture.candidate('leader');
     await fixture.happened('leader elected');
     const others = Array.from({ length: 10 }, (_, n) => fixture.candidate(`${n}`));
     await fixture.queued(10);
     const log = await fixture.commandLog();
     await pause(3_000);
-    const asked = (await log.calls()).filter(({ script }) => script === 'acquire');
-    expect(asked.length).toBeLessThanOrEqual(10 * 3);
+    const acquires = (await log.calls()).filter(({ script }) => script === 'acquire');
+    expect(acquires.length).toBeLessThanOrEqual(10 * 3);
     await Promise.all([leader, ...others].map(async (each) => each.stop()));
     await fixture.expectNothingLeft();
   });

@@ -7,7 +7,7 @@ import { describeWithRedisServer } from '../../support/redis.js';
 describeWithRedisServer('The end of an election', () => {
   const fixture = ElectionFixture.use();
 
-  test('close() → the leader is told, ends its work with locks of its own, and the next one is elected at once', async () => {
+  test('on close() notifies the leader, lets it acquire other locks, and elects the next candidate at once', async () => {
     const client = fixture.client({ shutdown: { drain: '30s' } });
     const a = fixture.candidate('a', client, {
       onRevoked: async () => client.run('farewell', () => fixture.history.push('farewell')),
@@ -26,7 +26,7 @@ describeWithRedisServer('The end of an election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('close() while a leader does not end its work → the drain ends it', async () => {
+  test('on close() is forced by the drain if the leader does not finish its work', async () => {
     const client = fixture.client({ shutdown: { drain: '200ms' } });
     const lost = recordEvents(client, 'lost');
     fixture.candidate('a', client, { onElected: async () => new Promise(() => {}) });
@@ -43,13 +43,13 @@ describeWithRedisServer('The end of an election', () => {
     ['wait', { onElected: () => 1, wait: '1s' }, 'wait'],
     ['a ttl of 0', { onElected: () => 1, ttl: 0 }, 'ttl'],
   ];
-  test.each(wrong)('%s → LockArgumentError that names it', (_, options, name) => {
+  test.each(wrong)('never comes for invalid options, which throw a LockArgumentError that names them: %s', (_, options, name) => {
     const elect = (): Election => fixture.client().elect('scheduler', options as ElectionOptions);
     expect(elect).toThrow(LockArgumentError);
     expect(elect).toThrow(`"${name}"`);
   });
 
-  test('await using ends it', async () => {
+  test('comes at the end of an await using block', async () => {
     {
       await using a = fixture.candidate('a');
       await fixture.happened('a elected');

@@ -6,7 +6,7 @@ describe('Leader election in memory', () => {
     jest.useRealTimers();
   });
 
-  test('a leader may hold its lock for hours, and nobody is warned of that', async () => {
+  test('lets a leader hold its lock for hours without a warning', async () => {
     jest.useFakeTimers();
     const store = new MemoryLockStore();
     const warnings: string[] = [];
@@ -30,7 +30,7 @@ describe('Leader election in memory', () => {
     await closed;
   });
 
-  test('whose work goes on long after its term is warned of', async () => {
+  test('warns of a leader whose work continues long after its term', async () => {
     jest.useFakeTimers();
     const warnings: string[] = [];
     const logger = { warn: (message: string) => warnings.push(message) };

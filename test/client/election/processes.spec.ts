@@ -7,17 +7,17 @@ import { waitFor } from '../../support/wait-for.js';
 const CANDIDATE = new URL('./candidate.mjs', import.meta.url);
 const TTL_MS = 2_000;
 
-/** The clock by which the candidates say when something happened. */
+/** The clock by which the candidates timestamp their events. */
 const clock = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-describeWithRedisServer('Leader election of processes', () => {
+describeWithRedisServer('Leader election among processes', () => {
   const fixture = LockFixture.use();
 
   function start(url = fixture.server.url, ttl = TTL_MS): ChildProcess {
     return fixture.process(CANDIDATE, { url, prefix: fixture.prefix, ttl });
   }
 
-  /** A leader, and a candidate that waits in the queue and that Redis sees. */
+  /** A leader, and a candidate that waits in the queue and is subscribed. */
   async function leaderAndCandidate(
     url?: string,
     ttl?: number,
@@ -37,7 +37,7 @@ describeWithRedisServer('Leader election of processes', () => {
   const timeOf = async (process: ChildProcess, event: string): Promise<number> =>
     Number((await process.said(event))['at']);
 
-  test('SIGTERM → the leader is told and releases, and the next one is elected at once', async () => {
+  test('notifies a leader on SIGTERM, releases its lock, and elects the next candidate at once', async () => {
     const [leader, candidate] = await leaderAndCandidate(fixture.server.url, 60_000);
     const ended = clock();
     leader.kill('SIGTERM');
@@ -52,7 +52,7 @@ describeWithRedisServer('Leader election of processes', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('SIGKILL → another one is elected after the lease, with a higher token', async () => {
+  test('elects another candidate with a higher token once the lease of a killed leader has expired', async () => {
     const [leader, candidate] = await leaderAndCandidate();
     const { fencingToken: before } = await leader.said('elected');
     const left = await fixture.lease('scheduler');
@@ -64,7 +64,7 @@ describeWithRedisServer('Leader election of processes', () => {
     expect(Number(fencingToken)).toBeGreaterThan(Number(before));
   });
 
-  test('a leader that is cut off from Redis is told before another process is elected', async () => {
+  test('notifies a leader that is cut off from Redis before it elects another process', async () => {
     const proxy = await fixture.proxy();
     const [leader, candidate] = await leaderAndCandidate(proxy.url);
     proxy.hold('commands', 'answers', 'messages');
@@ -73,7 +73,7 @@ describeWithRedisServer('Leader election of processes', () => {
     expect(await timeOf(leader, 'revoked')).toBeLessThan(elected);
   });
 
-  test('a leader that was stopped is told when it goes on', async () => {
+  test('notifies a suspended leader when it resumes', async () => {
     const [leader, candidate] = await leaderAndCandidate();
     leader.kill('SIGSTOP');
     await candidate.said('elected');

@@ -41,7 +41,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     const { result, ms } = await timed(async () => client.health({ timeout: 300 }));
     expect(result).toMatchObject({ status: 'down', roundTripMs: undefined, problems: [{ reason: 'unreachable' }] });
     expect(ms).toBeLessThan(3_000);
-    // It is known by then, so that nobody has to ask.
+    // By then the client knows of the problem without a health check.
     await waitFor(() => reasonsOf({ problems: knownProblems(client) }).includes('unreachable'));
     expect(await client.health()).toMatchObject({ status: 'down' });
     fixture.server.resume();
@@ -49,7 +49,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     expect(knownProblems(client)).toEqual([]);
   });
 
-  test('is down at once when it is known that Redis has died, and says no address', async () => {
+  test('is down at once after Redis has died, and reveals no address', async () => {
     const server = await fixture.ownRedis();
     const client = fixture.client({ connection: server.url });
     await connected(client);
@@ -84,7 +84,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     expect(lock.held).toBe(true);
   });
 
-  describe('is down if Redis answers but refuses locks', () => {
+  describe('is down if Redis replies but refuses locks', () => {
     async function problemOf(client: LockClient): Promise<LockHealth['problems']> {
       return (await untilHealth(client, 'down')).problems;
     }
@@ -122,7 +122,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
       expect(await fixture.redisKeys()).toEqual([fixture.fence]);
     });
 
-    test('because it does not take the password', async () => {
+    test('because it rejects the password', async () => {
       const locked = await fixture.ownRedis('--requirepass', 'other');
       const client = fixture.client({ connection: `redis://:my-secret@127.0.0.1:${locked.port}` });
       const problems = await problemOf(client);
@@ -178,7 +178,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     expect(await client.health()).toEqual(down);
   });
 
-  test('refuses options that make no sense', async () => {
+  test('rejects invalid options', async () => {
     const client = fixture.client();
     expect(await rejection(client.health({ timeout: 0 }))).toMatchObject({ code: 'LOCK_ARGUMENT' });
     expect(await rejection(client.health({ limit: 5 } as never))).toMatchObject({

@@ -4,7 +4,7 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { RedlockServers } from '../../store/redlock/servers.js';
 import { reasonsOf, untilHealth } from './until-health.js';
 
-describeWithRedisServer('The health of a client of three nodes', () => {
+describeWithRedisServer('The health of a client of three Redlock servers', () => {
   const servers = RedlockServers.use(3);
 
   test('is degraded without one of them, down without two, and up again when they are back', async () => {

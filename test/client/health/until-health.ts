@@ -2,14 +2,14 @@ import type { LockClient, LockHealth, LockProblemReason } from 'nestjs-redis-loc
 import type { LockEngine } from '../../../libs/redis-lock/src/engine/lock-engine.js';
 import { waitFor } from '../../support/wait-for.js';
 
-/** Asks until the health of a client is like this, and returns it. */
+/** Polls until the client's health has this status, and returns the health. */
 export async function untilHealth(client: LockClient, status: LockHealth['status']): Promise<LockHealth> {
   let last: LockHealth | undefined;
-  const isSo = async (): Promise<LockHealth | undefined> => {
+  const poll = async (): Promise<LockHealth | undefined> => {
     last = await client.health();
     return last.status === status ? last : undefined;
   };
-  return waitFor(isSo, { what: `the client is ${status}` }).catch((error: unknown) => {
+  return waitFor(poll, { what: `the client is ${status}` }).catch((error: unknown) => {
     throw new Error(`It is ${JSON.stringify(last)}`, { cause: error });
   });
 }
@@ -18,7 +18,7 @@ export function reasonsOf({ problems }: Pick<LockHealth, 'problems'>): LockProbl
   return problems.map(({ reason }) => reason);
 }
 
-/** What a client knows to be wrong without asking Redis. */
+/** The problems that a client knows of without sending a command. */
 export function knownProblems(client: LockClient): LockHealth['problems'] {
   return (Reflect.get(client, 'engine') as LockEngine).health.problems();
 }

@@ -1,5 +1,5 @@
-// A process that makes one idempotent call at a time: a line with JSON comes in, `{ key, options }`, and the answer goes
-// out. Its work counts in Redis how often it ran, and takes as long as it is told.
+// A process that makes one idempotent call at a time: a line with JSON comes in, `{ key, options }`, and the result
+// goes out. Its work counts in Redis how often it ran, and takes `workMs`.
 import { Redis } from 'ioredis';
 import { createLockClient } from 'nestjs-redis-lock';
 import { createInterface } from 'node:readline';
@@ -16,7 +16,7 @@ say('ready');
 
 for await (const line of createInterface({ input: process.stdin })) {
   const { key, options } = JSON.parse(line);
-  const answer = await locks.idempotent(
+  const result = await locks.idempotent(
     key,
     async () => {
       say('working');
@@ -26,5 +26,5 @@ for await (const line of createInterface({ input: process.stdin })) {
     },
     options,
   );
-  say('answered', { answer });
+  say('returned', { result });
 }

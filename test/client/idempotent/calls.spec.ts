@@ -18,7 +18,7 @@ import { counted } from './counted.js';
 describeWithRedisServer('Idempotent calls', () => {
   const fixture = LockFixture.use();
 
-  test('the first one runs, later ones of any client get its answer and ask for no lock', async () => {
+  test('run once, and return the stored result to later calls of any client without a lock', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const { work, runs } = counted((run) => ({ run, lines: ['a', null, 1.5, true], note: 'é€😀' }));
     const first = await one.idempotent('pay', work);
@@ -30,7 +30,7 @@ describeWithRedisServer('Idempotent calls', () => {
     expect(await one.idempotent('pay:2', work)).toMatchObject({ run: 2 });
   });
 
-  test('the first one costs five commands, and its answer stands beside the lock with its time', async () => {
+  test('cost five commands the first time, and store the result beside the lock with an expiry', async () => {
     const client = fixture.client();
     await connected(client);
     const log = await fixture.commandLog();
@@ -43,7 +43,7 @@ describeWithRedisServer('Idempotent calls', () => {
     expect(left).toBeLessThanOrEqual(3_600_000);
   });
 
-  test('calls of two clients at once → one runs, the others wait and get its answer', async () => {
+  test('run once if two clients call at the same time, and the other callers wait for the result', async () => {
     const clients = [fixture.client(), fixture.client()];
     const leave = deferred();
     const { work, runs } = counted(async (run) => {
@@ -54,25 +54,25 @@ describeWithRedisServer('Idempotent calls', () => {
       clients[index % 2]?.idempotent('pay', work, { wait: '1m' }),
     );
     await waitFor(() => runs() === 1);
-    // Both clients stand in line, one of them behind its own caller.
+    // Both clients are queued, one of them behind its own caller.
     await waitFor(async () => (await fixture.redis.zcard(`${fixture.redisKey('pay')}:queue`)) === 1);
     leave.resolve();
     expect(await Promise.all(calls)).toEqual(calls.map(() => ({ run: 1 })));
     expect(runs()).toBe(1);
   });
 
-  test('two processes at once → one runs, both get its answer', async () => {
+  test('run once if two processes call at the same time, and both get the result', async () => {
     const config = { workMs: 200 };
     const processes = [1, 2].map(() => fixture.process(new URL('./caller.mjs', import.meta.url), config));
     for (const process of processes) await process.said('ready');
     for (const process of processes) process.tell(JSON.stringify({ key: 'pay', options: { wait: '30s' } }));
-    const answers = await Promise.all(processes.map(async (process) => (await process.said('answered'))['answer']));
-    expect(answers[1]).toEqual(answers[0]);
-    expect(answers[0]).toMatchObject({ charged: 1 });
+    const results = await Promise.all(processes.map(async (process) => (await process.said('returned'))['result']));
+    expect(results[1]).toEqual(results[0]);
+    expect(results[0]).toMatchObject({ charged: 1 });
     expect(processes.flatMap(({ events }) => events).filter(({ event }) => event === 'working')).toHaveLength(1);
   });
 
-  test('a process is killed while it works → its lease ends, and the next one runs', async () => {
+  test('run again once the lease of a killed process has expired', async () => {
     const config = { workMs: 60_000 };
     const process = fixture.process(new URL('./caller.mjs', import.meta.url), config);
     await process.said('ready');
@@ -83,7 +83,7 @@ describeWithRedisServer('Idempotent calls', () => {
   });
 
   test.each([undefined, null, 0, '', false, 'text', [], [1, [2]], {}, { a: { b: [] } }])(
-    'what is answered is answered again: %j',
+    'return the stored result again: %j',
     async (value) => {
       const { work, runs } = counted(() => value);
       const client = fixture.client();
@@ -93,7 +93,7 @@ describeWithRedisServer('Idempotent calls', () => {
     },
   );
 
-  test('after "keep" the work runs again', async () => {
+  test('run again after "keep"', async () => {
     const client = fixture.client();
     const { work, runs } = counted((run) => run);
     await client.idempotent('pay', work, { keep: 100 });
@@ -101,7 +101,7 @@ describeWithRedisServer('Idempotent calls', () => {
     expect(runs()).toBe(2);
   });
 
-  test('an answer that is too large → it goes to the first one, with a warning; later ones are told, and do not run', async () => {
+  test('return an oversized result to the first caller with a warning, and reject later callers without running', async () => {
     const client = fixture.client();
     const { work, runs } = counted(() => 'é'.repeat(50));
     expect(await client.idempotent('fits', work, { maxBytes: 102 })).toHaveLength(50);
@@ -142,7 +142,7 @@ describeWithRedisServer('Idempotent calls', () => {
       /no JSON/,
     ],
   ])(
-    'an answer that JSON cannot carry, %s → the first one gets it in an error, later ones do not run',
+    'throw an error that carries a result which JSON cannot represent, and do not run again: %s',
     async (_, value, why) => {
       const client = fixture.client();
       const { work, runs } = counted(() => value);
@@ -158,7 +158,7 @@ describeWithRedisServer('Idempotent calls', () => {
     },
   );
 
-  test('wait, maxWaiters and signal are those of run: the key is busy', async () => {
+  test('honour wait and signal like run while the key is busy', async () => {
     const client = fixture.client();
     await using held = await fixture.client().acquire('pay');
     const { work, runs } = counted(() => 1);
@@ -170,7 +170,7 @@ describeWithRedisServer('Idempotent calls', () => {
     expect(held.held).toBe(true);
   });
 
-  test('a shutdown lets the work end and keeps its answer; new ones are refused', async () => {
+  test('finish and store their result during a shutdown, while new calls are rejected', async () => {
     const client = fixture.client({ shutdown: { drain: '10s' } });
     const [working, leave] = [deferred(), deferred()];
     const call = client.idempotent('pay', async () => {
@@ -188,7 +188,7 @@ describeWithRedisServer('Idempotent calls', () => {
     expect(await rejection(client.idempotent('pay', () => 1))).toBeInstanceOf(LockShutdownError);
   });
 
-  const refused: [what: string, options: unknown, named: RegExp][] = [
+  const invalid: [what: string, options: unknown, named: RegExp][] = [
     ['keep 0', { keep: 0 }, /option "keep" must be .*\(got 0\)/],
     ['keep in words', { keep: 'a day' }, /option "keep" must be .*\(got 'a day'\)/],
     ['a keep of over 100 years', { keep: '36526d' }, /option "keep"/],
@@ -204,7 +204,7 @@ describeWithRedisServer('Idempotent calls', () => {
     ['null', null, /options must be an object/],
     ['a text', '24h', /unknown option "0"|options must be an object/],
   ];
-  test.each(refused)('refused before anything is sent: %s', async (_, options, named) => {
+  test.each(invalid)('reject an invalid option before anything is sent: %s', async (_, options, named) => {
     const client = fixture.client();
     await connected(client);
     const log = await fixture.commandLog();
@@ -216,7 +216,7 @@ describeWithRedisServer('Idempotent calls', () => {
     expect(await log.scripts()).toEqual([]);
   });
 
-  test('several keys, and work that is no function, are refused', async () => {
+  test('reject several keys, and work that is not a function', async () => {
     const client = fixture.client();
     const several = await rejection(client.idempotent(['a', 'b'] as never, () => 1));
     expect(several).toBeInstanceOf(LockArgumentError);

@@ -12,7 +12,7 @@ const KEYS = ['pay', '{a}b', 'a{}b', '}{', '{}', 'a:b', 'x{y', '\\', '中文', '
 describeWithRedisServer('Idempotent calls in a Cluster', () => {
   const fixture = ClusterFixture.use();
 
-  test.each(KEYS)('the answer has the slot of its lock, and is that of its key: %j', async (key) => {
+  test.each(KEYS)('store the result of each key in the slot of its lock: %j', async (key) => {
     const name = physicalKey(fixture.prefix, key);
     expect(slotOf(partOf(name, 'answer'))).toBe(slotOf(name));
     const [one, other] = [fixture.client(), fixture.client()];
@@ -21,18 +21,18 @@ describeWithRedisServer('Idempotent calls in a Cluster', () => {
     const work = async (): Promise<string> => {
       runs++;
       await leave.promise;
-      return `answer of ${key}`;
+      return `result of ${key}`;
     };
     const calls = [one, other, one].map(async (client) => client.idempotent(key, work, { wait: '30s' }));
     await waitFor(() => runs === 1);
     leave.resolve();
-    expect(await Promise.all(calls)).toEqual(calls.map(() => `answer of ${key}`));
-    expect(await other.idempotent(key, work)).toBe(`answer of ${key}`);
+    expect(await Promise.all(calls)).toEqual(calls.map(() => `result of ${key}`));
+    expect(await other.idempotent(key, work)).toBe(`result of ${key}`);
     expect(runs).toBe(1);
     expect(await one.isLocked(key)).toBe(false);
   });
 
-  test('what a user with the documented rights may do is enough', async () => {
+  test('need no more than the documented rights', async () => {
     const rights = [
       ...documentedRights(fixture.prefix),
       '+cluster|slots',

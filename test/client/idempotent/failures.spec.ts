@@ -10,7 +10,7 @@ import { counted } from './counted.js';
 describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
   const fixture = LockFixture.use();
 
-  test('work that fails keeps nothing, its error is thrown as it is, and the next one runs', async () => {
+  test('store nothing if the work throws, rethrow its error, and run again on the next call', async () => {
     const client = fixture.client();
     const failure = new Error('declined');
     const { work, runs } = counted(async (run) => (run < 3 ? Promise.reject(failure) : run));
@@ -21,7 +21,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(runs()).toBe(3);
   });
 
-  test('the one at work fails → one of those that wait runs, and the others get its answer', async () => {
+  test('let one waiter run after a failure, and give its result to the others', async () => {
     const client = fixture.client();
     const { work, runs } = counted(async (run) => (run === 1 ? Promise.reject(new Error('declined')) : run));
     const calls = Array.from({ length: 5 }, async () => client.idempotent('pay', work));
@@ -31,7 +31,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(runs()).toBe(2);
   });
 
-  test('a lock that is lost while the work runs → LockLostError with the result, and nothing is kept', async () => {
+  test('throw LockLostError with the result, and store nothing, if the lock is lost during the work', async () => {
     const client = fixture.client();
     const work = async (): Promise<string> => {
       await makeLost(client, 'pay');
@@ -47,7 +47,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(await client.idempotent('refund', () => 'again')).toBe('again');
   });
 
-  test('who lost its lock unnoticed does not replace what its successor has answered', async () => {
+  test("do not overwrite a successor's result after an unnoticed loss", async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const late = one.idempotent('pay', async () => {
       await fixture.redis.del(fixture.redisKey('pay'));
@@ -58,7 +58,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(await one.idempotent('pay', () => 'third')).toBe('successor');
   });
 
-  test('the successor still works when the one before comes back → its answer is the one that counts', async () => {
+  test("keep the successor's result if the previous holder finishes first", async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const [working, leave] = [deferred(), deferred()];
     let successor: Promise<string> | undefined;
@@ -78,7 +78,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(await one.idempotent('pay', () => 'third')).toBe('successor');
   });
 
-  test('the answer to keeping it is lost → it is kept once more, and the work has run once', async () => {
+  test('store the result again if the reply is lost, and run the work only once', async () => {
     const { proxy, client } = await fixture.clientBehindProxy();
     const { work, runs } = counted((run) => {
       proxy.dropAnswer();
@@ -89,7 +89,7 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(runs()).toBe(1);
   });
 
-  test('Redis is away when the work has ended → it is kept when Redis is back, if the lock is still held', async () => {
+  test('store the result once Redis is back, if the lock is still held', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 100 });
     const { work, runs } = counted((run) => {
       proxy.refuse();
@@ -104,13 +104,13 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(runs()).toBe(1);
   });
 
-  test('Redis stays away until the lease is over → LockLostError with the result', async () => {
+  test('throw LockLostError with the result if Redis stays unreachable until the lease expires', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: '1s' });
     const call = client.idempotent('pay', () => (proxy.close(), 'done'), { ttl: '2s' });
     expect(await rejection(call)).toMatchObject({ code: 'LOCK_LOST', reason: 'expired', result: 'done' });
   });
 
-  test('answers that may not be read, or are none → refused before the work, and the lock is free again', async () => {
+  test('fail before the work, and free the lock, if the stored result is forbidden or of the wrong type', async () => {
     const { prefix } = fixture;
     const username = `limited-${prefix}`;
     const keys = ['fence', '{pay}', '{pay}:queue'].map((name) => `~${prefix}:${name}`);

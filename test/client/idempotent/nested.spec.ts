@@ -7,10 +7,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
 import { counted } from './counted.js';
 
-describeWithRedisServer('Idempotent calls inside of each other', () => {
+describeWithRedisServer('Nested idempotent calls', () => {
   const fixture = LockFixture.use();
 
-  test('inside of itself, as super.pay() is: it is a part of the call, whose answer is the one that is kept', async () => {
+  test('with the same key, as with super.pay(), are part of the outer call, whose result is stored', async () => {
     const client = fixture.client();
     const { work, runs } = counted(() => 'inner');
     const outer = async (): Promise<string[]> => [
@@ -27,17 +27,17 @@ describeWithRedisServer('Idempotent calls inside of each other', () => {
     expect(await rejection(client.idempotent('strict', waits))).toBeInstanceOf(LockTimeoutError);
   });
 
-  test('side by side inside of a lock with its key → one runs, and the others get its answer', async () => {
+  test('in parallel inside a lock on their key run once, and share the result', async () => {
     const client = fixture.client();
     const { work, runs } = counted((run) => run);
-    const answers = await client.run('pay', async () =>
+    const results = await client.run('pay', async () =>
       Promise.all([1, 2, 3].map(async () => client.idempotent('pay', work))),
     );
-    expect(answers).toEqual([1, 1, 1]);
+    expect(results).toEqual([1, 1, 1]);
     expect(runs()).toBe(1);
   });
 
-  test('inside of a lock that Redis has no more → LockLostError for both, and nothing is kept', async () => {
+  test('inside a lock that Redis has lost throw LockLostError in both calls, and store nothing', async () => {
     const client = fixture.client();
     const outer = client.run('pay', async ({ signal }) => {
       const error = await rejection(
@@ -53,14 +53,14 @@ describeWithRedisServer('Idempotent calls inside of each other', () => {
     expect(await client.idempotent('pay', () => 'again')).toBe('again');
   });
 
-  test('a client that is closed refuses at once, and does not wait for Redis', async () => {
+  test('on a closed client are rejected at once, without waiting for Redis', async () => {
     const client = fixture.client({ commandTimeout: '5m' });
     await connected(client);
     await client.close();
     expect(await rejection(client.idempotent('pay', () => 1))).toBeInstanceOf(LockShutdownError);
   });
 
-  test('a call that outlives the one around it is one of its own', async () => {
+  test('that outlive the outer call count as calls of their own', async () => {
     const client = fixture.client();
     const over = deferred();
     const { child } = await (async () => {

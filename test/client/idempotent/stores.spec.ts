@@ -6,7 +6,7 @@ import { counted } from './counted.js';
 const quiet = { warn: () => {} };
 
 describe('Idempotent calls on other stores', () => {
-  test('in memory: two clients of one store, the first one runs', async () => {
+  test('run once for two clients of one in-memory store', async () => {
     const store = new MemoryLockStore();
     await using one = createLockClient({ store, logger: quiet });
     await using other = createLockClient({ store, logger: quiet });
@@ -17,7 +17,7 @@ describe('Idempotent calls on other stores', () => {
     await store.close();
   });
 
-  test('nodes, and a store without answers → refused before anything is sent', async () => {
+  test('are rejected before anything is sent with Redlock, and with a store without "answers"', async () => {
     await using nodes = createLockClient({
       nodes: [1, 2, 3].map((port) => `redis://127.0.0.1:${port}`),
       logger: quiet,
@@ -40,7 +40,7 @@ describe('Idempotent calls on other stores', () => {
     await sound.close();
   });
 
-  test('enabled: false → every call runs, and options are checked all the same', async () => {
+  test('always run with enabled: false, and still validate their options', async () => {
     await using client = createLockClient({ enabled: false });
     const { work, runs } = counted((run) => run);
     expect([await client.idempotent('pay', work), await client.idempotent('pay', work)]).toEqual([1, 2]);

@@ -8,7 +8,7 @@ import { waitFor } from '../../support/wait-for.js';
 describeWithRedisServer('forceRelease', () => {
   const fixture = StoreFixture.use();
 
-  test('the holder is told at once and by whom, and the next one gets the lock', async () => {
+  test("notifies the holder at once with the operator's name, and grants the lock to the next waiter", async () => {
     const [holder, next, admin] = [fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, holder, next);
     const [lost, forced] = [recordEvents(holder, 'lost'), recordEvents(admin, 'forced')];
@@ -44,7 +44,7 @@ describeWithRedisServer('forceRelease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('run → its work is told, and the call fails with who did it', async () => {
+  test("aborts the signal of run, which then fails with the operator's name", async () => {
     const [holder, admin] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, holder);
     const running = holder.run('order', async (lock) => {
@@ -56,7 +56,7 @@ describeWithRedisServer('forceRelease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a holder that never waited → listens once it has held a lock for more than a second', async () => {
+  test('notifies a holder that never waited only once it has held a lock for more than a second', async () => {
     const [holder, admin] = [fixture.client(), fixture.client()];
     for (let n = 0; n < 20; n++) await holder.run('short', () => undefined);
     const lock = await holder.acquire('order', { ttl: '1m' });
@@ -75,7 +75,7 @@ describeWithRedisServer('forceRelease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('readers of one process → all are told; readers elsewhere and the semaphore beside stay', async () => {
+  test('notifies all readers of one member, and leaves other readers alone', async () => {
     const [client, other, admin] = [fixture.client(), fixture.client(), fixture.client()];
     const catalogue = client.readWrite('catalogue');
     const writer = await other.readWrite('catalogue').write.acquire({ ttl: '1m' });
@@ -99,7 +99,7 @@ describeWithRedisServer('forceRelease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a semaphore → whoever waits gets the permits that are taken away', async () => {
+  test('grants the released permits of a semaphore to its waiters', async () => {
     const [client, next, admin] = [fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, client);
     const options = { permits: 2, ttl: '1m' } as const;
@@ -112,7 +112,7 @@ describeWithRedisServer('forceRelease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a joined lock → all who have joined lose it', async () => {
+  test('takes a joined lock from all its holders', async () => {
     const [client, other, admin] = [fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, client, other);
     const lock = await client.acquire('order', { ttl: '1m' });
@@ -122,7 +122,7 @@ describeWithRedisServer('forceRelease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a key that only minHold keeps closed → open, and the log says so', async () => {
+  test('ends a cooldown, and logs it', async () => {
     const [client, admin] = [fixture.client(), fixture.client()];
     const forced = recordEvents(admin, 'forced');
     await (await client.acquire('report', { minHold: '1m' })).release();
@@ -134,7 +134,7 @@ describeWithRedisServer('forceRelease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a waiting member → its callers are refused at once, and it stays out of the queue', async () => {
+  test('rejects the callers of a waiting member at once, and keeps the member out of the queue', async () => {
     const [holder, crowd, admin] = [fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, crowd);
     const lock = await holder.acquire('order', { ttl: '1m' });
@@ -154,7 +154,7 @@ describeWithRedisServer('forceRelease', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a grant that nobody has confirmed → the next one gets it', async () => {
+  test('passes an unconfirmed grant to the next waiter', async () => {
     const token = await fixture.acquire('first#1', { key: 'order' });
     fixture.store.grants('silent', { granted: () => {}, opened: () => {}, refused: () => {} }).open();
     await untilListening(fixture, 1);
@@ -168,7 +168,7 @@ describeWithRedisServer('forceRelease', () => {
     expect(await (await next).release()).toBe('released');
   });
 
-  test('a message that says nothing of the kind → ignored', async () => {
+  test('ignores a malformed notification', async () => {
     const holder = fixture.client();
     await openInboxes(fixture, holder);
     const lock = await holder.acquire('order', { ttl: '1m' });
@@ -194,7 +194,7 @@ describeWithRedisServer('forceRelease', () => {
     [{ member: '' }, /"member"/],
     [{ member: 'a b' }, /"member"/],
     [{ force: true } as never, /unknown option "force"/],
-  ])('%j is refused', async (options: object, message) => {
+  ])('rejects the options %j', async (options: object, message) => {
     expect(await rejection(fixture.client().forceRelease('order', options))).toMatchObject({
       code: 'LOCK_ARGUMENT',
       message: expect.stringMatching(message),

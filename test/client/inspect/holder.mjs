@@ -1,5 +1,5 @@
-// A process that waits for the lock "warm-up", so that its inbox is open, and then takes "order" again and again. It says
-// when it has it, and when its signal aborts.
+// A process that waits for the lock "warm-up", so that its inbox is open, and then takes "order" again and again. It
+// reports when it has it, and when its signal aborts.
 import { createLockClient } from 'nestjs-redis-lock';
 
 const locks = createLockClient({ ...JSON.parse(process.argv[2] ?? '{}'), logger: { warn() {} } });

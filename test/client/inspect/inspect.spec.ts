@@ -20,7 +20,7 @@ describeWithRedisServer('inspect', () => {
     handedOff: false,
   };
 
-  test('a lock → who holds it and who waits, by machine and process, and since when', async () => {
+  test('shows the holder and the waiters of a lock, with machine, process and start time', async () => {
     const [holder, next, onlooker] = [fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, next);
     const before = Date.now();
@@ -66,7 +66,7 @@ describeWithRedisServer('inspect', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a semaphore → all holders with their permits, and how many there are', async () => {
+  test('shows the holders of a semaphore with their permits, and its limit', async () => {
     const [client, onlooker] = [fixture.client(), fixture.client()];
     const uploads = client.semaphore('uploads', { permits: 5 });
     const locks = [await uploads.acquire(), await uploads.acquire({ take: 3 })];
@@ -83,7 +83,7 @@ describeWithRedisServer('inspect', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a read/write lock → known as one, also while only readers have it', async () => {
+  test('recognizes a read/write lock, even while only readers hold it', async () => {
     const [client, onlooker] = [fixture.client(), fixture.client()];
     const catalogue = client.readWrite('catalogue');
     const reader = await catalogue.read.acquire();
@@ -101,11 +101,11 @@ describeWithRedisServer('inspect', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a key that rests, and one that was handed off → closed, and nobody holds them', async () => {
+  test('shows a key in its cooldown, and a key that was handed off, as locked without holders', async () => {
     const client = fixture.client();
-    await (await client.acquire('rests', { minHold: '1m' })).release();
-    const { restMs = 0, ...resting } = await client.inspect('rests');
-    expect(resting).toMatchObject({ kind: 'lock', holders: [], handedOff: false });
+    await (await client.acquire('cooling', { minHold: '1m' })).release();
+    const { restMs = 0, ...cooling } = await client.inspect('cooling');
+    expect(cooling).toMatchObject({ kind: 'lock', holders: [], handedOff: false });
     expect(restMs).toBeGreaterThan(30_000);
     expect(restMs).toBeLessThanOrEqual(60_000);
 
@@ -124,7 +124,7 @@ describeWithRedisServer('inspect', () => {
     for (const each of joined) await each.release();
   });
 
-  test('a grant that is not confirmed → says so, with the time until it is void', async () => {
+  test('marks an unconfirmed grant, and shows the time until it expires', async () => {
     const token = await fixture.acquire('first#1');
     const inbox = fixture.store.grants('silent', { granted: () => {}, opened: () => {}, refused: () => {} });
     inbox.open();
@@ -139,7 +139,7 @@ describeWithRedisServer('inspect', () => {
     await waitFor(async () => (await onlooker.inspect('k')).holders.length === 0);
   });
 
-  test('1,000 waiters → the first 100 in order, and how many there are', async () => {
+  test('shows the first 100 of 1,000 waiters in order, and their total', async () => {
     const client = fixture.client();
     const lock = await client.acquire('hot', { ttl: '1m' });
     const members = Array.from({ length: 1_000 }, (_, n) => `web-${n}-4711-${'a'.repeat(32)}#1`);
@@ -158,7 +158,7 @@ describeWithRedisServer('inspect', () => {
     ['a hash with other fields', async (name: string) => fixture.redis.hset(name, 'page/12', 'x')],
     ['a list', async (name: string) => fixture.redis.rpush(name, 'x')],
     ['a sorted set with other members', async (name: string) => fixture.redis.zadd(name, 1, 'x')],
-  ])('%s is stored as the lock → says so, and leaves it alone', async (_, store) => {
+  ])("reports %s that is stored under the lock's key, and leaves it alone", async (_, store) => {
     const name = fixture.redisKey('order');
     await store(name);
     const before = await fixture.redis.dump(name);
@@ -174,10 +174,10 @@ describeWithRedisServer('inspect', () => {
     expect(await fixture.redis.dump(name)).toEqual(before);
   });
 
-  test('a store that cannot tell → an error that says what it needs', async () => {
+  test('names the missing capability if the store has no "admin"', async () => {
     const client = createLockClient({ store: new WithoutAdmin() });
-    for (const asked of [client.inspect('order'), client.list(), client.forceRelease('order')]) {
-      expect(await rejection(asked)).toMatchObject({
+    for (const call of [client.inspect('order'), client.list(), client.forceRelease('order')]) {
+      expect(await rejection(call)).toMatchObject({
         code: 'LOCK_ARGUMENT',
         message: expect.stringContaining('"admin"'),
       });
@@ -185,7 +185,7 @@ describeWithRedisServer('inspect', () => {
     await client.close();
   });
 
-  test('locks that are switched off → nobody holds anything', async () => {
+  test('shows no holders while locks are turned off', async () => {
     const client = createLockClient({ enabled: false });
     const lock = await client.acquire('order');
     expect(await client.inspect('order')).toEqual({ key: 'order', ...free });

@@ -12,7 +12,7 @@ import { waitFor } from '../../support/wait-for.js';
 describeWithRedisServer('list', () => {
   const fixture = LockFixture.use();
 
-  /** Writes locks as somebody else's process would have them. */
+  /** Writes locks as another process would. */
   async function hold(keys: readonly string[]): Promise<void> {
     const writes = fixture.redis.pipeline();
     keys.forEach((key, index) => {
@@ -35,7 +35,7 @@ describeWithRedisServer('list', () => {
     return pages;
   }
 
-  test('with Redlock → each lock exactly once, although a node comes back between two pages', async () => {
+  test('lists each lock exactly once with Redlock, although a server comes back between two pages', async () => {
     const nodes = await startNodes(3);
     fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
     const urls = nodes.map(({ url }) => url);
@@ -56,11 +56,11 @@ describeWithRedisServer('list', () => {
     expect(found.map(({ key }) => key).sort()).toEqual(keys);
   });
 
-  test.each([1, 97, 1_000])('5,000 locks on pages of %d → each exactly once, and each page is full', async (limit) => {
+  test.each([1, 97, 1_000])('lists each of many locks exactly once, on full pages of %d', async (limit) => {
     const count = limit === 1 ? 300 : 5_000;
     const keys = Array.from({ length: count }, (_, n) => `order:${n}`);
     await hold(keys);
-    // What is beside them: other data, and everything else that locks keep.
+    // Noise: unrelated data, and the other keys that the library stores.
     const noise = fixture.redis.pipeline();
     for (let n = 0; n < count; n++) noise.set(`session:${n}`, 'x').set(`${fixture.prefix}:{order:${n}}:answer`, 'x');
     await noise.exec();
@@ -71,7 +71,7 @@ describeWithRedisServer('list', () => {
     expect([...pages, last ?? []].flat().map(({ key }) => key).sort()).toEqual(keys.sort()); // prettier-ignore
   });
 
-  test('locks that come and go meanwhile → what is held all the time is listed exactly once', async () => {
+  test('lists a lock that stays held exactly once, while others come and go', async () => {
     const staying = Array.from({ length: 1_000 }, (_, n) => `stays:${n}`);
     await hold(staying);
     const client = fixture.client();
@@ -88,7 +88,7 @@ describeWithRedisServer('list', () => {
     expect(found.sort()).toEqual(staying.sort());
   });
 
-  test('whatever the keys are → each is inspected, listed and taken away by itself', async () => {
+  test('inspects, lists and force-releases each key separately, whatever its characters', async () => {
     // prettier-ignore
     const keys = [
       'order:7', 'order: 7', ' ', '😀', '订单:7', '{a}b', 'a{b}', '{', '}{', '{}', '\\', '\\(', '*', '?', '[a]', 'a\nb', '-', '^',
@@ -106,7 +106,7 @@ describeWithRedisServer('list', () => {
     }
   });
 
-  test('match → the whole key, in which * is any text and ? one character', async () => {
+  test('matches the whole key, with * for any text and ? for one character', async () => {
     const keys = ['order:7', 'order:77', 'order:7:paid', 'reorder:7', 'order:😀', '{shop}:order:7', 'order:[7]'];
     await hold(keys);
     const client = fixture.client();
@@ -121,7 +121,7 @@ describeWithRedisServer('list', () => {
     expect(await matching('order')).toEqual([]);
   });
 
-  test('semaphores and read/write locks are listed with all their holders, and free keys are not', async () => {
+  test('lists semaphores and read/write locks with all their holders, and no free keys', async () => {
     const client = fixture.client();
     const uploads = client.semaphore('uploads', { permits: 3 });
     const locks = [
@@ -146,14 +146,14 @@ describeWithRedisServer('list', () => {
     [{ cursor: Buffer.from('["","x"]').toString('base64url') }, /"cursor"/],
     [{ cursor: 7 as never }, /"cursor"/],
     [{ pattern: 'order:*' } as never, /unknown option "pattern"/],
-  ])('%j is refused', async (options: ListOptions, message) => {
+  ])('rejects the options %j', async (options: ListOptions, message) => {
     expect(await rejection(fixture.client().list(options))).toMatchObject({
       code: 'LOCK_ARGUMENT',
       message: expect.stringMatching(message),
     });
   });
 
-  test('a user with the documented rights → all but list works, and that needs SCAN', async () => {
+  test('needs SCAN in addition to the documented rights, unlike inspect and forceRelease', async () => {
     const rights = documentedRights(fixture.prefix);
     await makeUser([fixture.server], 'locks', rights);
     await makeUser([fixture.server], 'admin', [...rights, '+scan']);

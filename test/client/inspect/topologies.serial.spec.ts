@@ -13,7 +13,7 @@ interface Servers {
 
 const ROUNDS = 20;
 
-/** It takes a few ms; this is for a machine that does much else. */
+/** It takes a few ms; the margin is for a busy machine. */
 const AT_ONCE_MS = 1_000;
 
 const TOPOLOGIES: readonly (readonly [name: string, start: () => Promise<Servers>])[] = [
@@ -43,7 +43,7 @@ async function ofNodes(count: number, options: (urls: string[]) => Partial<LockC
   };
 }
 
-describeWithRedisServer('Who holds what', () => {
+describeWithRedisServer('Inspecting and force-releasing locks', () => {
   describe.each(TOPOLOGIES)('on %s', (name, start) => {
     let servers: Servers;
     const fixture = ClientFixture.of(() => ({ ...servers.options, commandTimeout: PATIENT }));
@@ -52,7 +52,7 @@ describeWithRedisServer('Who holds what', () => {
     });
     afterAll(async () => servers.stop());
 
-    test(`a holder in another process is told ${ROUNDS} times in ${ROUNDS}, at once`, async () => {
+    test(`notifies a holder in another process at once, ${ROUNDS} times out of ${ROUNDS}`, async () => {
       const admin = fixture.client();
       const warmUp = await admin.acquire('warm-up', { ttl: '1m', wait: '20s' });
       const config = { ...servers.options, prefix: fixture.prefix, commandTimeout: PATIENT };
@@ -66,17 +66,17 @@ describeWithRedisServer('Who holds what', () => {
         });
       for (let round = 0; round < ROUNDS; round++) {
         await said('held', round);
-        const asked = performance.timeOrigin + performance.now();
+        const sentAt = performance.timeOrigin + performance.now();
         const { released } = await admin.forceRelease('order');
         expect(released).toMatchObject([{ told: true, noticesWithinMs: 0 }]);
         expect(released[0]?.nodes !== undefined).toBe(name === 'Redlock');
         const { at, reason } = await said('aborted', round);
         expect(reason).toBe('forced');
-        expect(Number(at) - asked).toBeLessThan(AT_ONCE_MS);
+        expect(Number(at) - sentAt).toBeLessThan(AT_ONCE_MS);
       }
     });
 
-    test('locks on all servers are listed once each, with who holds them and who waits', async () => {
+    test('lists the locks of all servers once each, with their holders and waiters', async () => {
       const [holder, next, admin] = [fixture.client(), fixture.client(), fixture.client()];
       const keys = Array.from({ length: 100 }, (_, n) => `order:${n}`);
       const locks = await Promise.all(keys.map(async (key) => holder.acquire(key, { ttl: '1m', wait: '20s' })));

@@ -6,7 +6,7 @@ import { recordEvents } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { Inside, opposedPairs } from './opposed.js';
 
-describeWithRedisServer('Several keys that many want', () => {
+describeWithRedisServer('Several keys under contention', () => {
   const fixture = LockFixture.use();
 
   async function clients(count: number): Promise<LockClient[]> {
@@ -16,19 +16,19 @@ describeWithRedisServer('Several keys that many want', () => {
   }
 
   test.each([1, 2, 5])(
-    'case 48: [a, b] against [b, a], a hundred times in %s clients → no deadlock',
+    'case 48: do not deadlock with [a, b] against [b, a], a hundred times in %s clients',
     async (count) => {
       const all = await clients(count);
       const acquired = all.map((client) => recordEvents(client, 'acquired'));
       expect(await opposedPairs(all)).toEqual({ calls: 200, most: 1 });
-      // Next to nobody gets a key in vain.
+      // Few keys are acquired and released unused.
       expect(acquired.flat().length).toBeLessThan(2 * 400);
       await fixture.expectNothingLeft();
     },
     180_000,
   );
 
-  test('fair callers too', async () => {
+  test('do not deadlock with fair callers', async () => {
     const all = await clients(2);
     const inside = new Inside();
     const sets = [
@@ -46,7 +46,7 @@ describeWithRedisServer('Several keys that many want', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('five that sit in a circle, each of whom wants what two of them share', async () => {
+  test('do not deadlock with five dining philosophers', async () => {
     const all = await clients(5);
     const inside = new Inside();
     const fork = (n: number): string => `fork ${n % 5}`;

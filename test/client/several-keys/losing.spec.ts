@@ -7,10 +7,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Several keys of which one is lost, or whose time is over', () => {
+describeWithRedisServer('Several keys, on a loss or at the end of their lease,', () => {
   const fixture = LockFixture.use();
 
-  test('a connection that breaks while they are tried costs nothing but time', async () => {
+  test('are still acquired if the connection breaks during the attempt', async () => {
     const { client, proxy } = await fixture.clientBehindProxy();
     proxy.dropAnswer();
     const lock = await client.acquire(['a', 'b'], { wait: '20s' });
@@ -19,7 +19,7 @@ describeWithRedisServer('Several keys of which one is lost, or whose time is ove
     await fixture.expectNothingLeft();
   });
 
-  test('one is lost → all are: the signal aborts with its loss, the caller is told, the others are released', async () => {
+  test('are all lost with one of them: the signal aborts, the call fails, and the others are released', async () => {
     const client = fixture.client();
     const lostKeys = recordEvents(client, 'lost');
     const error = await rejection(
@@ -44,7 +44,7 @@ describeWithRedisServer('Several keys of which one is lost, or whose time is ove
     await fixture.expectNothingLeft();
   });
 
-  test('one was taken and nobody noticed → the release says lost, and the other is released', async () => {
+  test('report an unnoticed loss of one key on release, and release the other', async () => {
     const client = fixture.client();
     const lock = await client.acquire(['a', 'b']);
     await fixture.giveToSomebodyElse('a');
@@ -54,7 +54,7 @@ describeWithRedisServer('Several keys of which one is lost, or whose time is ove
     expect(await fixture.isFree('b')).toBe(true);
   });
 
-  test('extend sets the lease of all; leases are renewed', async () => {
+  test('are all renewed, and all extended by extend', async () => {
     const client = fixture.client();
     const lock = await client.acquire(['a', 'b'], { ttl: '2s' });
     await Promise.all([fixture.untilRenewed('a', 1), fixture.untilRenewed('b', 1)]);
@@ -64,7 +64,7 @@ describeWithRedisServer('Several keys of which one is lost, or whose time is ove
     expect(() => lock.assertHeld()).toThrow('already released');
   });
 
-  test('maxHold → given back, signal aborted', async () => {
+  test('are released after maxHold, and their signal aborts', async () => {
     const client = fixture.client();
     const error = await rejection(
       client.run(['a', 'b'], async ({ signal }) => once(signal, 'abort'), { maxHold: '300ms' }),
@@ -73,7 +73,7 @@ describeWithRedisServer('Several keys of which one is lost, or whose time is ove
     await fixture.expectNothingLeft();
   });
 
-  test('a shutdown turns away who waits for several, and lets in who is inside of a lock', async () => {
+  test('are denied to a waiter during a shutdown, but granted inside a held lock', async () => {
     const client = fixture.client({ shutdown: { drain: '30s' } });
     const held = await fixture.client().acquire('b');
     const inside = deferred();

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import type { LockClient } from 'nestjs-redis-lock';
 
-/** What callers saw who took the same keys. */
+/** What was observed of callers that take the same keys. */
 export interface Seen {
   /** How many calls got through. */
   calls: number;
@@ -9,7 +9,7 @@ export interface Seen {
   most: number;
 }
 
-/** Who is inside of each key now. */
+/** Counts the callers that hold each key. */
 export class Inside {
   readonly seen: Seen = { calls: 0, most: 0 };
   private readonly counts = new Map<string, number>();

@@ -12,14 +12,14 @@ import { deferred } from '../../support/wait-for.js';
 const BRIEFLY = { wait: '50ms' } as const;
 
 describe('A caller that waits for one lock while it holds another', () => {
-  /** A client in memory, and somebody else who holds `b` and `c`. */
+  /** A client in memory, and another caller that holds `b` and `c`. */
   async function scene(): Promise<{ client: LockClient; held: LockHandle[] }> {
     const client = createLockClient({ store: 'memory', shutdown: { drain: 0 }, logger: { warn: () => {} } });
     return { client, held: [await client.acquire('b'), await client.acquire('c')] };
   }
 
-  /** What is told to who waits in vain for `b`. */
-  async function told(work: (client: LockClient) => Promise<unknown>): Promise<LockTimeoutError> {
+  /** Returns the error of a caller that times out waiting for `b`. */
+  async function timeoutErrorOf(work: (client: LockClient) => Promise<unknown>): Promise<LockTimeoutError> {
     const { client } = await scene();
     try {
       const error = await rejection(work(client));
@@ -32,7 +32,7 @@ describe('A caller that waits for one lock while it holds another', () => {
 
   const TOGETHER = (keys: string): string => `. Take ${keys}: two callers that take them in opposite order deadlock`;
 
-  test('two that take two keys in opposite order → each is told what it holds, and to take both at once', async () => {
+  test('is told what it holds, and to take both keys at once, if two callers take them in opposite order', async () => {
     await using client = createLockClient({ store: 'memory' });
     const both = [deferred(), deferred()];
     const take = async (one: string, other: string, index: 0 | 1): Promise<unknown> =>
@@ -52,8 +52,8 @@ describe('A caller that waits for one lock while it holds another', () => {
     );
   });
 
-  test('locks around locks are named, outer ones first, each once', async () => {
-    const { holding, message } = await told(async (client) =>
+  test('gets an error that names the enclosing locks once each, outermost first', async () => {
+    const { holding, message } = await timeoutErrorOf(async (client) =>
       client.run('a', async () =>
         client.run(['x', 'a'], async () => client.run('a', async () => client.run('b', () => 1, BRIEFLY))),
       ),
@@ -62,8 +62,8 @@ describe('A caller that waits for one lock while it holds another', () => {
     expect(message).toContain(`while holding "a" and "x"${TOGETHER("all at once with run(['a', 'x', 'b'], …)")}`);
   });
 
-  test('where several keys are wanted, all of them are to be taken at once', async () => {
-    const { key, holding, message, waitedMs } = await told(async (client) =>
+  test('is told to take all keys at once if it waits for several', async () => {
+    const { key, holding, message, waitedMs } = await timeoutErrorOf(async (client) =>
       client.run('a', async () => client.run(['d', 'b'], () => 1, BRIEFLY)),
     );
     expect([key, holding]).toEqual(['b', ['a']]);
@@ -78,14 +78,14 @@ describe('A caller that waits for one lock while it holds another', () => {
     ],
     ['an idempotent call', async (client) => client.idempotent('a', async () => client.run('b', () => 1, BRIEFLY))],
     ['a scheduled task', async (client) => client.guard('a', async () => client.run('b', () => 1, BRIEFLY))()],
-  ])('what cannot be taken together is to be taken in one order: %s', async (_, work) => {
-    expect((await told(work)).message).toMatch(
+  ])('is told to keep one order if the locks cannot be taken together: %s', async (_, work) => {
+    expect((await timeoutErrorOf(work)).message).toMatch(
       /while holding "(scheduler:)?a"\. Always take them in the same order: two/,
     );
   });
 
-  test('who waits for itself has the key among those that it holds', async () => {
-    const { holding } = await told(async (client) =>
+  test('finds the key among those it holds if it waits for itself', async () => {
+    const { holding } = await timeoutErrorOf(async (client) =>
       client.run('x', async () =>
         client.run('a', async () => client.run('a', () => 1, { ...BRIEFLY, reentrant: false })),
       ),
@@ -113,15 +113,15 @@ describe('A caller that waits for one lock while it holds another', () => {
           }
         }),
     ],
-  ])('nothing is said of others to who %s', async (_, work) => {
-    const { holding, message } = await told(work);
+  ])('gets no hint about other locks if it %s', async (_, work) => {
+    const { holding, message } = await timeoutErrorOf(work);
     expect(holding).toEqual([]);
     expect(message).toMatch(/1 caller is waiting for it\. Raise "wait"/);
   });
 });
 
 describe('A caller that wants the lock that it is inside of, with reentrant: false', () => {
-  const TOLD = /The caller already holds this lock\. Set "reentrant: true", or do the inner work without a lock\.$/;
+  const ALREADY_HELD = /The caller already holds this lock\. Set "reentrant: true", or do the inner work without a lock\.$/;
 
   test.each<[what: string, key: string | string[], outer: LockOptions, inner: LockOptions]>([
     ['waits', 'a', {}, BRIEFLY],
@@ -129,10 +129,10 @@ describe('A caller that wants the lock that it is inside of, with reentrant: fal
     ['does not wait', 'a', {}, { wait: 0 }],
     ['does not wait, and its own lock is fair', 'a', { fair: true }, { wait: 0 }],
     ['may not queue', 'a', {}, { maxWaiters: 0 }],
-  ])('is told that it holds it itself: it %s', async (_, key, outer, inner) => {
+  ])('is told that it already holds the lock if it %s', async (_, key, outer, inner) => {
     await using client = createLockClient({ store: 'memory' });
     const within = async (): Promise<unknown> => client.run(key, () => 'never', { ...inner, reentrant: false });
     const error = await rejection(client.run('a', within, outer));
-    expect(error).toMatchObject({ key: 'a', message: expect.stringMatching(TOLD) });
+    expect(error).toMatchObject({ key: 'a', message: expect.stringMatching(ALREADY_HELD) });
   });
 });

@@ -7,10 +7,10 @@ import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred } from '../../support/wait-for.js';
 import { Inside } from './opposed.js';
 
-describeWithRedisServer('Several keys inside of locks', () => {
+describeWithRedisServer('Several keys inside other locks', () => {
   const fixture = LockFixture.use();
 
-  test('case 23: a scope that holds one of them enters that one, and takes the others', async () => {
+  test('case 23: re-enter the key that the caller holds, and acquire the others', async () => {
     const client = fixture.client();
     await client.run('b', async (outer) => {
       await client.run(['a', 'b'], async (inner) => {
@@ -27,7 +27,7 @@ describeWithRedisServer('Several keys inside of locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 23: one of several is asked for inside of them → the same token, and all are held after it', async () => {
+  test('case 23: let a nested call re-enter one of them with the same token, and stay held afterwards', async () => {
     const client = fixture.client();
     const acquired = recordEvents(client, 'acquired');
     await client.run(['a', 'b'], async (outer) => {
@@ -43,7 +43,7 @@ describeWithRedisServer('Several keys inside of locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 25: calls side by side inside of them exclude each other, whatever their order', async () => {
+  test('case 25: make parallel nested calls exclude each other, whatever the order of their keys', async () => {
     const client = fixture.client();
     const inside = new Inside();
     await client.run(['a', 'b'], async () => {
@@ -56,7 +56,7 @@ describeWithRedisServer('Several keys inside of locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('what was entered and is given back because another one is busy stays held by the scope around', async () => {
+  test('leave a re-entered key with the outer call if another key is busy', async () => {
     const client = fixture.client();
     const busy = await fixture.client().acquire('b');
     await client.run('a', async (outer) => {
@@ -69,7 +69,7 @@ describeWithRedisServer('Several keys inside of locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a lock around them that was lost is not entered', async () => {
+  test('do not re-enter an outer lock that was lost', async () => {
     const client = fixture.client();
     const error = await rejection(
       client.run('a', async () => {
@@ -83,7 +83,7 @@ describeWithRedisServer('Several keys inside of locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('two that hold one each and ask for the other inside → one of them gives up when its wait is over', async () => {
+  test('time out for one of two callers that each hold the key that the other needs', async () => {
     const [one, other] = [fixture.client(), fixture.client()];
     const bothInside = [deferred(), deferred()];
     const call = async (client: typeof one, key: string, me: number, wait: number): Promise<unknown> =>
@@ -102,7 +102,7 @@ describeWithRedisServer('Several keys inside of locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('reentrant: false → waits for the scope around it like anybody else', async () => {
+  test('find the outer lock busy with reentrant: false', async () => {
     const client = fixture.client();
     await client.run('a', async () => {
       const never = await client.tryRun(['a', 'b'], () => 'never', { reentrant: false });
@@ -111,7 +111,7 @@ describeWithRedisServer('Several keys inside of locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a part of them that is released early is no longer held, nor are all', async () => {
+  test('no longer count as held once one of them is released early', async () => {
     const client = fixture.client();
     await client.run(['a', 'b'], async (lock) => {
       expect(await currentLock('a').release()).toBe('released');

@@ -34,7 +34,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('nobody else waits → a script a key to acquire, and one to release', async () => {
+  test('cost one script per key to acquire and one to release, without contention', async () => {
     const client = fixture.client();
     await connected(client);
     const log = await fixture.commandLog();
@@ -43,7 +43,7 @@ describeWithRedisServer('Several keys at once', () => {
     expect(scripts).toEqual(['acquire', 'acquire', 'acquire', 'release', 'release', 'release']);
   });
 
-  test('each key has a token of its own, and there is none for all of them', async () => {
+  test('have a token each, and no common token', async () => {
     const client = fixture.client();
     await client.run(['a', 'b'], async (lock) => {
       const tokens = lock.fencingTokens;
@@ -65,7 +65,7 @@ describeWithRedisServer('Several keys at once', () => {
     ['one that is no key', ['a', 7]],
     ['101', Array.from({ length: 101 }, (_, n) => `key ${n}`)],
   ];
-  test.each(wrong)('%s → LockArgumentError, and nothing is asked', async (_, keys) => {
+  test.each(wrong)('throw LockArgumentError before any command for an invalid list: %s', async (_, keys) => {
     const client = fixture.client();
     await connected(client);
     const log = await fixture.commandLog();
@@ -74,7 +74,7 @@ describeWithRedisServer('Several keys at once', () => {
     expect(await log.calls()).toEqual([]);
   });
 
-  test('100 are the most, and a hundred times the same is one', async () => {
+  test('are limited to 100, not counting duplicates', async () => {
     const client = fixture.client();
     const lock = await client.acquire(Array.from({ length: 100 }, (_, n) => `key ${n}`));
     expect(lock.keys).toHaveLength(100);
@@ -86,7 +86,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 48: one of them is held and nobody waits → LockBusyError that names it, and the others are free', async () => {
+  test('case 48: throw a LockBusyError that names the busy key, and leave the others free', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     const held = await other.acquire('b');
     const refused = recordEvents(client, 'refused');
@@ -106,7 +106,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 48: one of them is held and the caller waits for it → the others are free, until it gets all', async () => {
+  test('case 48: stay free while the caller waits for a busy one, and are then all acquired', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     const held = await other.acquire('b');
     const waiting = client.acquire(['a', 'b', 'c'], { wait: '30s' });
@@ -123,7 +123,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('minHold counts for keys under which work was done, and not for those that were given back', async () => {
+  test('get a cooldown after the work, but not if they were released unused', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     const held = await other.acquire('b');
     expect(await client.tryAcquire(['a', 'b'], { minHold: '1m' })).toBeNull();
@@ -138,7 +138,7 @@ describeWithRedisServer('Several keys at once', () => {
     }
   });
 
-  test('not obtained within wait → LockTimeoutError that names the key and its holder', async () => {
+  test('throw a LockTimeoutError that names the key and its holder after wait', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     const held = await other.acquire('b');
     const refused = recordEvents(client, 'refused');
@@ -152,7 +152,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('the signal aborts → LockAbortedError, and nothing is left', async () => {
+  test('throw LockAbortedError when the signal aborts, and leave nothing behind', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     const held = await other.acquire('b');
     const caller = new AbortController();
@@ -165,7 +165,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('Redis hangs → LockUnavailableError at the deadline', async () => {
+  test('throw LockUnavailableError at the deadline if Redis hangs', async () => {
     const client = fixture.client();
     await connected(client);
     fixture.server.pause();
@@ -176,7 +176,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('too few replicas have one of them → LockUnavailableError, and all are given back', async () => {
+  test('throw LockUnavailableError, and are all released, if too few replicas confirm one', async () => {
     const client = fixture.client();
     const acquiring = client.acquire(['a', 'b'], { replicas: { ack: 1, timeout: 50 }, wait: '10s' });
     const error = await rejection(acquiring);
@@ -185,7 +185,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('maxWaiters counts at the key that is waited for', async () => {
+  test('apply maxWaiters to the key that the caller waits for', async () => {
     const client = fixture.client();
     const held = await fixture.client().acquire('b');
     const first = client.acquire(['a', 'b'], { wait: '30s', maxWaiters: 1 });
@@ -198,7 +198,7 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('events tell of each key', async () => {
+  test('emit events for each key', async () => {
     const client = fixture.client();
     const [acquired, released] = [recordEvents(client, 'acquired'), recordEvents(client, 'released')];
     await client.run([lockKey`a:${1}`, 'b'], () => undefined);
@@ -209,7 +209,7 @@ describeWithRedisServer('Several keys at once', () => {
     expect(released.map(({ key }) => key).sort()).toEqual(['a:1', 'b']);
   });
 
-  test('await using gives everything back', async () => {
+  test('are all released by await using', async () => {
     const client = fixture.client();
     {
       await using lock = await client.acquire(['a', 'b']);

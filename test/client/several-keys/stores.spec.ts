@@ -9,11 +9,11 @@ import { opposedPairs } from './opposed.js';
 
 /** What several keys do on every store. `make` gives a client that is connected. */
 function severalKeys(make: () => Promise<LockClient>): void {
-  test('case 48: [a, b] against [b, a], a hundred times → no deadlock', async () => {
+  test('case 48: do not deadlock with [a, b] against [b, a], a hundred times', async () => {
     expect(await opposedPairs([await make(), await make()])).toEqual({ calls: 200, most: 1 });
   }, 180_000);
 
-  test('case 48: one is held → the others are free at once, and who waits gets all of them', async () => {
+  test('case 48: stay free while one is busy, and all go to a caller that waits', async () => {
     const [client, other] = [await make(), await make()];
     const held = await other.acquire('b');
     const error = await rejection(client.acquire(['a', 'b', 'c'], { wait: 0 }));
@@ -29,7 +29,7 @@ function severalKeys(make: () => Promise<LockClient>): void {
     for (const key of lock.keys) expect(await other.isLocked(key)).toBe(false);
   });
 
-  test('one is lost → the handle is, and the others are released', async () => {
+  test('are lost with one of them, and the others are released', async () => {
     const client = await make();
     const lock = await client.acquire(['a', 'b', 'c']);
     await makeLost(client, 'b');
@@ -38,7 +38,7 @@ function severalKeys(make: () => Promise<LockClient>): void {
     for (const key of ['a', 'c']) expect(await client.isLocked(key)).toBe(false);
   });
 
-  test('the tokens of each key grow', async () => {
+  test('each get a growing token', async () => {
     const client = await make();
     const one = await client.acquire(['a', 'b']);
     await one.release();
@@ -76,7 +76,7 @@ describeWithRedisServer('Several keys of a Cluster, in different slots', () => {
     return client;
   });
 
-  test('case 42: one slot or several', async () => {
+  test('case 42: can be locked together in one slot or in several', async () => {
     const slots = ['a', 'b', 'c'].map((key) => fixture.slotOf(key));
     expect(new Set(slots).size).toBe(3);
     const client = fixture.client();
@@ -92,7 +92,7 @@ describeWithRedisServer('Several keys of Redlock', () => {
   const servers = RedlockServers.use(3);
   severalKeys(async () => servers.connectedClient());
 
-  test('are on all nodes, and nothing is left on them', async () => {
+  test('are held on a majority of servers, and leave nothing behind', async () => {
     const client = await servers.connectedClient();
     await client.run(['a', 'b'], async (lock) => {
       expect(lock.nodes).toBeGreaterThanOrEqual(2);

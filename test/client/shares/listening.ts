@@ -2,8 +2,8 @@ import type { LockAccess } from 'nestjs-redis-lock';
 import { waitFor } from '../../support/wait-for.js';
 
 /**
- * Each waits for the other once, so that both have their inbox open and nothing under way: who does not listen yet is
- * passed over. `all` are the options with which one of them takes everything.
+ * Each waits for the other once, so that both have their inbox open and nothing in flight: Redis skips a waiter that
+ * isn't subscribed yet. `all` are the options with which one of them takes everything.
  */
 export async function haveListened(
   inspect: () => Promise<{ readonly queued: number }>,

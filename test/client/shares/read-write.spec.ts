@@ -65,7 +65,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test("case 50: a reader with a short lease leaves → another reader's longer lease stands", async () => {
+  test("case 50: keeps a reader's longer lease when a reader with a short lease leaves", async () => {
     const [mine, theirs] = twoNodes();
     const long = await mine.read.acquire({ ttl: '60s' });
     const short = await theirs.read.acquire({ ttl: 1_000 });
@@ -78,7 +78,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test("one reader's lease ends → the writer waits for the other", async () => {
+  test("makes a writer wait for the other reader when one reader's lease expires", async () => {
     const [mine, theirs] = twoNodes();
     await mine.read.acquire({ ttl: 400, renew: false });
     const kept = await mine.read.acquire({ ttl: '60s' });
@@ -91,7 +91,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('readers that ask together go in together: one acquisition, a token and an end for each', async () => {
+  test('admits simultaneous readers with one acquisition, and gives each its own token and release', async () => {
     const [mine, theirs] = twoNodes();
     const log = await fixture.commandLog();
     const readers = await Promise.all(Array.from({ length: 10 }, async () => mine.read.acquire({ wait: '50s' })));
@@ -110,12 +110,12 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('of readers that went in together each may be lost alone, and all are when the lock is', async () => {
+  test('lets readers that share an acquisition be lost separately, and loses all of them with the lock', async () => {
     const [mine, theirs] = twoNodes();
-    const asked = ([500, '60s', '60s'] as const).map(async (maxHold) =>
+    const acquiring = ([500, '60s', '60s'] as const).map(async (maxHold) =>
       mine.read.acquire({ wait: '50s', ttl: '2s', maxHold }),
     );
-    const [short, ...others] = (await Promise.all(asked)) as [LockHandle, LockHandle, LockHandle];
+    const [short, ...others] = (await Promise.all(acquiring)) as [LockHandle, LockHandle, LockHandle];
     await waitFor(() => short.signal.aborted);
     expect(short.lost).toMatchObject({ reason: 'maxHold' });
     expect(await short.release()).toBe('lost');
@@ -129,7 +129,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.redis.del(fixture.redisKey('doc'));
   });
 
-  test('readers that want another lease do not share one', async () => {
+  test('does not share an acquisition among readers with different lease options', async () => {
     const [mine] = twoNodes();
     const leases: LockOptions[] = [
       { ttl: '60s' },
@@ -143,7 +143,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a writer becomes a reader, and lets readers in but no other writer in between', async () => {
+  test('downgrades a writer to a reader, and admits readers but no other writer in between', async () => {
     const [mine, theirs] = twoNodes();
     await haveListened(async () => mine.inspect(), mine.write, theirs.write);
     const writer = await mine.write.acquire({ ttl: '2s' });
@@ -166,7 +166,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('only a writer whose calls inside have ended can be downgraded', async () => {
+  test('downgrades only a writer whose nested calls have ended', async () => {
     const [mine] = twoNodes();
     const reader = await mine.read.acquire();
     await expect(reader.downgrade()).rejects.toMatchObject({
@@ -188,7 +188,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a call that waits for its turn as the writer while it is made a reader → refused, and no writer beside a reader', async () => {
+  test('rejects a nested write that is still waiting when the lock is downgraded', async () => {
     const [mine, theirs] = twoNodes();
     const writer = await mine.write.acquire();
     await writer.run(async () => {
@@ -200,7 +200,7 @@ describeWithRedisServer('A read/write lock', () => {
         code: 'LOCK_ARGUMENT',
         message: expect.stringContaining('a read lock cannot be upgraded to a write lock'),
       });
-      // The turn goes on to the next one, who reads.
+      // The turn passes to the next call, a reader.
       expect(await mine.read.run(() => 'read')).toBe('read');
       await reader.release();
     });
@@ -208,7 +208,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a writer that was lost is not downgraded', async () => {
+  test('does not downgrade a writer that was lost', async () => {
     const [mine] = twoNodes();
     const writer = await mine.write.acquire({ ttl: '60s' });
     await fixture.redis.del(fixture.redisKey('doc'));
@@ -216,7 +216,7 @@ describeWithRedisServer('A read/write lock', () => {
     expect(writer.held).toBe(false);
   });
 
-  test('a reader that asks for the write lock is told why that can never be, at once', async () => {
+  test('rejects a reader that requests the write lock at once, and explains why', async () => {
     const [mine] = twoNodes();
     for (const reentrant of [true, false]) {
       await mine.read.run(async () => {
@@ -231,7 +231,7 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('inside of the write lock, reading and writing enter it; readers inside of a reader too', async () => {
+  test('lets reads and writes re-enter the write lock, and reads re-enter the read lock', async () => {
     const [mine, theirs] = twoNodes();
     await mine.write.run(async (writer) => {
       await mine.read.run(async (inside) => expect(inside.fencingToken).toBe(writer.fencingToken));

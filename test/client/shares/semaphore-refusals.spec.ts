@@ -3,10 +3,10 @@ import { LockArgumentError, LockUnavailableError } from 'nestjs-redis-lock';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 
-describeWithRedisServer('What a semaphore refuses', () => {
+describeWithRedisServer('A semaphore that is used wrongly', () => {
   const fixture = LockFixture.use();
 
-  test('refuses more permits inside than there can ever be, and gives them where there are enough', async () => {
+  test('rejects a nested call that would exceed the limit, and admits one that fits', async () => {
     const semaphore = fixture.client().semaphore('pool', { permits: 3 });
     await semaphore.run(
       async () => {
@@ -40,14 +40,14 @@ describeWithRedisServer('What a semaphore refuses', () => {
     [{ permits: 2, mode: 'read' }, 'permits'],
     [{ mode: 'reed' }, 'mode'],
     [{ permits: () => 0 }, 'permits'],
-  ])('%j is refused as options of a lock', async (options, option) => {
+  ])('rejects the lock options %j', async (options, option) => {
     await expect(fixture.client().acquire('pool', options as never)).rejects.toMatchObject({
       code: 'LOCK_ARGUMENT',
       message: expect.stringContaining(`option "${option}"`),
     });
   });
 
-  test('what is settled already is refused at a call', async () => {
+  test('rejects a call that overrides the kind of lock', async () => {
     const client = fixture.client();
     const [semaphore, { read }] = [client.semaphore('pool', { permits: 2 }), client.readWrite('doc')];
     const settled = { code: 'LOCK_ARGUMENT', message: expect.stringContaining('cannot be overridden here') };
@@ -57,7 +57,7 @@ describeWithRedisServer('What a semaphore refuses', () => {
     await expect(read.tryRun(() => 1, { mode: 'write' } as never)).rejects.toMatchObject(settled);
   });
 
-  test('is refused under the key of a plain lock that is held, with what to do', async () => {
+  test('rejects the key of a plain lock that is held, and names the remedy', async () => {
     const client = fixture.client();
     const plain = await client.acquire('pool');
     const refused = await client
@@ -73,7 +73,7 @@ describeWithRedisServer('What a semaphore refuses', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('does not exist over several independent nodes, and says so before anything is sent', async () => {
+  test('is rejected with Redlock before anything is sent', async () => {
     const nodes = ['redis://localhost:1', 'redis://localhost:2', 'redis://localhost:3'];
     const client = fixture.client({ connection: undefined, nodes });
     const semaphore = client.semaphore('pool', { permits: 2 });

@@ -16,7 +16,7 @@ describeWithRedisServer('A semaphore', () => {
     return [fixture.client().semaphore('pool', { permits }), fixture.client().semaphore('pool', { permits })];
   }
 
-  test('lets as many in as there are permits, on all nodes together', async () => {
+  test('admits as many callers as it has permits, across all nodes', async () => {
     const nodes = twoNodes(5);
     let inside = 0;
     let most = 0;
@@ -31,7 +31,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 49: one holder that asks 20 times at limit 5 gets 5', async () => {
+  test("case 49: grants 5 of one client's 20 requests at a limit of 5", async () => {
     const [semaphore] = twoNodes(5);
     const got = await Promise.all(Array.from({ length: 20 }, async () => semaphore.tryAcquire()));
     expect(got.filter((lock) => lock !== null)).toHaveLength(5);
@@ -40,7 +40,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('case 49: a holder dies → only its permit comes back, after its lease, and a waiter gets it', async () => {
+  test('case 49: frees only the permit of a dead holder, after its lease, and grants it to a waiter', async () => {
     const [mine, theirs] = twoNodes(2);
     const kept = await mine.acquire({ ttl: MINUTE });
     const dies = fixture.process(new URL('./permit-holder.mjs', import.meta.url), {
@@ -72,7 +72,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('fair small requests do not pass by a big one', async () => {
+  test('does not let small fair requests overtake a large one', async () => {
     const [mine, theirs] = twoNodes(3);
     await haveListened(async () => mine.inspect(), mine, theirs, { take: 3 });
     const [first, second] = [await mine.acquire(), await mine.acquire()];
@@ -91,7 +91,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a big request is served while small ones come again and again', async () => {
+  test('serves a large request while small ones keep arriving', async () => {
     const [mine, theirs] = twoNodes(3);
     await haveListened(async () => mine.inspect(), mine, theirs, { take: 3 });
     let over = false;
@@ -108,7 +108,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a process passes its permits on to those who wait in it, each under a token of its own', async () => {
+  test('hands permits over to local waiters, each with its own token', async () => {
     const [mine] = twoNodes(2);
     const log = await fixture.commandLog();
     const tokens: number[] = [];
@@ -125,7 +125,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('callers that find room at once do not wait for one another', async () => {
+  test('admits callers at once while it has room', async () => {
     const [mine] = twoNodes(100);
     const locks = await Promise.all(Array.from({ length: 100 }, async () => mine.acquire({ wait: '50s' })));
     expect(await mine.inspect()).toMatchObject({ available: 0, queued: 0 });
@@ -186,7 +186,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('keeps a permit back for minHold', async () => {
+  test('keeps a permit in its cooldown for minHold', async () => {
     const [semaphore] = twoNodes(1);
     const lock = await semaphore.acquire({ minHold: 700 });
     expect(await lock.release()).toBe('kept');
@@ -197,7 +197,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('is entered again by what is called inside, and takes turns there', async () => {
+  test('lets nested calls re-enter, one at a time', async () => {
     const [semaphore] = twoNodes(1);
     const order: string[] = [];
     await semaphore.run(async (outer) => {
@@ -214,7 +214,7 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('ends waiting at its deadline and at an abort, and leaves nothing in the queue', async () => {
+  test('rejects a waiter at its deadline or on abort, and leaves nothing in the queue', async () => {
     const [mine, theirs] = twoNodes(1);
     const lock = await mine.acquire();
     const late = await theirs.acquire({ wait: 200 }).catch((error: unknown) => error);

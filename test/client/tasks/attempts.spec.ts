@@ -66,7 +66,7 @@ describe('attempts', () => {
     expect(await nodes.record()).not.toHaveProperty('lastSuccess');
   });
 
-  test('the store refuses the success of a node that does not know that its lock is gone', async () => {
+  test('the store rejects the success of a node that has lost its lock without noticing', async () => {
     const work = async (): Promise<unknown> => {
       const state = await nodes.store.inspect('scheduler:export');
       if (currentTask().attempt > 1 || state.status !== 'held') return undefined;
@@ -77,7 +77,7 @@ describe('attempts', () => {
     expect(await nodes.record()).toMatchObject({ runs: [{ attempt: 2, failed: false }, { abandoned: true }] });
   });
 
-  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])('a node dies at command %d of a tick: another completes it', async (count) => {
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])('another node completes a tick whose node dies at command %d', async (count) => {
     const options = { attempts: 2, catchUp: '1h', ttl: '5s' } as const;
     const { link } = nodes.start(options);
     await nodes.until(-1);
@@ -137,11 +137,11 @@ describe('bad input', () => {
     [{ attempts: 2, every: '1m' }, 'need a cron schedule'],
     [{ job: {} }, '"job"'],
     [{ ttl: 'soon' }, 'guard("other"): option "ttl" must be'],
-  ])('guard refuses %j', (options, message) => {
+  ])('guard rejects %j', (options, message) => {
     expect(() => nodes.start({}).locks.guard('other', fail, options)).toThrow(message);
   });
 
-  test('an unknown name, and currentTask outside a task', async () => {
+  test('runTask rejects an unknown name, and currentTask throws outside a task', async () => {
     await expect(nodes.start({}).locks.runTask('exprot')).rejects.toThrow('no task named "exprot"');
     expect(currentTask).toThrow('outside a scheduled task');
   });

@@ -9,7 +9,7 @@ const BOTH = [{}, { catchUp: '6h', attempts: 2 } as const];
 const codes = (): (string | undefined)[] => nodes.warnings.map((line) => /^\[(\w+)\]/.exec(line)?.[1]);
 
 describe.each(BOTH)('a task with %j', (options) => {
-  test('warns of a direct call that counts as the last tick, and of no call of its job', async () => {
+  test("warns of a direct call that counts as the last tick, but not of its job's scheduled call", async () => {
     const [{ guarded, job }] = [nodes.start(options), nodes.start(options)];
     await nodes.until(10_000);
     expect(nodes.warnings).toEqual([]);
@@ -139,7 +139,7 @@ describe('guard', () => {
 });
 
 describe('nodes that differ', () => {
-  test.each(BOTH)('in their schedule for long say so, with %j', async (options) => {
+  test.each(BOTH)('in their schedule for a long time log a warning, with %j', async (options) => {
     nodes.start({ ...options, cronTime: '* * * * *' });
     nodes.start({ ...options, cronTime: '*/2 * * * *' });
     await nodes.until(5 * MINUTE);
@@ -148,7 +148,7 @@ describe('nodes that differ', () => {
     expect(new Set(codes())).toEqual(new Set(['TASK_SCHEDULES_DIFFER']));
   });
 
-  test('only in the zone of a schedule with the same ticks say nothing', async () => {
+  test('only in the zone of a schedule with the same ticks log no warning', async () => {
     for (const timeZone of ['UTC', 'Europe/Paris']) nodes.start({ cronTime: '*/5 * * * *', timeZone });
     await nodes.until(HOUR);
     expect(nodes.warnings).toEqual([]);
@@ -173,7 +173,7 @@ describe('nodes that differ', () => {
   });
 });
 
-test('tasks with one schedule share its calculations, and let the event loop go on while they start', async () => {
+test('tasks with one schedule share its calculations, and do not block the event loop while they start', async () => {
   const locks = nodes.client();
   let runs = 0;
   const jobs = Array.from({ length: 200 }, (_, index) => {

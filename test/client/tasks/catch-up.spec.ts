@@ -39,7 +39,7 @@ describe('catchUp', () => {
     expect(nodes.warnings).toEqual([expect.stringContaining('missed its ticks from 2026-01-05T02:00:00.000Z')]);
   });
 
-  test('weeks of ticks every second are one report', async () => {
+  test('weeks of missed ticks, one a second, cause one report', async () => {
     await downUntil(500 * HOUR + 100, '* * * * * *');
     nodes.start({ catchUp, cronTime: '* * * * * *' });
     await nodes.until(500 * HOUR + 200);
@@ -71,7 +71,7 @@ describe('catchUp', () => {
     expect(nodes.runs).toEqual([[TICK, 1]]);
   });
 
-  test('a tick runs once the previous run is over', async () => {
+  test('a tick runs once the previous run has ended', async () => {
     const gate = deferred();
     nodes.start({ catchUp, cronTime: '*/5 * * * *', work: async () => gate.promise });
     await nodes.until(8 * MINUTE);
@@ -93,7 +93,7 @@ describe('catchUp', () => {
     expect([nodes.runs, nodes.problems]).toEqual([[], []]);
   });
 
-  test.each([200, 5 * MINUTE])('a job that is stopped until %d ms after a tick owes nothing', async (ms) => {
+  test.each([200, 5 * MINUTE])('a job that is stopped until %d ms after a tick catches up nothing', async (ms) => {
     const { job } = nodes.start({ catchUp });
     await nodes.until(-20_000);
     await job.stop();
@@ -103,7 +103,7 @@ describe('catchUp', () => {
     expect([nodes.runs, nodes.problems]).toEqual([[], []]);
   });
 
-  test('a job that is stopped just before a tick, and started just after it, owes nothing', async () => {
+  test('a job that is stopped just before a tick, and started just after it, catches up nothing', async () => {
     const { job } = nodes.start({ catchUp });
     await nodes.until(-100);
     await job.stop();
@@ -117,7 +117,7 @@ describe('catchUp', () => {
     ['after the tick, and is still stopped', MINUTE, true],
     ['before the tick, and is still stopped', -10_000, true],
     ['after the tick, and is started again', MINUTE, false],
-  ])('a stopped job whose node restarts %s, owes nothing', async (_, downAt, isStopped) => {
+  ])('a stopped job whose node restarts %s, catches up nothing', async (_, downAt, isStopped) => {
     const before = nodes.start({ catchUp });
     await nodes.until(-30_000);
     await before.job.stop();
@@ -245,7 +245,7 @@ describe('a node that fires minutes late, after a pause', () => {
     expect([nodes.runs, nodes.problems]).toMatchObject([runs, problems]);
   });
 
-  test('is told from a call by hand', async () => {
+  test('is distinguished from a call by hand', async () => {
     const { job } = nodes.start({ attempts: 1 });
     await nodes.until(5 * MINUTE);
     await job.fireOnTick();

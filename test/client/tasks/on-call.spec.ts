@@ -55,7 +55,7 @@ test('the last failure outlasts the list of runs, and a long error is cut', asyn
 });
 
 describe.each(BOTH)('a pause of a task with %j', (options) => {
-  test('holds on all nodes and through restarts, and owes nothing afterwards', async () => {
+  test('applies on all nodes and across restarts, and its ticks are not caught up', async () => {
     const first = nodes.start(options);
     const skipped = recordEvents(first.locks, 'skipped');
     await nodes.until(-10_000);
@@ -137,7 +137,7 @@ describe('runTask', () => {
     expect(await operator.listTasks()).toMatchObject([{ runs: [{ tick: TICK - HOUR, by: 'ops' }] }]);
   });
 
-  test("passes on another node's error, and says so if none is up", async () => {
+  test("passes on another node's error, and fails if no node is up", async () => {
     const node = nodes.start({ work: fail });
     await nodes.until(-50_000);
     await expect(letPass(nodes.client().runTask('export'))).rejects.toMatchObject({ name: 'TypeError' });
@@ -224,7 +224,7 @@ describe('where the record cannot be kept', () => {
     expect(await nodes.client().listTasks()).toMatchObject([{ name: 'export' }]);
   });
 
-  test('a store without records runs each tick once, and refuses the calls that need them', async () => {
+  test('a store without records runs each tick once, and rejects the calls that need records', async () => {
     Object.assign(nodes.store, { answers: undefined });
     const { locks } = nodes.start({});
     nodes.start({});

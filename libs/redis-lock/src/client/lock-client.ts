@@ -47,7 +47,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * If the work throws or loses its lock, nothing is stored, and the next call runs the work again. The result is
    * stored *after* the work, so a crash in between makes the work run twice. Let the resource reject the second
    * attempt, with a unique index or the provider's idempotency key.
-   * @returns the result of the work. Later calls get what's left of it after a trip through JSON.
+   * @returns the result of the work. Later calls get that result after a JSON round trip.
    * @throws whatever `run` throws. LockAnswerNotKeptError if JSON can't represent the result, and for later calls if
    * the result wasn't stored. LockArgumentError if the store can't keep results, as with `nodes`.
    */
@@ -109,8 +109,8 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   }
 
   /**
-   * Every scheduled task of all nodes, sorted by name: its schedule, next tick, last runs and pause. It's read from
-   * Redis, so no node has to be up. It scans all keys, without blocking Redis.
+   * Lists the scheduled tasks of all nodes, sorted by name, each with its schedule, next tick, last runs and pause. The
+   * list is read from Redis, so no node has to be up. It scans all keys, without blocking Redis.
    * @throws LockUnavailableError, LockShutdownError. LockArgumentError if the store keeps no records, as with `nodes`.
    */
   async listTasks(): Promise<TaskStatus[]> {
@@ -118,13 +118,14 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   }
 
   /**
-   * Runs a scheduled task now, unless it's running anywhere, and waits for its end. It runs on this node if that has the
-   * task, and else on one live node. It runs while the task is paused too, and isn't retried.
+   * Runs a scheduled task now, unless it's running anywhere, and waits until it ends. It runs on this node if the task
+   * is registered here, and otherwise on one live node. It runs while the task is paused too, and isn't retried.
    * @param name the name that was passed to `@CronLocked` or {@link guard}.
-   * @param options `tick`: the past tick to run, for `currentTask().tick`. `by`: who does it, for the record.
+   * @param options `tick`: the past tick to run, for `currentTask().tick`. `by`: the operator's name, for the task's
+   * record.
    * @returns the task's result (undefined from another node), or the reason why it didn't run.
-   * @throws the same errors as `tryRun`; of an error on another node, its name and first line. LockArgumentError for an
-   * unknown name or tick, and if no node with the task is up.
+   * @throws the same errors as `tryRun`; an error on another node keeps only its name and first line. LockArgumentError
+   * for an unknown name or tick, and if no node with the task is up.
    */
   async runTask(name: string, options: RunTaskOptions = {}): Promise<TryRunResult<unknown>> {
     const started = await this.startTask(name, options);
@@ -132,9 +133,10 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   }
 
   /**
-   * Keeps a scheduled task from starting on any node, through restarts. A run that has begun finishes. Paused ticks are
-   * neither caught up nor reported as missed. Nodes of releases without this method go on running the task.
-   * @param options `until`: when the pause ends by itself, such as `'8h'`. `by`: who does it, for the record.
+   * Keeps a scheduled task from starting on any node, even across restarts. A run that has begun finishes. Paused ticks
+   * are neither caught up nor reported as missed. Nodes of releases without this method keep running the task.
+   * @param options `until`: when the pause ends by itself, such as `'8h'`. `by`: the operator's name, for the task's
+   * record.
    * @throws LockUnavailableError, LockShutdownError. LockArgumentError for an unknown name or a bad time, and if the
    * store keeps no records.
    */
@@ -143,7 +145,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   }
 
   /**
-   * Ends the pause of a task, which goes on with its next tick. Nothing happens to a task that isn't paused.
+   * Ends the pause of a task, which continues with its next tick. Nothing happens to a task that isn't paused.
    * @throws the same errors as {@link pauseTask}.
    */
   async resumeTask(name: string, options: ResumeTaskOptions = {}): Promise<TaskStatus> {
@@ -206,7 +208,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * Throws if a larger fencing token has already been seen for this key. Call it where you receive writes that others
    * send under their locks. All clients with the same Redis and `prefix` share the highest token.
    * @param options `keep`: how long to remember the token, 14 days by default.
-   * @throws FencedError for a token that is behind. LockUnavailableError, LockShutdownError, LockArgumentError.
+   * @throws FencedError for a stale token. LockUnavailableError, LockShutdownError, LockArgumentError.
    */
   async fence(key: string | LockKey, token: Fence, options: FenceOptions = {}): Promise<void> {
     const { text } = LockKey.of(key);
@@ -262,7 +264,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   /**
    * Stops granting locks, except inside a lock that's still held, and rejects waiting callers. Resolves once all locks
    * are released, after `shutdown.drain` at most. Locks that are still held by then are released and count as lost.
-   * Elections end, and leaders are told.
+   * Elections end, and leaders are notified.
    */
   async drain(): Promise<void> {
     this.draining ??= this.engine.shutdown.drain();

@@ -17,7 +17,7 @@ import { MemoryFixture } from '../../../../test/support/memory-fixture.js';
 import { adaptStore } from './adapt-store.js';
 
 const fixture = MemoryFixture.use();
-const refusal = { code: 'LOCK_ARGUMENT' };
+const argumentError = { code: 'LOCK_ARGUMENT' };
 const command = { key: 'order', leaseMs: 30_000, withinMs: 1_000 };
 
 test('a store may have a method of its own named `lacks`', async () => {
@@ -32,19 +32,19 @@ describe.each(['lacks', 'unsupported'])('A store with `%s`', (name) => {
     ['replicas', { replicas: { ack: 1 } }],
     ['fair', { fair: true }],
     ['shares', { permits: 2 }],
-  ])('refuses a call that needs %s', async (feature, options) => {
+  ])('rejects a call that needs %s', async (feature, options) => {
     const { client } = fixture.client({ store: without(feature) });
-    await expect(client.acquire('order', options)).rejects.toMatchObject(refusal);
+    await expect(client.acquire('order', options)).rejects.toMatchObject(argumentError);
     expect(await client.run('order', () => 'done')).toBe('done');
   });
 
-  test('refuses a default that it cannot honour', () => {
+  test('rejects a default that it cannot honour', () => {
     expect(() => fixture.client({ store: without('fair'), fair: true })).toThrow('"fair"');
   });
 
   test('gives out no fencing token without fencing', async () => {
     const lock = await fixture.client({ store: without('fencing') }).client.acquire('order');
-    expect(() => lock.fencingToken).toThrow(expect.objectContaining(refusal));
+    expect(() => lock.fencingToken).toThrow(expect.objectContaining(argumentError));
   });
 });
 
@@ -57,21 +57,21 @@ describe.each(['number', 'function'])('`nodes` as a %s', (form) => {
   class Replicated extends MemoryLockStore {
     count = 3;
 
-    override async acquire(asked: AcquireCommand): Promise<AcquireReply> {
-      return this.counted(await super.acquire(asked));
+    override async acquire(request: AcquireCommand): Promise<AcquireReply> {
+      return this.counted(await super.acquire(request));
     }
 
-    override async release(asked: ReleaseCommand): Promise<ReleaseReply> {
-      const reply = await super.release(asked);
+    override async release(request: ReleaseCommand): Promise<ReleaseReply> {
+      const reply = await super.release(request);
       return { ...reply, successor: reply.successor && this.counted(reply.successor) };
     }
 
-    override renew(asked: readonly RenewCommand[]): Promise<RenewReply>[] {
-      return super.renew(asked).map(async (reply) => this.counted(await reply));
+    override renew(request: readonly RenewCommand[]): Promise<RenewReply>[] {
+      return super.renew(request).map(async (reply) => this.counted(await reply));
     }
 
-    override async join(asked: JoinCommand): Promise<RenewReply> {
-      return this.counted(await super.join(asked));
+    override async join(request: JoinCommand): Promise<RenewReply> {
+      return this.counted(await super.join(request));
     }
 
     private counted<Reply>(reply: Reply): Reply {
@@ -144,14 +144,14 @@ test('a plain MemoryLockStore is used directly, but not a proxy of one', () => {
   expect(adaptStore(new Proxy<MemoryLockStore>(fixture.store, { get })).unsupported).toEqual(['fair']);
 });
 
-test('a refusal from another copy of the library keeps its meaning', async () => {
+test('a LockUnavailableError from another copy of the library keeps its meaning', async () => {
   await jest.isolateModulesAsync(async () => {
     const copy = await import('../shared/lock.errors.js');
     const theirs = new copy.LockUnavailableError('order', 'denied', { retryable: false, mayHaveRun: false });
     expect(theirs).not.toBeInstanceOf(LockUnavailableError);
     jest.spyOn(fixture.store, 'acquire').mockRejectedValue(theirs);
   });
-  const refused = adaptStore(fixture.store).acquire({ ...command, member: 'a#1' });
-  await expect(refused).rejects.toBeInstanceOf(LockUnavailableError);
-  await expect(refused).rejects.toMatchObject({ what: 'denied', retryable: false, mayHaveRun: false });
+  const acquiring = adaptStore(fixture.store).acquire({ ...command, member: 'a#1' });
+  await expect(acquiring).rejects.toBeInstanceOf(LockUnavailableError);
+  await expect(acquiring).rejects.toMatchObject({ what: 'denied', retryable: false, mayHaveRun: false });
 });

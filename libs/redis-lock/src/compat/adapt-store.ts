@@ -76,7 +76,7 @@ function uncountable<Request extends QueueRequest>(request: Request): Request {
 
 function adaptReply<Reply extends AcquireReply | RenewReply>(reply: Reply): Reply {
   if (!('nodes' in reply) || typeof reply.nodes !== 'number') return reply;
-  // The store may raise the number after it has answered, and the other fields may be getters.
+  // The store may raise the number after it has replied, and the other fields may be getters.
   const nodes = (): number => reply.nodes as number;
   return new Proxy({ ...reply }, { get: (_, name): unknown => (name === 'nodes' ? nodes : Reflect.get(reply, name)) });
 }

@@ -15,7 +15,7 @@ export function installStatusCode(): void {
   defineDefault('statusCode', (error) => error.httpStatus);
   // For subclasses that only define `statusCode`.
   defineDefault('httpStatus', (error) => (definesStatusCode(error) ? error.statusCode : undefined));
-  // Handlers that follow the package http-errors then keep the message to themselves.
+  // Handlers that follow the package http-errors then don't send the message to the client.
   defineDefault('expose', () => false);
 }
 

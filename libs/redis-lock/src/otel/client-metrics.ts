@@ -23,12 +23,12 @@ const REASONS: Record<LockProblemReason, true> = {
   replicas_missing: true,
 };
 
-/** How many commands of a kind are timed each second. There are two for every lock, and a sample says enough. */
+/** How many commands of a kind are timed each second. There are two for every lock, so a sample is enough. */
 const COMMAND_SAMPLES_PER_SECOND = 100;
 
 const byScript = (script: string): Attributes => ({ script });
 
-/** What the metrics say about all clients of one name. They can have several: one after another, or at the same time. */
+/** The metrics of all clients with one name. There can be several: one after another, or at the same time. */
 export class ClientMetrics {
   private readonly byMode: Record<LockMode, Map<string, LockSeries>> = {
     lock: new Map(),
@@ -71,8 +71,8 @@ export class ClientMetrics {
   }
 
   /**
-   * Reports what was counted, and asks the clients that are open how they are. After the last one has closed, all is
-   * well: the SDK would go on to report the last value that it has seen.
+   * Reports the counters, and the health of the open clients. After the last client has closed, it reports zeros:
+   * otherwise the SDK would keep reporting the last value.
    */
   observe(result: BatchObservableResult): void {
     for (const series of Object.values(this.byMode)) for (const each of series.values()) each.observe(result);

@@ -4,7 +4,7 @@ import { METRIC_PREFIX, METRICS, type Metric } from './metric-table.js';
 type Table = typeof METRICS;
 
 /**
- * Histograms are told each value. Everything else is counted by the library and read when metrics are collected, which
+ * Histograms record each value. Everything else is counted by the library and read when metrics are collected, which
  * costs next to nothing per lock.
  */
 export type Instruments = {

@@ -27,7 +27,7 @@ class LockMetrics {
   }
 }
 
-/** Returns the metrics of a client; undefined if nobody collects any. */
+/** Returns the metrics of a client; undefined if no meter provider is registered. */
 export function metricsOf(client: string, provider: MeterProvider): ClientMetrics | undefined {
   const meter = provider.getMeter(SCOPE);
   if (meter === createNoopMeter()) {

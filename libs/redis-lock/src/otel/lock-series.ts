@@ -13,7 +13,7 @@ const byReason = (reason: string): Attributes => ({ reason });
 const byOutcome = (outcome: string): Attributes =>
   outcome === 'lost' ? { outcome, 'error.type': 'LOCK_LOST' } : { outcome };
 
-/** What the metrics say about the locks of one template, mode and client. */
+/** The metrics of the locks of one template, mode and client. */
 export class LockSeries {
   private readonly held: Count;
   private readonly waiting: Count;

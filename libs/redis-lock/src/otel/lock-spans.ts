@@ -21,9 +21,9 @@ export interface SpanSource {
   readonly hasKey: boolean;
 }
 
-/** The time that a caller spends asking for a lock and waiting for it. */
+/** The time that a caller spends requesting a lock and waiting for it. */
 export class AcquireSpan {
-  /** What the caller was doing, which both spans belong to. */
+  /** The caller's context, which is the parent of both spans. */
   private readonly parent = context.active();
   private readonly span: Span;
 

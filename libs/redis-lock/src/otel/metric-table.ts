@@ -4,7 +4,7 @@ export interface Metric {
   readonly name: string;
   readonly kind: 'histogram' | 'counter' | 'up-down counter' | 'gauge';
   readonly unit: string;
-  /** Everything that a series can be told apart by. */
+  /** The attributes that distinguish its series. */
   readonly attributes: readonly string[];
   readonly description: string;
   /** The upper bounds of a histogram's buckets, in its unit. */

@@ -17,22 +17,22 @@ export interface OpenTelemetryOptions {
    */
   readonly key?: boolean;
   /**
-   * Whether to make spans.
+   * Whether to create spans.
    * @default true
    */
   readonly spans?: boolean;
   /**
-   * Whether to make metrics.
+   * Whether to record metrics.
    * @default true
    */
   readonly metrics?: boolean;
   /**
-   * Makes the spans.
+   * Provides the spans.
    * @default the global one
    */
   readonly tracerProvider?: TracerProvider;
   /**
-   * Makes the metrics.
+   * Provides the metrics.
    * @default the one that is global when the client starts
    */
   readonly meterProvider?: MeterProvider;

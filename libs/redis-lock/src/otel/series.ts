@@ -11,7 +11,7 @@ export class SeriesMap<Series> {
   ) {}
 
   /**
-   * @param key what tells this series from the others.
+   * @param key distinguishes this series from the others.
    * @param own returns the attributes that the others don't have.
    */
   of(key: string, own: (key: string) => Attributes): Series {
@@ -42,7 +42,7 @@ export class Count {
   }
 }
 
-/** How many values a second each series of a histogram takes at least, however many there are. */
+/** How many values per second each series of a histogram records before it starts to sample. */
 export const SAMPLES_PER_SECOND = 1_000;
 
 /**
@@ -53,7 +53,7 @@ export class Durations {
   private allowance: number;
   private refilledAt = time.now();
 
-  /** @param samplesPerSecond how many values a second it takes, all at once or spread out. */
+  /** @param samplesPerSecond how many values per second the series records, all at once or spread out. */
   constructor(
     private readonly histogram: Histogram,
     private readonly attributes: Attributes,

@@ -8,7 +8,7 @@ import { Count, SeriesMap } from './series.js';
 /** Why tasks are skipped. */
 const SKIP_CODES: readonly LockErrorCode[] = ['LOCK_BUSY', 'LOCK_TIMEOUT', 'LOCK_UNAVAILABLE', 'LOCK_SHUTDOWN'];
 
-/** What the metrics say about one scheduled task. Its counters start at 0, which alerts on an increase need. */
+/** The metrics of one scheduled task. Its counters start at 0, which alerts on an increase need. */
 export class TaskSeries {
   private readonly runs: SeriesMap<Count>;
   private readonly problems: Record<TaskProblemCount['kind'], Count>;

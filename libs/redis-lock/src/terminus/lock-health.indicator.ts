@@ -20,9 +20,9 @@ export interface LockHealthCheckOptions extends HealthOptions {
   instance?: string;
 }
 
-/** What the indicator tells, besides the status. It contains no key, no address and no password. */
+/** What the indicator reports, besides the status. It contains no key, no address and no password. */
 export type LockHealthDetails = {
-  /** How long Redis took to answer, in ms. Absent if it didn't. */
+  /** How long Redis took to reply, in ms. Absent if it didn't. */
   readonly roundTripMs?: number;
   /** What is wrong. Absent if nothing is. */
   readonly problems?: readonly LockProblem[];
@@ -53,7 +53,7 @@ export class LockHealthIndicator {
   ) {}
 
   /**
-   * Checks the locks. Callers within a second share one answer. The status is `degraded` if locks work but something is
+   * Checks the locks. Callers within a second share one result. The status is `degraded` if locks work but something is
    * wrong; before terminus 12.2, which introduced it, that's `up` with `problems`.
    * @param key the name of the check in the response.
    * @throws LockArgumentError for an invalid option, or if there is no such instance.
@@ -74,7 +74,7 @@ export class LockHealthIndicator {
     return createResult.call(session, toDetails(health));
   }
 
-  /** It may live in a module that isn't global. */
+  /** The service may live in a module that isn't global. */
   private serviceOf(instance: string | undefined): LockService {
     const token = getLockServiceToken(instance);
     try {
@@ -88,7 +88,7 @@ export class LockHealthIndicator {
 
 type ResultFactory<Key extends string> = (details: LockHealthDetails) => HealthIndicatorResult<Key>;
 
-/** What terminus makes results with. Only 12.2 and later have `degraded`. */
+/** The object with which terminus creates results. Only 12.2 and later have `degraded`. */
 interface Session<Key extends string> {
   readonly up: ResultFactory<Key>;
   readonly down: ResultFactory<Key>;

@@ -1,22 +1,22 @@
 import { time } from '../shared/time.js';
 
-/** How long an answer counts, in ms. */
+/** How long a result stays cached, in ms. */
 const FRESH_MS = 1_000;
 
-/** Asks each question once a second at most. Callers that come while it is being answered get the same answer. */
+/** Loads each key at most once a second. Callers that arrive while a load is pending share its result. */
 export class ResultCache<Result> {
-  private readonly entries = new Map<string, { readonly answer: Promise<Result>; freshUntil: number }>();
+  private readonly entries = new Map<string, { readonly result: Promise<Result>; freshUntil: number }>();
 
-  /** A question that rejects is asked again. */
+  /** A load that rejects isn't cached. */
   get(key: string, load: () => Promise<Result>): Promise<Result> {
     const cached = this.entries.get(key);
-    if (cached && time.now() < cached.freshUntil) return cached.answer;
-    const entry = { answer: load(), freshUntil: Infinity };
+    if (cached && time.now() < cached.freshUntil) return cached.result;
+    const entry = { result: load(), freshUntil: Infinity };
     this.entries.set(key, entry);
-    entry.answer.then(
+    entry.result.then(
       () => (entry.freshUntil = time.now() + FRESH_MS),
       () => this.entries.delete(key),
     );
-    return entry.answer;
+    return entry.result;
   }
 }

@@ -22,7 +22,7 @@ export interface ElectionDeps {
   readonly warnings: Warnings;
 }
 
-/** The pauses after a failed `onElected`, which let another candidate go first. */
+/** The backoff after a failed `onElected`, which lets another candidate go first. */
 const FAILURE_BACKOFF: BackoffRange = { initialMs: 1_000, maxMs: 30_000 };
 
 /**
@@ -146,13 +146,13 @@ export class Election implements AsyncDisposable {
     else await this.pause(backoffDelay(this.callbackFailures++, FAILURE_BACKOFF));
   }
 
-  /** Ends early if the candidate is stopped. */
+  /** Sleeps, and wakes early if the candidate is stopped. */
   private async pause(ms: number): Promise<void> {
     if (this.isStopped) return;
     await new Promise<void>((resolve) => {
-      const timer = time.setTimeout(() => over(), ms);
-      const unsubscribe = onAbort(this.stopping.signal, () => over());
-      const over = (): void => {
+      const timer = time.setTimeout(() => wake(), ms);
+      const unsubscribe = onAbort(this.stopping.signal, () => wake());
+      const wake = (): void => {
         time.clearTimeout(timer);
         unsubscribe();
         resolve();

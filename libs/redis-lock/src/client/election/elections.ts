@@ -43,7 +43,7 @@ export class Elections {
     return election;
   }
 
-  /** Ends all elections on shutdown. Leaders are told, and no candidate runs again. */
+  /** Ends all elections on shutdown. Leaders are notified, and no candidate runs again. */
   end(): void {
     for (const election of this.active) void election.end('shutdown');
   }

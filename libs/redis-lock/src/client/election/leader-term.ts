@@ -18,15 +18,15 @@ export type RevocationReason = LockLossReason | 'resigned' | 'stopped' | 'failed
 /** The callbacks of a candidate. */
 export interface ElectionCallbacks {
   /**
-   * Called when this candidate becomes the leader. It runs inside the lock, and may return at once or go on for the
-   * whole term; watch `leadership.signal` to know when to stop. If it throws, the error is logged and the leader
+   * Called when this candidate becomes the leader. It runs inside the lock, and may return at once or keep running for
+   * the whole term; watch `leadership.signal` to know when to stop. If it throws, the error is logged and the leader
    * resigns.
    */
   onElected(leadership: Leadership): unknown;
   /**
-   * Called when the term has ended, right after `leadership.signal` has aborted. If the lease couldn't be renewed,
-   * that's before it can have ended in Redis. If the leader resigns or is stopped, the lock is released only once this
-   * callback and `onElected` have finished.
+   * Called when the term has ended, right after `leadership.signal` has aborted. If the lease couldn't be renewed, this
+   * happens before the lease can have expired in Redis. If the leader resigns or is stopped, the lock is released only
+   * once this callback and `onElected` have finished.
    */
   onRevoked?(reason: RevocationReason, leadership: Leadership): unknown;
 }
@@ -37,7 +37,7 @@ export interface LeaderTermDeps {
   readonly warn: Notices['warn'];
 }
 
-/** How long the callbacks may go on after the end of their term before the library logs a warning, in ms. */
+/** How long the callbacks may keep running after the end of their term before the library logs a warning, in ms. */
 const SLOW_STOP_MS = 10_000;
 
 /** Runs the callbacks of one term. */
@@ -61,7 +61,7 @@ export class LeaderTerm {
     void this.work.then((succeeded) => succeeded || this.end('failed'));
   }
 
-  /** Tells the leader at once, and releases the lock when the callbacks have finished. */
+  /** Notifies the leader at once, and releases the lock when the callbacks have finished. */
   end(reason: RevocationReason): void {
     if (this.endedBy) return;
     this.endedBy = reason;
@@ -95,10 +95,10 @@ export class LeaderTerm {
     this.finish();
   }
 
-  /** Runs a callback and returns whether it succeeded. Its errors are logged and go no further. */
+  /** Runs a callback and returns whether it succeeded. Its errors are logged and not rethrown. */
   private async runCallback(name: keyof ElectionCallbacks, callback: () => unknown): Promise<boolean> {
     try {
-      // The callback must not run in the async context of whoever ended the term.
+      // The callback must not run in the async context of the code that ended the term.
       await runOutsideContext(() => this.deps.lock.inScope(callback));
       return true;
     } catch (error) {
@@ -109,7 +109,7 @@ export class LeaderTerm {
     }
   }
 
-  /** Whether an error only says that the work has obeyed the signal. Node's own functions wrap the reason. */
+  /** Whether an error only means that the work stopped because of the signal. Node's own functions wrap the reason. */
   private isAbort(error: unknown): boolean {
     const { aborted, reason } = this.leadership.signal as { aborted: boolean; reason: unknown };
     return aborted && (error === reason || (error as Error | undefined)?.name === 'AbortError');

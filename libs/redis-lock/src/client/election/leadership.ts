@@ -34,7 +34,7 @@ export class Leadership {
     return this.lock.held && !this.signal.aborted;
   }
 
-  /** How long the term is certain to last if nobody renews the lease, in ms; 0 once it has ended. */
+  /** How long the term is certain to last if the lease isn't renewed, in ms; 0 once it has ended. */
   get remaining(): number {
     return this.held ? this.lock.remaining : 0;
   }

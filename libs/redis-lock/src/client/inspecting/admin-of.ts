@@ -2,7 +2,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockAdmin, LockStore } from '../../store/lock-store.js';
 
 /**
- * The part of a store that shows who holds what, and takes locks away.
+ * Returns the store's `admin` capability, which lists locks and force-releases them.
  * @throws LockArgumentError if the store has none.
  */
 export function adminOf({ admin }: LockStore, lock: string): LockAdmin {

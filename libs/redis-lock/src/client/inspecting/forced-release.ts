@@ -3,27 +3,28 @@ import type { LockRunner } from '../running/lock-runner.js';
 import type { ForceReply } from '../../store/lock-store.js';
 import { toLockHolding, type LockHolding } from './lock-details.js';
 
-/** What `forceRelease` has taken away. */
+/** What `forceRelease` has released or removed. */
 export interface ForcedRelease {
-  /** Who has lost the lock. Empty if nobody held it. */
+  /** The holders that lost the lock. Empty if the lock was free. */
   readonly released: readonly ForcedHolder[];
   /** The waiting members that were removed from the queue. Their callers get a LockBusyError. */
   readonly removed: readonly string[];
 }
 
-/** A holder that has lost its lock. Its work goes on until it looks at the lock. */
+/** A holder that has lost its lock. Its work continues until it checks the lock. */
 export interface ForcedHolder extends LockHolding {
   /**
-   * Whether a notice was sent to its process, and that was listening. Nobody acknowledges the notice: a process that is
-   * paused, or whose version of the library has no `forceRelease`, may work on for up to `remainingMs`.
+   * Whether the holder's process was listening and was sent a notification. The notification isn't acknowledged: a
+   * process that is paused, or whose version of the library has no `forceRelease`, may keep working for up to
+   * `remainingMs`.
    */
   readonly told: boolean;
-  /** How long it takes at most until its process finds out by itself, in ms; 0 if `told` is true. */
+  /** The longest time until the holder's process detects the loss by itself, in ms; 0 if `told` is true. */
   readonly noticesWithinMs: number;
 }
 
 /**
- * Tells the log and the listeners of the client what it has taken away, unless that was nothing.
+ * Logs a warning and emits `forced`, unless the command changed nothing.
  * @internal
  */
 export function reportForcedRelease(

@@ -3,60 +3,66 @@ import { modeOf } from '../../engine/model/shares.js';
 import type { LockMode } from '../../shared/telemetry.js';
 import type { DescribedHolder, DescribedWaiter, LockDescription } from '../../store/lock-store.js';
 
-/** Who holds a key, and who waits for it. It may be stale by the time you get it. */
+/** The holders and waiters of a key. This snapshot may be stale by the time you get it. */
 export interface LockDetails {
   readonly key: string;
-  /** What kind of lock it is; undefined if the key is free and nobody waits for it. */
+  /** What kind of lock it is; undefined if the key is free and has no waiters. */
   readonly kind: 'lock' | 'semaphore' | 'readWrite' | undefined;
-  /** Everybody who holds it. Callers of one process that read together are a single holder. */
+  /** All holders. Callers of one process that read together are a single holder. */
   readonly holders: readonly LockHolding[];
-  /** The first 100 in the queue, in order. One of them can stand for many callers of its process. */
+  /** The first 100 waiters, in queue order. One waiter can stand for many callers of its process. */
   readonly waiters: readonly LockWaiter[];
-  /** How many are queued in all. */
+  /** The total number of waiters in the queue. */
   readonly waiting: number;
-  /** How many permits a semaphore has, as its latest caller saw it; undefined if it isn't one, or if nobody knows. */
+  /**
+   * How many permits a semaphore has, as its latest caller saw it; undefined for other kinds of lock, or if the number
+   * is unknown.
+   */
   readonly permits: number | undefined;
-  /** How long only `minHold` keeps the key closed, in ms; undefined if that isn't the case. */
+  /** The remaining cooldown, in which only `minHold` keeps the key locked, in ms; undefined if there is no cooldown. */
   readonly restMs: number | undefined;
-  /** Whether the holder has left the lock to whoever joins it, and nobody has yet. */
+  /** Whether the holder has handed the lock off, and no process has joined it yet. */
   readonly handedOff: boolean;
 }
 
 interface LockMember {
   /** The acquisition, as `<hostname>-<pid>-<random>#<n>`. Errors and logs name holders in the same way. */
   readonly member: string;
-  /** The machine that it runs on. */
+  /** The machine that the member runs on. */
   readonly host: string | undefined;
   readonly pid: number | undefined;
-  /** Since when it has held the lock, or waited for it, in ms since the epoch by the store's clock. */
+  /** When the member acquired the lock or began to wait, in ms since the epoch by the store's clock. */
   readonly since: number;
   readonly mode: LockMode;
 }
 
-/** Somebody who holds a lock. */
+/** A holder of a lock. */
 export interface LockHolding extends LockMember {
-  /** The fencing token. Later holders have larger ones. If the process has handed the lock over, it's the first one. */
+  /**
+   * The fencing token. Later holders have larger ones. If the process has handed the lock over, this is the token of
+   * its first holder.
+   */
   readonly token: number;
-  /** How long the lease lasts if nobody renews it, in ms. */
+  /** How long the lease lasts if it isn't renewed, in ms. */
   readonly remainingMs: number;
   /** How many permits it has. A plain lock and a reader have 1, and a writer has as many as there can be readers. */
   readonly permits: number;
   /** False for a grant that the holder hasn't confirmed yet. */
   readonly confirmed: boolean;
-  /** With Redlock: how many nodes name it. If they aren't a majority, nobody holds the lock. */
+  /** With Redlock: how many servers list this holder. Without a majority, it doesn't hold the lock. */
   readonly nodes?: number;
 }
 
-/** Somebody who waits for a lock. */
+/** A member that waits for a lock. */
 export interface LockWaiter extends LockMember {
   /** How many permits it wants; undefined for a plain lock. */
   readonly permits?: number;
-  /** Whether its process can be told that it's its turn; undefined if Redis can't tell. */
+  /** Whether its process is listening for grants; undefined if Redis can't tell. */
   readonly listening: boolean | undefined;
 }
 
 export function detailsOf({ queued, ...lock }: LockDescription): LockDetails {
-  // Holders of version 0.1 don't leave their limit, but those who wait do.
+  // Holders of version 0.1 don't store their limit, but waiters do.
   const limit = lock.limit ?? lock.waiters[0]?.share?.limit;
   const { key, restMs, handedOff } = lock;
   const holders = lock.holders.map((holder) => toLockHolding(holder, limit));

@@ -20,10 +20,10 @@ const SHUTDOWN: LockProblem = {
   message: 'This process is shutting down. Send new work to another node.',
 };
 
-/** The part of a lock client that shows what is going on, and takes locks away. */
+/** The part of a lock client that inspects and force-releases locks, and reports statistics and health. */
 export abstract class LockInspector extends LockRunner {
   /**
-   * Whether the key is locked right now. The answer may be stale by the time you get it, so don't base decisions on it.
+   * Whether the key is locked right now. The result may be stale by the time you get it, so don't base decisions on it.
    * To decide, use `tryAcquire`.
    * @throws LockUnavailableError, LockShutdownError, LockArgumentError.
    */
@@ -33,9 +33,9 @@ export abstract class LockInspector extends LockRunner {
   }
 
   /**
-   * Who holds a key and who waits for it: on which machine, in which process and since when. Works for every kind of
-   * lock. A free key has no holders. The answer may be stale by the time you get it.
-   * @throws LockUnavailableError, LockShutdownError. LockArgumentError, also if the store can't tell.
+   * Returns the holders and waiters of a key, each with its machine, process and start time. Works for every kind of
+   * lock. A free key has no holders. The result may be stale by the time you get it.
+   * @throws LockUnavailableError, LockShutdownError. LockArgumentError, also if the store has no `admin` capability.
    */
   async inspect(key: string | LockKey): Promise<LockDetails> {
     const { text } = LockKey.of(key);
@@ -44,12 +44,12 @@ export abstract class LockInspector extends LockRunner {
   }
 
   /**
-   * The keys that are locked right now, one page at a time and in no particular order. Redis isn't blocked, however many
-   * there are.
-   * @param options `match`: what the keys look like, such as `order:*`. `limit`: how many, 100 by default. `cursor`: of
-   * the page before.
+   * Lists the keys that are locked right now, one page at a time and in no particular order. Redis isn't blocked,
+   * however many there are.
+   * @param options `match`: a pattern for the keys, such as `order:*`. `limit`: the page size, 100 by default.
+   * `cursor`: the cursor of the previous page.
    * @throws LockUnavailableError, also if this user may not run `SCAN`. LockShutdownError. LockArgumentError for an
-   * invalid option, and if the store can't tell.
+   * invalid option, and if the store has no `admin` capability.
    */
   async list(options: ListOptions = {}): Promise<LockPage> {
     const listOptions = resolveListOptions(options);
@@ -60,33 +60,33 @@ export abstract class LockInspector extends LockRunner {
   }
 
   /**
-   * Takes a lock away from whoever holds it, and gives it to the next in the queue. The holder is sent a notice: its
+   * Takes a lock away from its holders, and grants it to the next waiter. Each holder is sent a notification: its
    * signal aborts, and the lock counts as lost with the reason `forced`. Its work doesn't end by itself, so two callers
    * may work at the same time, unless the resource compares fencing tokens.
-   * @param options `member`: removes only this holder or waiting member. `by`: who does it, for the logs.
-   * @returns who has lost the lock, and whether it could be told. Nothing happens to a free key.
-   * @throws LockUnavailableError, LockShutdownError. LockArgumentError, also if the store can't do it.
+   * @param options `member`: removes only this holder or waiting member. `by`: the operator's name, for the logs.
+   * @returns the holders that lost the lock, and whether each was notified. Nothing happens to a free key.
+   * @throws LockUnavailableError, LockShutdownError. LockArgumentError, also if the store has no `admin` capability.
    */
   async forceRelease(key: string | LockKey, options: ForceReleaseOptions = {}): Promise<ForcedRelease> {
     const name = LockKey.of(key);
     const { by, member } = resolveForceOptions(options, name.text);
     const admin = adminOf(this.deps.store, name.text);
-    // Only once: a second command could take the lock from the next holder.
+    // Never retried: a second command could take the lock from the next holder.
     const reply = await this.ask(name.text, async () => admin.force({ key: name.text, member, by }), true);
     return reportForcedRelease(this, name, by, reply);
   }
 
   /**
-   * What the locks of this process do, and which templates and keys its callers wait for most. Doesn't ask Redis. Other
-   * processes have their own figures; {@link list} shows the locks of all of them.
+   * Returns the lock statistics of this process, including the templates and keys that its callers wait for most. Sends
+   * nothing to Redis. Other processes have their own figures; {@link list} shows the locks of all of them.
    */
   stats(): LockStats {
     return toLockStats(this.engine.monitor.counts, this.engine.activities());
   }
 
   /**
-   * Finds out whether this client can acquire locks, and what is wrong. It asks Redis once, changes nothing, and
-   * resolves within its time limit whatever happens. Once a shutdown has begun, the status is `down`.
+   * Checks whether this client can acquire locks, and lists any problems. It sends one request to Redis, changes
+   * nothing, and resolves within its time limit whatever happens. Once a shutdown has begun, the status is `down`.
    * @throws LockArgumentError for an invalid option.
    */
   async health(options: HealthOptions = {}): Promise<LockHealth> {

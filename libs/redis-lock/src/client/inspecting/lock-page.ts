@@ -1,14 +1,14 @@
 import type { ListCommand, ListReply, LockDescription } from '../../store/lock-store.js';
 import { detailsOf, type LockDetails } from './lock-details.js';
 
-/** Some of the locks. */
+/** One page of the result of `list`. */
 export interface LockPage {
   readonly locks: readonly LockDetails[];
   /** Pass it to `list` for the next page, which may be empty. Undefined after the last page. Safe in a URL. */
   readonly cursor: string | undefined;
 }
 
-/** Asks the store until the page is full. Each question is a short one, however rare the keys are. */
+/** Fetches from the store until the page is full. Each command stays short, even if few keys match. */
 export async function listLocks(
   { match, limit, cursor }: ListCommand,
   fetchPage: (command: ListCommand) => Promise<ListReply>,

@@ -2,11 +2,13 @@ import type { HotKey } from '../../engine/observing/hot-keys.js';
 import type { Counts, LockCounts } from '../../engine/observing/lock-counts.js';
 import type { ObservedCaller } from '../../engine/observing/monitor.js';
 
-/** What the locks of this process have done since the client was created, and what they do now. */
+/** The lock statistics of this process: totals since the client was created, and the current state. */
 export interface LockStats {
   /** When the client was created, in ms since the epoch. */
   readonly since: number;
-  /** By template, those that callers have waited for most first. Beyond 500 templates, `(others)` stands for the rest. */
+  /**
+   * One entry per template, sorted by total wait, longest first. Beyond 500 templates, `(others)` stands for the rest.
+   */
   readonly templates: readonly TemplateStats[];
   /** The 20 keys that callers have waited for most. */
   readonly hotKeys: readonly HotKey[];
@@ -15,20 +17,20 @@ export interface LockStats {
 /** The locks of one template in this process. */
 export interface TemplateStats {
   readonly template: string;
-  /** How many are held now. */
+  /** How many locks are held now. */
   readonly held: number;
-  /** How many callers wait now because somebody else has the lock. */
+  /** How many callers are waiting because another caller holds the lock. */
   readonly waiting: number;
-  /** How long the first of them has waited, in ms; 0 if nobody waits. */
+  /** How long the oldest waiter has waited, in ms; 0 if nobody waits. */
   readonly oldestWaiterMs: number;
   readonly acquisitions: number;
   /** How many callers found the lock taken. */
   readonly contentions: number;
-  /** How many got the lock from another caller of this process, without Redis. */
+  /** How many callers got the lock from another caller of this process, without Redis. */
   readonly handOvers: number;
-  /** How many gave up after `wait`. */
+  /** How many callers gave up after `wait`. */
   readonly timeouts: number;
-  /** How many were refused at once. */
+  /** How many callers were rejected at once. */
   readonly busy: number;
   readonly lost: number;
   /** How long callers waited until they had the lock or gave up, in ms. Each value is up to 10 % too high. */

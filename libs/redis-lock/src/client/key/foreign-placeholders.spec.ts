@@ -24,7 +24,7 @@ test.each([
   '{{ id | lower }}',
   '{$id}',
   '{id:int}',
-])('order:%s is order:<id>', (written) => {
+])('rewrites order:%s as order:<id>', (written) => {
   expect(inOurSyntax(`order:${written}`, resolve)).toBe('order:<id>');
 });
 
@@ -43,7 +43,7 @@ test.each([
   ['order:{orderId}', 'order:<orderId>'],
   ['order:{order.id}:{shop_id}', 'order:<order.id>:<shop_id>'],
   ['{shop}:order:{id}', '{shop}:order:<id>'],
-])('%s is %s', (written, ours) => {
+])('rewrites %s as %s', (written, ours) => {
   expect(inOurSyntax(written, resolve)).toBe(ours);
 });
 
@@ -64,6 +64,6 @@ test.each([
   'caf%c3%a9:%d0%b0',
   'mail:info@example.com',
   'a<<b',
-])('%s stays as it is', (template) => {
+])('leaves %s unchanged', (template) => {
   expect(inOurSyntax(template, resolve)).toBe(template);
 });

@@ -1,4 +1,7 @@
-/** Returns what stands between `<` and `>` for a path such as `['dto', 'id']`, or undefined if no argument has it. */
+/**
+ * Returns the text that belongs between `<` and `>` for a path such as `['dto', 'id']`, or undefined if no argument has
+ * it.
+ */
 export type ResolvePath = (path: readonly string[]) => string | undefined;
 
 const NAME = String.raw`[\p{ID_Continue}]+`;
@@ -7,12 +10,12 @@ const PATH = String.raw`${NAME}(?:\??\.${NAME}(?![\p{ID_Continue}(])|\[\d+\])*`;
 const INNER = String.raw` *[#$]?(${PATH}(?:-${NAME})*) *`;
 /** An expression counts as the path that it starts with. */
 const EXPRESSION = `${INNER}[^{}<>]*`;
-/** Nobody gives a hash tag such a name. */
+/** Matches names such as `{userId}`, which are placeholders rather than hash tags. */
 const ID_IN_BRACES = /^\{(?:(?:.*\P{L})?(?:id|ID|uuid)|.*\p{Ll}(?:Id|ID|Uuid))\}$/u;
 
 /** How other libraries and languages write a value into a string. */
 const SYNTAXES = {
-  /** Nobody means these literally. */
+  /** These are never meant literally. */
   certain: [String.raw`[$#%]\{${EXPRESSION}\}`, String.raw`\{\{${EXPRESSION}\}\}`, String.raw`%\(${INNER}\)[sd]`],
   /** These take the arguments in order. */
   next: [String.raw`(%[sd](?!\w)|\{\})`],
@@ -31,7 +34,10 @@ const KINDS = Object.entries(SYNTAXES).flatMap(([kind, patterns]) => patterns.ma
 /** Our own syntax comes first, so that nothing matches inside it. Each other pattern has one group. */
 const ANY = new RegExp(['<<|<[^>]*>', ...Object.values(SYNTAXES).flat()].join('|'), 'gu');
 
-/** Rewrites placeholders in another library's syntax, such as `order:{id}`, in ours. Returns the rest as it is. */
+/**
+ * Rewrites placeholders in another library's syntax, such as `order:{id}`, in our own syntax, and leaves the rest
+ * unchanged.
+ */
 export function inOurSyntax(template: string, resolve: ResolvePath): string {
   const matches = [...template.matchAll(ANY)].map(([text]) => text);
   const own = matches

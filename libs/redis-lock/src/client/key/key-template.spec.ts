@@ -33,11 +33,11 @@ describe('KeyTemplate', () => {
     '<user?.id>',
     '<a><b>',
     '',
-  ])('%p is refused when it is parsed, with the place where it stands', (source) => {
+  ])('rejects %p when it is parsed', (source) => {
     expect(() => KeyTemplate.parse(source, where)).toThrow(LockArgumentError);
   });
 
-  test('a value that is none names the placeholder, the method and what it got', () => {
+  test('names the placeholder, the method and the value if the value is invalid', () => {
     const broken = (): string => fill('order:<user.idd>', { user: { id: 1 } });
     expect(broken).toThrow(/@Locked on OrderService\.buy: placeholder <user\.idd>.*undefined/);
     expect(() => fill('order:<user.id>', { user: undefined })).toThrow('<user.id>');
@@ -50,7 +50,7 @@ describe('KeyTemplate', () => {
     ['-9', '-9'],
     ['0', '0'],
     [9n, '9'],
-  ])(':int takes %p', (value, text) => {
+  ])(':int accepts %p', (value, text) => {
     expect(fill('v:<id:int>', { id: value })).toBe(`v:${text}`);
   });
 
@@ -72,11 +72,11 @@ describe('KeyTemplate', () => {
     ['1'],
     { a: 1 },
     null,
-  ])(':int refuses %p', (value) => {
+  ])(':int rejects %p', (value) => {
     expect(() => fill('v:<id:int>', { id: value })).toThrow(/<id:int>/);
   });
 
-  test('no value is refused, as everybody without one would get one lock; the remedy names the placeholder', () => {
+  test('rejects a missing value, which would make callers share one lock, and suggests "?"', () => {
     for (const id of ['', ' ', '\n', null, undefined]) {
       expect(() => fill('order:<user.id>:<0>', { user: { id }, 0: 5 })).toThrow(
         `${where}: placeholder <user.id> of "order:<user.id>:<0>": a placeholder is ${JSON.stringify(id)}, so ` +
@@ -87,7 +87,7 @@ describe('KeyTemplate', () => {
   });
 
   test.each([undefined, null, '', ' ', '\n'])(
-    'with "?" there may be no value, and all without one get one lock: %j',
+    'gives all callers without a value one lock if the placeholder has "?": %j',
     (id) => {
       expect(fill('order:<id?>:<0>', { id, 0: 5 })).toBe('order::5');
       expect(fill('order:<id?:int>:<0>', { id, 0: 5 })).toBe('order::5');
@@ -96,7 +96,7 @@ describe('KeyTemplate', () => {
     },
   );
 
-  test('with "?" a value is what it is without, and what is none is refused', () => {
+  test('treats a value the same with "?", and still rejects an invalid one', () => {
     expect(fill('order:<id?>:<other?>', { id: 'a:b', other: ' c' })).toBe('order:a%3Ab: c');
     expect(fill('order:<id?:int>', { id: '9' })).toBe('order:9');
     for (const id of ['09', 2 ** 53]) expect(() => fill('order:<id?:int>', { id })).toThrow('<id?:int>');
@@ -106,13 +106,13 @@ describe('KeyTemplate', () => {
     );
   });
 
-  test('with "?" as well different tuples of values never make one key', () => {
+  test('never builds one key from different values, even with "?"', () => {
     const parts = ['', ' a', 'a', ':', 'a:', ':b', '%', '%3A', '%25', '::'];
     const tuples = parts.flatMap((one) => parts.map((other) => fill('<one?>:<other?>', { one, other })));
     expect(new Set(tuples).size).toBe(parts.length ** 2);
   });
 
-  test('a number that has lost digits is refused, with ":int" as well', () => {
+  test('rejects a number that has lost precision, also with ":int"', () => {
     for (const template of ['v:<id>', 'v:<id:int>']) {
       expect(() => fill(template, { id: 2 ** 53 })).toThrow(
         /different ids could share one lock.*as a bigint or a string/,
@@ -122,13 +122,13 @@ describe('KeyTemplate', () => {
   });
 
   test.each<unknown>([null, undefined, 1.5, ['a'], Symbol('a')])(
-    'a template that is %p → an error that says where',
+    'rejects the template %p, and names the method',
     (source) => {
       expect(() => KeyTemplate.parse(source as never, where)).toThrow(`${where}: a key template must be a string`);
     },
   );
 
-  test('a bad value that came from the request is the fault of its sender, any other one ours', () => {
+  test('reports an invalid value as 400 if it came from the request, and otherwise as 500', () => {
     const template = KeyTemplate.parse('v:<params.id:int>', where);
     const status = (fromRequest: boolean): unknown => {
       try {

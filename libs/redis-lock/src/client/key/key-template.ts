@@ -122,7 +122,7 @@ export class KeyTemplate {
     if (isOptional && isMissing(value)) return '';
     let problem = describeInvalidValue(value, `<${source.replace(/(?=:|$)/, '?')}>`);
     if (problem === undefined) {
-      // The key as a whole is refused if a value is too long.
+      // The key as a whole is rejected below if a value is too long.
       if (type === 'plain' || isTooLong(value)) return value as KeyValue;
       if (TYPES[type].accepts(value as KeyValue)) return String(value).toLowerCase();
       problem = `it is ${JSON.stringify(String(value))}, which is not ${TYPES[type].what}.`;

@@ -17,7 +17,7 @@ test.each([
   expect(fill(template, value)).toBe(key);
 });
 
-test.each([UUID.replaceAll('-', ''), `${UUID}\n`, `{${UUID}}`, 7])(':uuid refuses %p', (value) => {
+test.each([UUID.replaceAll('-', ''), `${UUID}\n`, `{${UUID}}`, 7])(':uuid rejects %p', (value) => {
   expect(() => fill('k:<id:uuid>', value)).toThrow('which is not a UUID');
 });
 
@@ -36,14 +36,14 @@ test('a plain key in a namespace is labelled without its ids, and with the whole
 });
 
 test.each(['', ':int', ':uuid', ':lower'])(
-  'a huge value of <id%s> is refused unescaped, in a short message',
+  'a huge value of <id%s> is rejected without being escaped, in a short message',
   (type) => {
     expect(() => fill(`k:<id${type}>`, ':'.repeat(1e6))).toThrow(/^.{1,100}the key is 1000002 bytes.{1,100}$/);
     expect(() => fill(`k:<id${type}>`, ' '.repeat(1e6))).toThrow(/^.{1,300}$/);
   },
 );
 
-test('keys beyond the limit are not looked at', () => {
+test('keys beyond the limit are not validated', () => {
   const keys = Array.from({ length: 101 }, (_, index) => `k:${index}`);
   expect(() => LockKey.allOf([...keys, ''])).toThrow('Cannot lock 102 keys');
 });

@@ -9,13 +9,13 @@ describe('LockKey', () => {
     expect(String(LockKey.of('order:1'))).toBe('order:1');
   });
 
-  test('1,024 bytes are the most, counted in UTF-8', () => {
+  test('allows at most 1,024 bytes of UTF-8', () => {
     expect(LockKey.of('x'.repeat(1024)).text).toHaveLength(1024);
     expect(() => LockKey.of('x'.repeat(1025))).toThrow('1025 bytes');
     expect(() => LockKey.of('订'.repeat(342))).toThrow('1026 bytes');
   });
 
-  test.each(['', '\ud800', 'order:\udfff', 42, null, undefined, {}, Symbol('order')])('%p is refused', (key) => {
+  test.each(['', '\ud800', 'order:\udfff', 42, null, undefined, {}, Symbol('order')])('rejects %p', (key) => {
     expect(() => LockKey.of(key as string)).toThrow(LockArgumentError);
   });
 });
@@ -30,13 +30,13 @@ describe('lockKey', () => {
     expect(lockKey`${'a'}|${1.5}|${10n ** 20n}|${false}`.text).toBe('a|1.5|100000000000000000000|false');
   });
 
-  test.each([NaN, Infinity, {}, [], new Date(), () => 1, Symbol('x')])('refuses the value %p', (value) => {
+  test.each([NaN, Infinity, {}, [], new Date(), () => 1, Symbol('x')])('rejects the value %p', (value) => {
     expect(() => lockKey`order:${value as string}`).toThrow(LockArgumentError);
     expect(() => lockKey`order:${value as string}`).toThrow(/order:<>.*such as its id/s);
   });
 
   test.each(['', ' ', '\t\r\n', '\u00a0', '\u3000', null, undefined])(
-    'refuses %j, which everybody without a value has',
+    'rejects %j, which would make all callers without a value share one lock',
     (value) => {
       expect(() => lockKey`order:${value as string}:${5}`).toThrow(LockArgumentError);
       expect(() => lockKey`order:${value as string}:${5}`).toThrow(
@@ -46,7 +46,7 @@ describe('lockKey', () => {
     },
   );
 
-  test('refuses a number that has lost digits, and takes it as a bigint or a text', () => {
+  test('rejects a number that has lost precision, and accepts it as a bigint or a string', () => {
     for (const number of [2 ** 53, -(2 ** 53), 1e21, JSON.parse('9007199254740993') as number]) {
       expect(() => lockKey`order:${number}`).toThrow(
         /beyond Number\.MAX_SAFE_INTEGER, so different ids.*a bigint or a string/,
@@ -91,7 +91,7 @@ describe('lockKey', () => {
     expect(new Set(tuples.map(([first, second]) => lockKey`${first}-${second}`.text)).size).toBe(tuples.length);
   });
 
-  test('is the key of the same template in a decorator', () => {
+  test("builds the same key as a decorator's template", () => {
     const template = KeyTemplate.parse('order:<userId>:<dto.id>', 'test');
     for (const [userId, id] of [
       ['7', '9'],

@@ -118,7 +118,7 @@ export function isBlank(value: unknown): boolean {
   return typeof value === 'string' && !/\S/.test(value);
 }
 
-/** Whether a value is missing, so that it can't tell one call from another. */
+/** Whether a value is missing, so that it can't distinguish one call from another. */
 export function isMissing(value: unknown): boolean {
   return value === undefined || value === null || isBlank(value);
 }
@@ -128,7 +128,7 @@ export function hasLostPrecision(value: unknown): boolean {
   return Number.isFinite(value) && Math.abs(value as number) > Number.MAX_SAFE_INTEGER;
 }
 
-/** Whether a value can't fit into a key, as far as its length alone tells. */
+/** Whether a value can't fit into a key, judging by its length alone. */
 export function isTooLong(value: unknown): boolean {
   return typeof value === 'string' && value.length > MAX_KEY_BYTES;
 }
@@ -169,7 +169,7 @@ export function lockKey(literals: TemplateStringsArray, ...values: (KeyValue | {
 
 /**
  * Explains why a value can't be part of a key, and what to do about it. Returns undefined if it can.
- * @param optionalHint what to write if the value may be missing.
+ * @param optionalHint what the message suggests for a value that may be missing.
  */
 export function describeInvalidValue(value: unknown, optionalHint: string): string | undefined {
   if (isMissing(value)) {
@@ -224,7 +224,7 @@ function valueEscape(literals: readonly string[]): (value: string) => string {
     `[${[...escaped].map((char) => `\\u{${char.codePointAt(0)?.toString(16)}}`).join('')}]`,
     'gu',
   );
-  // Escaping never shortens a value, so one that is too long already goes straight to its refusal.
+  // Escaping never shortens a value, so a value that is already too long is rejected without being escaped.
   const escape = (value: string): string => (isTooLong(value) ? value : value.replace(pattern, percentEncode));
   escapes.set(literals, escape);
   return escape;

@@ -11,26 +11,26 @@ export interface ListOptions {
    */
   match?: string;
   /**
-   * The most locks on a page, from 1 to 1,000.
+   * The maximum number of locks on a page, from 1 to 1,000.
    * @default 100
    */
   limit?: number;
-  /** The cursor of the page before; leave it out for the first page. */
+  /** The cursor of the previous page; leave it out for the first page. */
   cursor?: string | undefined;
 }
 
-/** Options for taking a lock away. */
+/** Options of `forceRelease`. */
 export interface ForceReleaseOptions {
   /** Removes only this holder or waiting member, as `inspect` names it. By default, all holders lose the lock. */
   member?: string;
   /**
-   * Who does it, for logs and errors.
+   * The operator's name, for logs and errors.
    * @default `<hostname>-<pid>` of this process
    */
   by?: string;
 }
 
-/** The most locks on a page. */
+/** The maximum number of locks on a page. */
 const MAX_PAGE_SIZE = 1_000;
 
 /** Twice the longest key. Matching costs up to the product of both lengths, for each key. */

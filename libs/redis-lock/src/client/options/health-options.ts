@@ -4,7 +4,7 @@ import { assertKnownOptions } from '../../shared/invalid-option.js';
 /** Options of a health check. */
 export interface HealthOptions {
   /**
-   * How long Redis may take to answer. After that, it counts as unreachable.
+   * How long Redis may take to reply. After that, it counts as unreachable.
    * @default `commandTimeout`, which is 1 s by default
    */
   timeout?: Duration;

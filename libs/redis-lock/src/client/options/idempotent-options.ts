@@ -15,7 +15,7 @@ export interface IdempotentOptions extends AccessOptions {
   /**
    * The largest result that is stored, in bytes of JSON or of an HTTP response's body; at most 16 MiB. The call that
    * did the work still returns a larger one, and logs a warning. Later calls don't run and get LockAnswerNotKeptError.
-   * Until `keep` is over, a result can take up this much memory in Redis, and a response twice as much.
+   * Until `keep` has passed, a result can take up this much memory in Redis, and a response twice as much.
    * @default 65,536
    */
   maxBytes?: number;

@@ -24,7 +24,7 @@ export function refuseSeveralToCoalesce(lock: string): never {
   );
 }
 
-/** @throws LockArgumentError if the options of something else contain `coalesce`. */
+/** @throws LockArgumentError if `coalesce` is set where it doesn't apply. */
 export function assertNoCoalesce({ coalesce }: RunOptions, where: string, key = where): void {
   if (coalesce === undefined) return;
   throw new LockArgumentError(`${where}: option "coalesce" can only be set on @Locked, run and tryRun.`, key);

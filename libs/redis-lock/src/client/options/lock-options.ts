@@ -3,7 +3,7 @@ import type { Duration } from '../../shared/duration.js';
 /** Options of one acquisition. Durations are milliseconds, or strings such as `'10s'`. */
 export interface LockOptions {
   /**
-   * The lease: how long Redis keeps the lock if nobody renews it. This is what a crash costs you, **not** how long the
+   * The lease: how long Redis keeps the lock if it isn't renewed. This is what a crash costs you, **not** how long the
    * work may take. A longer lease blocks the key for longer after a crash. A shorter one survives only shorter pauses
    * of your process or of Redis.
    * @default '30s'
@@ -18,8 +18,8 @@ export interface LockOptions {
   signal?: AbortSignal;
   /**
    * Whether the watchdog renews the lease every `ttl / 3` while the work runs. `false` gives a fixed lease: when it
-   * ends, the lock is lost. A duration renews it that often, up to every `ttl / 2`: then you learn sooner if somebody has
-   * deleted the key, at the cost of more commands.
+   * ends, the lock is lost. A duration renews it that often, up to every `ttl / 2`: then you learn sooner if the key
+   * has been deleted, at the cost of more commands.
    * @default true
    */
   renew?: boolean | Duration;
@@ -75,7 +75,8 @@ export interface LockOptions {
   release?: 'await' | 'background';
   /**
    * Turns the lock into a semaphore with this many permits, from 1 to 1,000,000. Callers are served in order of
-   * arrival. A function is called again each time a waiting caller asks, so the number can change at runtime.
+   * arrival. A function is called again each time a waiting caller sends a request, so the number can change at
+   * runtime.
    */
   permits?: number | (() => number);
   /**
@@ -93,12 +94,12 @@ export interface LockOptions {
 /** Options of `run` and `tryRun`. */
 export interface RunOptions extends LockOptions {
   /**
-   * Lets the calls in this process share one run, and its result or error. With `'running'`, a call joins the one that
+   * Lets the calls in this process share one run, and its result or error. With `'running'`, a call joins the run that
    * is waiting or running for the key. With `'next'`, it shares a run that starts after the call, which gets the newest
    * arguments. `wait` limits the time until the run starts.
    *
    * The key must name everything that the result depends on. Different `@Locked` methods never share, but all calls of
-   * `run` and `tryRun` count as one method, whatever their work. A call inside a transaction shares with nobody. It
+   * `run` and `tryRun` count as one method, whatever their work. A call inside a transaction never shares a run. It
    * needs a single key and an exclusive lock.
    * @default none; every call runs
    */
@@ -132,13 +133,13 @@ export interface LockClientDefaults extends Omit<AccessOptions, 'signal'> {
    */
   enabled?: boolean;
   /**
-   * How long one command may take before Redis counts as unreachable. Also limits a release. A call with
-   * `wait: 0` resends an unanswered command, and takes up to four times as long.
+   * How long one command may take before Redis counts as unreachable. Also limits a release. A call with `wait: 0`
+   * resends a command that gets no reply, and takes up to four times as long.
    * @default '1s'
    */
   commandTimeout?: Duration;
   /**
-   * With `nodes`: how long one server may take to answer before it counts as unreachable. A shorter timeout limits the
+   * With `nodes`: how long one server may take to reply before it counts as unreachable. A shorter timeout limits the
    * delay when too many servers hang, a longer one tolerates a slower network. Keep it far below `ttl`.
    * @default '50ms'
    */
@@ -150,8 +151,8 @@ export interface LockClientDefaults extends Omit<AccessOptions, 'signal'> {
    */
   fencing?: boolean;
   /**
-   * How callers retry when Redis can't tell them that it's their turn, because pub/sub is forbidden or Redis is
-   * unreachable. The pause doubles each time, with jitter.
+   * How callers retry when Redis can't notify them of their turn, because pub/sub is forbidden or Redis is unreachable.
+   * The pause doubles each time, with jitter.
    */
   backoff?: {
     /**
@@ -172,15 +173,14 @@ export interface LockClientDefaults extends Omit<AccessOptions, 'signal'> {
    */
   slowWait?: Duration;
   /**
-   * What renews the leases. Timers of the main thread can't while a long computation blocks the event loop. With
-   * `'thread'`, a worker thread with a connection of its own then goes on in their place. It needs `connection` or
-   * `nodes`.
+   * What renews the leases. The main thread's timers can't renew them while a long computation blocks the event loop.
+   * With `'thread'`, a worker thread with a connection of its own then takes over. It needs `connection` or `nodes`.
    * @default 'main'
    */
   watchdog?: 'main' | 'thread';
   /**
    * With `watchdog: 'thread'`: how long the event loop may be blocked before its locks are given up, because it may
-   * never come back.
+   * never recover.
    * @default '60s'
    */
   maxBlocked?: Duration;

@@ -15,14 +15,14 @@ describe('Options', () => {
     expect(resolveLockSettings(new Configured(), DEFAULT_SETTINGS, 'order').ttlMs).toBe(5_000);
   });
 
-  test('that are undefined count as not given, also where they may not be given', () => {
+  test('that are undefined count as not set, even where they are not allowed', () => {
     const none = { signal: undefined, reentrant: undefined, permits: undefined } as LockOptions;
     expect(resolveLockSettings(none, DEFAULT_SETTINGS, 'order')).toEqual(DEFAULT_SETTINGS);
     expect(resolveClientSettings(none, 'createLockClient').lock).toEqual(DEFAULT_SETTINGS);
     expect(() => CronLocked('report', none)(Object.prototype, 'run', { value: async () => undefined })).not.toThrow();
   });
 
-  test('of an election must be given', async () => {
+  test('of an election are required', async () => {
     await using locks = createLockClient({ store: 'memory' });
     expect(() => locks.elect('leader', undefined as never)).toThrow(LockArgumentError);
   });

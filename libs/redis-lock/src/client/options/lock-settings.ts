@@ -16,7 +16,7 @@ import { parseShare, assertSupportsPermits } from './permit-options.js';
 
 /**
  * Validates the options of a client.
- * @param owner what messages call the client.
+ * @param owner the client's name in error messages.
  * @param extra options that an outer layer handles.
  * @throws LockArgumentError
  */
@@ -48,7 +48,7 @@ export const DEFAULT_SETTINGS: LockSettings = toLockSettings(
   'DEFAULTS',
 );
 
-/** Where options come from, and what messages call that place. By default, they belong to a single call. */
+/** Where options were set, and how error messages name that place. By default, they belong to a single call. */
 export interface OptionsOrigin {
   readonly at?: Place;
   readonly where?: string;
@@ -81,7 +81,7 @@ export function resolveLockSettings(
 
 const NONE: readonly string[] = [];
 
-/** Options without those of a lock that are undefined: they count as not given, in every place. */
+/** Drops the lock options that are undefined. They count as not set, even where they aren't allowed. */
 export function givenIn<Options extends object>(options: Options): Options {
   const isLockOption = (name: string): boolean => name === 'coalesce' || Object.hasOwn(LOCK_OPTIONS, name);
   return Object.fromEntries(

@@ -12,7 +12,7 @@ interface Option<Settings> {
   readonly default?: unknown;
 }
 
-/** `permitsOf` validates these three together, because they depend on each other. */
+/** `parseShare` validates these three together, because they depend on each other. */
 const PARSED_TOGETHER = {} as const;
 
 /** Without the annotation, tsc would import this type from the main entry, and the types of `/core` would need Nest. */
@@ -37,7 +37,7 @@ export const LOCK_OPTIONS = {
   mode: PARSED_TOGETHER,
 } as const satisfies Record<keyof LockOptions, Option<LockSettings> | typeof PARSED_TOGETHER>;
 
-/** Those of them that are checked one by one. */
+/** The lock options that are validated one by one. */
 export const PARSED_OPTIONS = Object.entries(LOCK_OPTIONS).flatMap(([name, option]) =>
   'parse' in option ? [[name as keyof LockOptions, option as Option<LockSettings>] as const] : [],
 );

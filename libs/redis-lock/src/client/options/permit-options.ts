@@ -60,7 +60,7 @@ class LiveShare implements Share {
     this.lastLimit = this.readLimit();
   }
 
-  /** The last valid number, if the function now returns an invalid one. */
+  /** Calls the function again, and falls back to the last valid number if it returns an invalid one. */
   get limit(): number {
     try {
       this.lastLimit = this.readLimit();

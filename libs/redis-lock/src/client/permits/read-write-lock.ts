@@ -3,7 +3,7 @@ import { LockAccess } from '../running/lock-access.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import type { LockKey } from '../key/lock-key.js';
 
-/** Who holds a read/write lock. */
+/** The holders of a read/write lock. */
 export interface ReadWriteState {
   readonly readers: readonly ShareHolder[];
   readonly writer: ShareHolder | undefined;
@@ -40,7 +40,7 @@ export class ReadWriteLock {
   }
 
   /**
-   * Who holds the lock right now. The answer may be stale by the time you get it.
+   * Returns the current holders. The result may be stale by the time you get it.
    * @throws LockUnavailableError, LockShutdownError, LockArgumentError.
    */
   async inspect(): Promise<ReadWriteState> {

@@ -8,7 +8,7 @@ import { checkPermits } from '../options/permit-options.js';
 /** Options for acquiring permits of a semaphore. */
 export type PermitOptions = AccessOptions & Pick<LockOptions, 'take'>;
 
-/** Who holds the permits of a semaphore. */
+/** The permits of a semaphore, and their holders. */
 export interface SemaphoreState {
   /** How many permits there are, according to this process. */
   readonly permits: number;
@@ -23,7 +23,7 @@ export interface SemaphoreState {
 }
 
 /**
- * Limits how many callers run at the same time, across all nodes. Callers are served in order of arrival, so nobody
+ * Limits how many callers run at the same time, across all nodes. Callers are served in order of arrival, so no caller
  * overtakes one that waits for many permits. Each caller has its own lease: if a process dies, its permits, and only
  * those, become free when its leases end. For a limit *per second*, use a rate limiter such as `@nestjs/throttler`.
  */
@@ -53,7 +53,7 @@ export class Semaphore extends LockAccess<PermitOptions> {
   }
 
   /**
-   * Who holds permits right now. The answer may be stale by the time you get it.
+   * Returns the current holders. The result may be stale by the time you get it.
    * @throws LockUnavailableError, LockShutdownError, LockArgumentError.
    */
   async inspect(): Promise<SemaphoreState> {

@@ -50,7 +50,7 @@ async function pause(ms: number): Promise<void> {
 describe('coalesce, with random arrivals, errors and aborts on two nodes', () => {
   const fixture = MemoryFixture.use();
 
-  /** A client whose acquires take this long to be answered. */
+  /** A client whose acquires take this long to get a reply. */
   function clientWith(latencyMs: number): LockClient {
     const { client, link } = fixture.client();
     const acquire = link.acquire.bind(link);
@@ -96,7 +96,7 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
     // Its work runs only for a caller that is still there.
     expect(own === undefined || own === got).toBe(true);
     const refusals = [undefined, signal.aborted && 'LOCK_ABORTED', plan.wait === 0 && 'LOCK_BUSY'];
-    // A deadline that passes before the store has answered is reported as the store's fault.
+    // A deadline that passes before the store has replied is reported as the store's fault.
     if (plan.wait > 0 && plan.wait < Infinity) refusals.push('LOCK_TIMEOUT', 'LOCK_UNAVAILABLE');
     expect(refusals).toContain(refusal);
     expect(got ?? refusal).toBeDefined();

@@ -77,7 +77,7 @@ describe('coalesce', () => {
       expect([link.acquires.length, link.releases.length]).toEqual([1, 1]);
     });
 
-    test('runs again for a caller that asks as soon as it has the result', async () => {
+    test('runs again for a caller that calls as soon as it has the result', async () => {
       const { client } = fixture.client();
       let runs = 0;
       const twice = async (): Promise<number[]> => [
@@ -98,7 +98,7 @@ describe('coalesce', () => {
   });
 
   describe("'next'", () => {
-    test('has one run going and one pending, with the newest work', async () => {
+    test('has one run in progress and one pending, with the newest work', async () => {
       const { ran, run } = callsOf(fixture.client().client);
       const calls = [run('a', NEXT)];
       for (const name of 'bcd') {
@@ -210,7 +210,7 @@ describe('coalesce', () => {
       expect(await fixture.store.inspect('order')).toMatchObject({ queued: 0 });
     });
 
-    test('that makes one attempt gets the refusal of its own time, not an earlier one', async () => {
+    test('that makes one attempt gets the error of a current attempt, not an earlier one', async () => {
       await fixture.heldElsewhere('order');
       const { run } = callsOf(fixture.client().client);
       run('a', RUNNING);
@@ -222,7 +222,7 @@ describe('coalesce', () => {
       expect(late.error).toMatchObject({ code: 'LOCK_BUSY', holder: { holder: expect.any(String) } });
     });
 
-    test("gets the work's error unchanged, even one that looks like a refusal", async () => {
+    test("gets the work's error unchanged, even if it is a LockBusyError", async () => {
       const { client } = fixture.client();
       const error = new LockBusyError('inner', 'held', undefined);
       const calls = [1, 2].map(() => outcomeOf(client.tryRun('order', async () => Promise.reject(error), RUNNING)));
@@ -314,7 +314,7 @@ describe('coalesce', () => {
   });
 
   describe('a drain', () => {
-    test('lets a run finish for all its callers, and refuses those of a pending one', async () => {
+    test('lets a run finish for all its callers, and rejects the callers of a pending run', async () => {
       const { client } = fixture.client({ shutdown: { drain: '1s' } });
       const { ran, run } = callsOf(client);
       const calls = [run('a', RUNNING), run('b', RUNNING)];
@@ -336,7 +336,7 @@ describe('coalesce', () => {
     expect(await letPass(Promise.all(calls))).toEqual([1, 2]);
   });
 
-  describe('is refused before anything is sent', () => {
+  describe('is rejected before anything is sent', () => {
     const ELSEWHERE = 'option "coalesce" can only be set on @Locked, run and tryRun';
     const work = (): void => {};
 

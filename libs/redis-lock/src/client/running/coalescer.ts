@@ -18,15 +18,18 @@ export interface CoalescedCall<T> {
   readonly complete: (lock: ScopeHandle, onWorkEnd: () => void) => Promise<T>;
 }
 
-/** A run that has started. Its outcome is wrapped, so that an error of the work isn't taken for a refusal of the lock. */
+/**
+ * A run that has started. Its outcome is wrapped, so that an error of the work isn't mistaken for a failure to acquire
+ * the lock.
+ */
 export interface StartedRun<T> {
   readonly outcome: Promise<T>;
 }
 
 /**
- * Lets the calls of one method share runs. Each caller of a pending run asks the engine for the lock like any other
- * caller, so deadlines, errors, the place in the queue and the shutdown are the engine's. The first grant starts the run
- * for all of them, and their other requests are withdrawn.
+ * Lets the calls of one method share runs. Each caller of a pending run requests the lock from the engine like any
+ * other caller, so deadlines, errors, the place in the queue and the shutdown are all handled by the engine. The first
+ * grant starts the run for all of them, and their other requests are withdrawn.
  */
 export class Coalescer {
   private readonly pendingByKey = new Map<string, SharedRun>();
@@ -47,7 +50,7 @@ export class Coalescer {
     return lock ? this.lead(run, lock, call) : this.follow(run, caller, call);
   }
 
-  /** Resolves to the lock if the run is to do the work of this caller. */
+  /** Resolves to the lock if this caller's work is the one that runs. */
   private async waitForStart<T>(
     run: SharedRun,
     caller: RunCaller,
@@ -75,7 +78,8 @@ export class Coalescer {
     const acquire = async (own: Partial<LockSettings>): Promise<void> =>
       this.start(run, key, await this.engine.acquire(key, { ...settings, ...own }, true));
     if (!isQueuing(settings)) {
-      // The engine would refuse a second attempt while the first is in flight. No caller's signal may end it for all.
+      // The engine would reject a second attempt while the first is in flight. The attempt is shared, so no single
+      // caller's signal may abort it.
       run.attempt ??= acquire({ signal: undefined }).finally(() => (run.attempt = undefined));
       return run.attempt;
     }
@@ -87,7 +91,7 @@ export class Coalescer {
   }
 
   private start(run: SharedRun, key: LockKey, lock: ScopeHandle): void {
-    // Its callers have left, or another of their requests was granted first.
+    // The run's callers have left, or another of their requests was granted first.
     if (this.pendingByKey.get(key.text) !== run) return void lock.releaseUnused();
     this.pendingByKey.delete(key.text);
     this.runningByKey.set(key.text, run);
@@ -119,7 +123,7 @@ export class Coalescer {
 
 /** Whether a call may share a run. If not, it's an ordinary call. */
 export function canCoalesce(key: LockKey, { reentrant, signal }: LockSettings): boolean {
-  // A rollback would undo what the other callers were told is done.
+  // A rollback would undo work whose result the other callers have already received.
   if (presumedTransactions().length > 0 || signal?.aborted) return false;
   return !reentrant || !runningScopes().some(({ hold }) => hold.key.text === key.text);
 }

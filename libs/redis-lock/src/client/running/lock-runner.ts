@@ -37,7 +37,7 @@ export class LockRunner {
   /** @internal */
   readonly engine: LockEngine;
   private readonly tryDefaults: LockSettings;
-  /** By the method whose calls share runs. For `run` and `tryRun`, that is this client. */
+  /** One coalescer per method whose calls share runs. For `run` and `tryRun`, the key is this client. */
   private readonly coalescers = new WeakMap<object, Coalescer>();
   /** @internal */
   readonly tasks: TaskRegistry;
@@ -55,7 +55,7 @@ export class LockRunner {
     this.engine = new LockEngine(deps, this.events);
     this.tryDefaults = { ...deps.settings.lock, waitMs: 0, optional: true };
     this.warnings.emitTo((warning) => this.events.emitSafely('warning', warning));
-    // If nobody listens by then, they're kept for Nest, whose providers start to listen later.
+    // If no listener is attached by then, early warnings are kept for Nest, whose providers start to listen later.
     void Promise.resolve().then(() => this.events.listenerCount('warning') > 0 && this.warnings.emitEarly());
   }
 
@@ -70,8 +70,8 @@ export class LockRunner {
     if (options?.coalesce !== undefined) {
       return (await this.coalesce(this, key, work, options, this.deps.settings.lock)).outcome;
     }
-    const wanted = this.validateCall(key, options, this.deps.settings.lock, work);
-    return this.complete(await this.acquireChecked(wanted), work, wanted.settings.onLost);
+    const call = this.validateCall(key, options, this.deps.settings.lock, work);
+    return this.complete(await this.acquireChecked(call), work, call.settings.onLost);
   }
 
   /**
@@ -83,11 +83,11 @@ export class LockRunner {
       const run = await catchNotAcquired(this.coalesce(this, key, work, options, this.tryDefaults));
       return typeof run === 'string' ? { ran: false, reason: run } : { ran: true, value: await run.outcome };
     }
-    const wanted = this.validateCall(key, options, this.tryDefaults, work);
-    const lock = await catchNotAcquired(this.acquireChecked(wanted));
+    const call = this.validateCall(key, options, this.tryDefaults, work);
+    const lock = await catchNotAcquired(this.acquireChecked(call));
     return typeof lock === 'string'
       ? { ran: false, reason: lock }
-      : { ran: true, value: await this.complete(lock, work, wanted.settings.onLost) };
+      : { ran: true, value: await this.complete(lock, work, call.settings.onLost) };
   }
 
   /**
@@ -110,7 +110,7 @@ export class LockRunner {
   }
 
   /**
-   * Like {@link acquire}, for a caller that goes on without the lock if it's busy.
+   * Like {@link acquire}, for a caller that continues without the lock if it's busy.
    * @internal
    */
   async acquireOptional(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
@@ -121,7 +121,7 @@ export class LockRunner {
   /**
    * Like {@link run} with `coalesce`, for a decorator. Resolves once the run has started.
    * @param method the same object for all calls that may share a run.
-   * @param optional whether the caller goes on without the lock if it's busy.
+   * @param optional whether the caller continues without the lock if it's busy.
    * @internal
    */
   async startCoalesced<T>(
@@ -135,7 +135,7 @@ export class LockRunner {
   }
 
   /**
-   * Who holds a semaphore or read/write lock.
+   * Returns the holders of a semaphore or read/write lock.
    * @internal
    */
   async holdersOf(name: LockKey): Promise<Holders> {
@@ -145,7 +145,7 @@ export class LockRunner {
   }
 
   /**
-   * Makes callers that wait here for a semaphore ask again.
+   * Makes the local waiters of a semaphore send their request again.
    * @internal
    */
   retryWaiters(name: LockKey): void {
@@ -182,14 +182,14 @@ export class LockRunner {
     work: unknown = noWork,
     origin?: OptionsOrigin,
   ): CheckedCall {
-    const wanted = LockKey.any(key);
-    const name = wanted instanceof LockKey ? wanted.text : wanted.join(', ');
+    const lockKeys = LockKey.any(key);
+    const name = lockKeys instanceof LockKey ? lockKeys.text : lockKeys.join(', ');
     if (typeof work !== 'function') {
       throw new LockArgumentError(`Lock "${name}": the work must be a function; the options come last.`, name);
     }
     const settings = resolveLockSettings(options, defaults, name, origin);
     this.checkSettings(settings, options, name);
-    return { key: wanted, settings };
+    return { key: lockKeys, settings };
   }
 
   /** @internal */
@@ -199,7 +199,7 @@ export class LockRunner {
   }
 
   /**
-   * Asks the store something that isn't part of an acquisition.
+   * Sends the store a command that isn't part of an acquisition.
    * @internal
    */
   async ask<T>(key: string, command: (store: LockStore) => Promise<T>, once = false): Promise<T> {
@@ -233,7 +233,7 @@ export class LockRunner {
   }
 
   /**
-   * Acquires the lock of a scheduled task. `rest` computes its `minHold`, in ms, from the one in the options.
+   * Acquires the lock of a scheduled task. `cooldown` computes its `minHold`, in ms, from the one in the options.
    * @internal
    */
   async acquireTask(
@@ -253,7 +253,7 @@ export class LockRunner {
   }
 
   /**
-   * Acquires the lock of one tick, with its own settings.
+   * Acquires a lock for the library's own use, such as the lock of a tick.
    * @internal
    */
   async takeTick(key: LockKey, overrides: Partial<LockSettings>): Promise<ScopeHandle> {
@@ -277,7 +277,7 @@ export class LockRunner {
   }
 }
 
-/** What a caller asked for, validated. */
+/** The validated key and options of a call. */
 interface CheckedCall {
   readonly key: LockKey | readonly LockKey[];
   readonly settings: LockSettings;

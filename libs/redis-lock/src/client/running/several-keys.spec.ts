@@ -10,7 +10,7 @@ describe('Several keys', () => {
   const free = async (...keys: string[]): Promise<boolean[]> =>
     Promise.all(keys.map(async (key) => (await fixture.store.inspect(key)).status === 'free'));
 
-  test('are tried at once; whoever does not wait gives back what it got when one is busy', async () => {
+  test('are tried together, and a caller that does not wait releases the others if one is busy', async () => {
     await fixture.client().client.acquire('b');
     const { client, link } = fixture.client();
     const error = await client.acquire(['c', 'b', 'a'], { wait: 0 }).catch((reason: unknown) => reason);
@@ -20,7 +20,7 @@ describe('Several keys', () => {
     expect(await free('a', 'c')).toEqual([true, true]);
   });
 
-  test('whoever does not wait is told when the others are free again', async () => {
+  test('are free again by the time a caller that does not wait gets its error', async () => {
     await fixture.client().client.acquire('b');
     const { client, link } = fixture.client();
     link.next('release', async (carryOut) => sleep(50).then(carryOut));
@@ -31,7 +31,7 @@ describe('Several keys', () => {
     expect([caller.error, await free('a')]).toMatchObject([{ key: 'b' }, [true]]);
   });
 
-  test('while one is waited for, the others are free', async () => {
+  test('stay free while the caller waits for a busy one', async () => {
     const theirs = await fixture.client().client.acquire('b', { ttl: '1h' });
     const { client } = fixture.client();
     const caller = outcomeOf(client.acquire(['a', 'b', 'c'], { wait: '1h' }));
@@ -45,7 +45,7 @@ describe('Several keys', () => {
     expect(await free('a', 'b', 'c')).toEqual([true, true, true]);
   });
 
-  test('who has given back three times keeps what comes before the busy key; a fixed lease begins with the last one', async () => {
+  test('are kept up to the busy key after three releases, and their fixed leases start with the last grant', async () => {
     const { client: other } = fixture.client();
     const { client } = fixture.client();
     let theirs = await other.acquire('c', { ttl: '1h' });
@@ -64,7 +64,7 @@ describe('Several keys', () => {
     expect(caller.value?.remaining).toBeGreaterThan(9_000);
   });
 
-  test('the time that it waits is one for all of them, and the error names the key that was not to be had', async () => {
+  test('share one deadline, and the error names the key that stayed busy', async () => {
     const { client: other } = fixture.client();
     const [a, b] = [await other.acquire('a', { ttl: '1h' }), await other.acquire('b', { ttl: '1h' })];
     const { client } = fixture.client();
@@ -84,7 +84,7 @@ describe('Several keys', () => {
     await b.release();
   });
 
-  test('who wants all of them gets them, although each is always wanted by others', async () => {
+  test('are acquired although each of them is always contended', async () => {
     const keys = ['a', 'b', 'c', 'd'];
     let isOver = false;
     const others = [fixture.client(), fixture.client()].flatMap(({ client }) =>
@@ -102,7 +102,7 @@ describe('Several keys', () => {
     await letPass(Promise.all(others));
   });
 
-  test('two that want the same ones in another order both get them', async () => {
+  test('are acquired by two callers that list them in opposite order', async () => {
     const clients = [fixture.client().client, fixture.client().client];
     let inside = 0;
     const work = async (): Promise<number> => {

@@ -9,7 +9,7 @@ import { MultiLockHandle } from './multi-lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { isRetryable } from '../../engine/commands/retries.js';
 
-/** How many times a caller releases what it has because another key is busy. */
+/** How many times a caller releases all its keys because another key is busy. */
 const MAX_FULL_RELEASES = 3;
 
 /**
@@ -27,15 +27,15 @@ interface Busy {
 /**
  * Acquires all of several keys, or none. It tries all of them at once. If one is busy, it releases the others and
  * queues for the busy one while holding nothing; once that's granted, it tries the rest again. After releasing its keys
- * {@link MAX_FULL_RELEASES} times, a caller keeps those that sort before the busy one, so that each wait gets it further. The
- * order is the same for every caller, and nobody waits for a key that sorts before one they hold, so waiting callers
- * can't form a cycle.
+ * {@link MAX_FULL_RELEASES} times, a caller keeps those that sort before the busy one, so that each wait gets it
+ * further. The order is the same for every caller, and no caller waits for a key that sorts before one it holds, so
+ * waiting callers can't form a cycle.
  */
 export class SeveralKeys {
   private readonly startedAt = now();
   private readonly sortedKeys: readonly LockKey[];
   private readonly held = new Map<LockKey, ScopeHandle>();
-  /** What was held during the last wait. */
+  /** The handles that were held during the last wait. */
   private kept: ReadonlySet<ScopeHandle> = new Set();
   private hasWaited = false;
   private timesReleased = 0;
@@ -68,7 +68,7 @@ export class SeveralKeys {
     void this.release((_, { held }) => !held);
     const remaining = this.sortedKeys.filter((key) => !this.held.has(key));
     const { waitMs } = this.settings;
-    // A caller that waits sits out a failure in the queue, where it doesn't hold the other keys.
+    // A caller that waits waits out a failure in the queue, where it doesn't hold the other keys.
     const retryMs = waitMs ? 0 : undefined;
     const attemptSettings = {
       ...this.settings,
@@ -120,7 +120,7 @@ export class SeveralKeys {
     }
   }
 
-  /** Fixed leases begin when the last key is granted. */
+  /** Restarts fixed leases, which count from the moment when the last key is granted. */
   private async restartFixedLeases(): Promise<void> {
     if (this.settings.renew) return;
     const kept = [...this.held.values()].filter((handle) => this.kept.has(handle));
@@ -161,7 +161,7 @@ export class SeveralKeys {
   }
 }
 
-/** Whether the key may be available later: somebody else holds it, or Redis is briefly unreachable. */
+/** Whether the key may be available later: another caller holds it, or Redis is briefly unreachable. */
 function isWorthWaiting(error: unknown): boolean {
   return isRetryable(error) || error instanceof LockBusyError || error instanceof LockTimeoutError;
 }

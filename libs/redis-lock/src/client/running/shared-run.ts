@@ -2,7 +2,7 @@ import type { LockScope } from '../../engine/holding/lock-scope.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { CoalesceMode } from '../options/lock-coalescing.js';
 
-/** The runs that are going, by the scope of their lock. */
+/** The runs in progress, by the scope of their lock. */
 const runsByScope = new WeakMap<LockScope, SharedRun>();
 
 /** One run of some work under a lock, and the calls that share its outcome. It's pending until it has the lock. */
@@ -41,7 +41,7 @@ export class SharedRun {
   /** Passes the outcome of the work on to the other callers. */
   endWith(outcome: Promise<unknown>): void {
     const end = (): void => {
-      // What the work has left running keeps its scope alive, and mustn't keep the result too.
+      // Anything that the work left running keeps its scope alive, and must not keep the result alive too.
       if (this.lock) runsByScope.delete(this.lock.scope);
       this.settle(outcome);
     };
@@ -50,7 +50,8 @@ export class SharedRun {
 
   /** Whether a new call may join this run, which has started. */
   canAdmit(caller: RunCaller): boolean {
-    // Work that has released its lock early has left its scope, so its own calls couldn't be told from others.
+    // Work that has released its lock early has left its scope, so its own calls couldn't be distinguished from other
+    // calls.
     const isLocked = !this.lock?.lost && (this.lock?.scope.running === true || this.hasWorkEnded);
     return caller.mode === 'running' && isLocked && !this.waitsFor(caller);
   }
@@ -69,7 +70,7 @@ export class SharedRun {
 
 /** A call that wants the outcome of a shared run. */
 export class RunCaller {
-  /** Resolves when its pending run starts: to the lock if the run is to do this caller's work. */
+  /** Resolves when its pending run starts: to the lock if this caller's work is the one that runs. */
   readonly started: Promise<ScopeHandle | undefined>;
   private resolve!: (lock: ScopeHandle | undefined) => void;
   private reject!: (error: unknown) => void;
@@ -86,7 +87,7 @@ export class RunCaller {
     });
   }
 
-  /** Aborts once it needs no lock of its own any more. */
+  /** Aborts once this caller no longer needs its own lock request. */
   get withdrawn(): AbortSignal {
     return this.request.signal;
   }

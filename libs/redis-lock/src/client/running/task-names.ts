@@ -2,7 +2,7 @@ import type { Warnings } from '../../shared/warnings.js';
 import type { LockKey } from '../key/lock-key.js';
 import { StartThrottle } from './turns.js';
 
-/** See TaskRunner. */
+/** The part of TaskRunner that the registry exposes. */
 interface RegisteredTask {
   startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }>;
   declaredSchedule(): { readonly schedule?: string | undefined; readonly nextTick?: number | undefined } | undefined;
@@ -43,10 +43,10 @@ export class TaskRegistry {
   }
 
   /**
-   * Adds a task. Nobody tells us when a job is deleted, so a task created at runtime is taken to replace the previous
-   * one of its name. Only if that one runs again are there two.
+   * Adds a task. Deleting a job emits no event, so a task created at runtime is assumed to replace the previous task of
+   * that name. The two count as duplicates only if the previous task runs again.
    * @param task names the task in messages: `Jobs.report`.
-   * @returns what a replaceable task calls before each run.
+   * @returns a function that a replaceable task calls before each run, to warn of such a duplicate.
    */
   add(key: LockKey, runnable: RegisteredTask, task: string, isReplaceable = false): () => void {
     const entry: Entry = { runnable: new WeakRef(runnable), task, isReplaceable };

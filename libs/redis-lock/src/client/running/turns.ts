@@ -1,11 +1,11 @@
 import { time } from '../../shared/time.js';
 
-/** How many callers go on in one iteration of the event loop. */
+/** How many callers proceed in one iteration of the event loop. */
 const PER_ITERATION = 32;
 
 /**
- * Lets many callers go on a few at a time. Thousands of tasks that start at once would block the event loop, and the
- * locks of the whole process would outlast their leases.
+ * Lets callers proceed a few at a time. Thousands of tasks that start at once would block the event loop, and leases
+ * would expire throughout the process.
  */
 export class StartThrottle {
   /** The callers of this iteration and of the following ones. */

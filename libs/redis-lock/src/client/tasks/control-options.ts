@@ -13,7 +13,7 @@ export type TaskTime = number | Date | string;
 /** Options for resuming a task. */
 export interface ResumeTaskOptions {
   /**
-   * Who does it, for the task's record.
+   * The operator's name, for the task's record.
    * @default `<hostname>-<pid>` of this process
    */
   by?: string | undefined;
@@ -34,7 +34,7 @@ export interface PauseTaskOptions extends ResumeTaskOptions {
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?)(Z|[+-]\d\d:\d\d)$/;
 const TIME_FORMATS = "a Date, ms since 1970, or text with an offset such as '2026-03-01T02:00Z'";
 
-/** Any earlier time is seconds since 1970, or a duration. */
+/** A smaller number is probably seconds since 1970, or a duration. */
 const EARLIEST = Date.UTC(2000, 0);
 
 const MAX_BY_LENGTH = 200;
@@ -78,7 +78,7 @@ function parseTime(value: unknown): number | undefined {
 function parseText(text: string): number {
   if (/^\d+$/.test(text)) return Number(text);
   const [, day, clock, offset] = ISO_TIME.exec(text) ?? [];
-  // `Date` takes February 30 for a day in March.
+  // `Date` parses February 30 as a day in March.
   const isDay = day !== undefined && new Date(`${day}T00:00Z`).getUTCDate() === Number(day.slice(-2));
   return isDay ? Date.parse(`${day}T${clock}${offset}`) : NaN;
 }

@@ -27,7 +27,9 @@ export interface GuardOptions extends TaskOptions {
   job?: () => CronJobLike | undefined;
 }
 
-/** `SchedulerRegistry.getCronJob` throws for a job that isn't there yet, or that has been deleted, as on shutdown. */
+/**
+ * `SchedulerRegistry.getCronJob` throws for a job that isn't registered yet, or that has been deleted, as on shutdown.
+ */
 function tryGetJob(job: GuardOptions['job']): CronJobLike | undefined {
   try {
     return job?.();
@@ -72,7 +74,7 @@ export function guardTask<Args extends unknown[], Result>(
   let calls = 0;
   /** Never throws: a timer makes this call, and wouldn't handle its rejection. */
   const checkSchedule = (found: CronJobLike | undefined, wasKnown: boolean): void => {
-    // The job may be yet to come.
+    // The job may not have been created yet.
     if (isChecked || (!found && (locks.tasks.isStarting || (job && calls++ === 0)))) return;
     isChecked = true;
     const { warnings } = locks;

@@ -50,7 +50,7 @@ describe('the tick of a call', () => {
     });
   });
 
-  it('counts on when the clocks of a zone are put forward and back', () => {
+  it('is found when the clocks of a zone go forward or back', () => {
     const time = new CronTime('30 2 * * *', 'Europe/Berlin');
     expect(tickOf(time, at('2026-03-28T01:30:00.100Z')).tick).toBe(at('2026-03-28T01:30:00.000Z'));
     for (const day of ['2026-03-29', '2026-10-25']) {
@@ -59,7 +59,7 @@ describe('the tick of a call', () => {
     }
   });
 
-  it('of one date is that date, within a minute', () => {
+  it('of a single date is that date, for one minute', () => {
     const time = new CronTime(new Date('2026-05-04T10:00:07.123Z'));
     const tick = at('2026-05-04T10:00:07.123Z');
     expect(tickOf(time, tick + 5)).toEqual({ tick, periodMs: undefined });
@@ -67,7 +67,7 @@ describe('the tick of a call', () => {
     expect(tickOf(time, tick + MINUTE)).toEqual(NO_TICK);
   });
 
-  it('is known of what can name its next date, and of nothing else', () => {
+  it('is only available from an object that can compute its next date', () => {
     expect(isCronTime(new CronTime('* * * * *'))).toBe(true);
     expect([undefined, null, 'x', {}, new Date()].map(isCronTime)).toEqual([false, false, false, false, false]);
   });

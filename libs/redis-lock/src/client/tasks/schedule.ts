@@ -28,7 +28,7 @@ export interface TickRange {
   readonly count: number;
 }
 
-/** How long the lock of a tick stays closed, in ms. Clocks and timers are less late than that. */
+/** The cooldown of a tick's lock, in ms. It exceeds the expected clock skew and timer delay. */
 export const TICK_WINDOW_MS = 60_000;
 
 const HOUR_MS = 3_600_000;
@@ -53,7 +53,7 @@ export function isCronTime(value: unknown): value is CronTimeLike {
 export class Schedule {
   private static readonly byTime = new WeakMap<CronTimeLike, Schedule>();
   private static readonly byText = new Map<string, Schedule>();
-  /** The next tick, by the second after which it was asked for. */
+  /** The next tick, cached by the second from which the search starts. */
   private readonly results = new Map<number, number | undefined>();
 
   private constructor(
@@ -79,7 +79,7 @@ export class Schedule {
   /** The first tick after a time; Infinity if there is none. */
   next(after: number): number {
     if (this.time.realDate) return Number(this.time.source) > after ? Number(this.time.source) : Infinity;
-    // When the clocks go back, the arithmetic may stand still for an hour.
+    // When the clocks go back, the arithmetic may find no later date for an hour.
     return this.calculate(after) ?? this.calculate(after + HOUR_MS) ?? Infinity;
   }
 
@@ -113,11 +113,11 @@ export class Schedule {
   recent(now: number, expected = Infinity): number | undefined {
     const isRecent = (tick: number): boolean => tick <= now && now - tick < TICK_WINDOW_MS;
     if (isRecent(expected) && this.next(expected) > now) return expected;
-    // Nearly every call comes within a second, which leaves few ticks to go through even if there's one every second.
+    // Nearly every call comes within a second, which leaves few ticks to search even if there's one every second.
     const tick = this.last(now - 1_000, now) ?? this.last(now - TICK_WINDOW_MS, now);
     if (tick !== undefined || this.time.realDate) return tick;
-    // A tick that a clock change has moved, such as a skipped 02:30 that fires at 03:30, is only found when asked for
-    // from just before the change. Clocks change on a quarter hour, by two hours at most.
+    // A tick that a clock change has moved, such as a skipped 02:30 that fires at 03:30, is only found by a search that
+    // starts just before the change. Clocks change on a quarter hour, by two hours at most.
     const quarterMs = HOUR_MS / 4;
     for (let back = 0; back <= LONGEST_CHANGE_MS / quarterMs; back++) {
       const moved = this.next((Math.floor(now / quarterMs) - back) * quarterMs - 1);

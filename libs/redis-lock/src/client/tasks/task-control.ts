@@ -21,7 +21,7 @@ import { readStatus, type TaskStatus } from './task-status.js';
 /** How many keys are listed, and how many tasks are read, at a time. */
 const [LIST_PAGE_SIZE, READ_BATCH_SIZE] = [1_000, 50];
 
-/** Lists, starts, pauses and resumes the tasks of all nodes, from any client. See the calls of LockClient. */
+/** Lists, starts, pauses and resumes the tasks of all nodes, from any client. LockClient documents each call. */
 export class TaskControl {
   private readonly peers: TaskPeers;
 
@@ -35,7 +35,7 @@ export class TaskControl {
     return this.locks.deps.store.answers !== undefined;
   }
 
-  /** The names that may be those of tasks, sorted. */
+  /** Returns the sorted names that may belong to tasks. */
   async names(): Promise<string[]> {
     const { locks } = this;
     this.assertKeepsRecords('listTasks');
@@ -56,7 +56,7 @@ export class TaskControl {
     return [...names].sort();
   }
 
-  /** Leaves out the names of which nothing is known. */
+  /** Returns the status of each task, and leaves out unknown names. */
   async describe(names: readonly string[]): Promise<TaskStatus[]> {
     this.assertKeepsRecords('listTasks');
     const found: (TaskStatus | undefined)[] = [];
@@ -107,7 +107,7 @@ export class TaskControl {
   ): Promise<TaskStatus> {
     this.assertKeepsRecords(call);
     await this.requireTask(call, name);
-    // Long enough for the lease of a node that has died with the lock.
+    // The wait outlasts the lease of a node that died while holding the settings' lock.
     await new TaskLedger(this.locks, name).changeSettings(edit, 2 * BRIEF_LOCK.ttlMs);
     await this.peers.announceChange(name);
     return this.requireTask(call, name);

@@ -3,10 +3,13 @@ import type { Warnings } from '../../shared/warnings.js';
 import { isStopped, type CronJobLike, type JobTracker } from './task-job.js';
 import type { Declared } from './task-record.js';
 
-/** At how many of its own ticks a node must have found another schedule before it warns. */
+/** At how many of its own ticks a node must find a different schedule in the store before it warns. */
 const DISAGREEMENTS_BEFORE_WARNING = 3;
 
-/** How long a task may have two schedules or two methods, in ms. A rolling deployment that changes one is over by then. */
+/**
+ * How long a task may have two schedules or two methods, in ms. A rolling deployment that changes one has finished by
+ * then.
+ */
 const DEPLOYMENT_MS = 10 * 60_000;
 
 interface DeclaredSource {
@@ -15,7 +18,7 @@ interface DeclaredSource {
   readonly intervalMs: number | undefined;
 }
 
-/** What this node tells the others about a task's schedule, compared with what they tell. */
+/** Describes the schedule that this node declares for a task, and compares it with those of other nodes. */
 export class ScheduleDeclaration {
   private calls = 0;
   private disagreement: { schedule: string; since: number; count: number; atCall: number } | undefined;
@@ -40,19 +43,19 @@ export class ScheduleDeclaration {
     return this.isStarted() || this.source.intervalMs !== undefined ? this.own() : undefined;
   }
 
-  /** A node that follows no schedule only fills a gap. */
+  /** Whether to replace the stored declaration. A node that follows no schedule only adds what is missing. */
   isNewerThan(stored: Declared | undefined): boolean {
     const { schedule, nextTick = 0 } = this.own();
     if (stored?.schedule === undefined) return !stored || schedule !== undefined;
     return this.active() !== undefined && (schedule !== stored.schedule || nextTick > (stored.nextTick ?? 0));
   }
 
-  /** The scheduler has called the task on this node. */
+  /** Notes that the scheduler has called the task on this node. */
   countCall(): void {
     this.calls++;
   }
 
-  /** Warns if other nodes keep telling another schedule, or other code. */
+  /** Warns if other nodes keep declaring a different schedule or method. */
   compare(theirs: Declared | undefined): void {
     if (theirs?.schedule === undefined || this.calls === 0) return;
     const { at, schedule, called } = this.own();

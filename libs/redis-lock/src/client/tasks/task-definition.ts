@@ -6,13 +6,13 @@ import { taskKey, tickKey } from './task-keys.js';
 import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } from './task-options.js';
 import { RETRY_MS } from './task-timing.js';
 
-/** The name and the checked options of a scheduled task. It belongs to no client. */
+/** The name and the validated options of a scheduled task. It belongs to no client. */
 export class TaskDefinition {
   readonly key: LockKey;
   /** Undefined without `catchUp` and `attempts`. */
   readonly recovery: Recovery | undefined;
   readonly options: LockOptions;
-  /** With `catchUp` and `attempts`. */
+  /** The options as they were passed, including `catchUp` and `attempts`. */
   readonly given: TaskOptions;
   readonly minHoldMs: number;
   readonly waitMs: number;
@@ -43,7 +43,8 @@ export class TaskDefinition {
 
   /**
    * Warns if `minHold` is longer than the shortest time between two ticks, because then ticks are skipped.
-   * @param shortestPeriod in ms; undefined if nobody knows it. Only asked for with a `minHold`, because it's slow.
+   * @param shortestPeriod returns that time in ms, or undefined if it's unknown. It's only called with a `minHold`,
+   * because it's slow.
    * @returns the error to throw if the warning is set to `'throw'`.
    */
   warnOfSkippedTicks(warnings: Warnings, called: string, shortestPeriod: () => number | undefined): Error | undefined {

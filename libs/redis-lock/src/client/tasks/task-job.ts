@@ -12,67 +12,67 @@ export interface CronJobLike {
   readonly context?: unknown;
   /** Whether the job is started. */
   readonly isActive?: boolean;
-  /** The same before version 4 of `cron`. */
+  /** The name of `isActive` before version 4 of `cron`. */
   readonly running?: boolean;
   /** When it last fired. */
   lastDate?(): Date | null | undefined;
-  /** The same as a property. */
+  /** `lastDate()` as a property. */
   readonly lastExecution?: Date | null;
 }
 
-/** What one node has seen of a schedule. Times are in ms since 1970. */
+/** What one node has observed of a schedule. Times are in ms since 1970. */
 export interface ScheduleView {
   readonly schedule: Schedule;
   /** The job got that schedule at some time between these two. */
   readonly knownSince: number;
   readonly noticedAt: number;
-  /** The upcoming tick when the node last looked, and the one that was upcoming before it. */
+  /** The upcoming tick at the node's last check, and the one that was upcoming before it. */
   next: number;
   last?: number;
   /** The first and last tick that fired here and aren't in the record yet. The last may start until `startBy`. */
   fired?: { readonly firstTick: number; readonly tick: number; readonly startBy: number } | undefined;
-  /** The latest tick whose lock showed that a node had started it, which may be one that keeps no record. */
+  /** The latest tick whose lock showed that a node had started it, even a node that keeps no record. */
   started: number;
   /** When the job was last seen stopped or deleted, and when a tick last passed in that state. */
   stoppedAt: number;
   skippedUntil: number;
 }
 
-/** What a call of a task's function is for. */
+/** The tick and the origin of one call of a task's function. */
 export interface TaskCall extends Timing {
-  /** Whether the application has made it, and not the scheduler. */
+  /** Whether the application made the call, rather than the scheduler. */
   readonly isDirect: boolean;
 }
 
 /** `cron` fires at once for a tick that has passed while the job was starting, up to this long ago, in ms. */
 const STARTUP_FIRING_MS = 1_000;
 
-/** How soon after a firing a second call may be the job's too, in ms. */
+/** How soon after a firing a second call may also come from the job, in ms. */
 const DOUBLE_FIRING_MS = 250;
 
 /** The jobs that fire outside of all locks. */
 const detached = new WeakSet<object>();
 
-/** Follows the cron job of a task on this node, and tells the job's calls from those of the application. */
+/** Tracks a task's cron job on this node, and distinguishes the job's calls from the application's. */
 export class JobTracker {
-  /** Undefined until a job has been seen. */
+  /** Undefined until a job has been observed. */
   view: ScheduleView | undefined;
-  /** If so, a job that is stopped has been stopped on purpose, and isn't one that is yet to be started. */
+  /** Distinguishes a job that was stopped on purpose from a job that hasn't been started yet. */
   hasBeenActive = false;
   private hasWarned = false;
   private previous: ScheduleView | undefined;
   private observedAt = time.wallNow();
-  /** The firings that a call has been taken for. `cron` makes a new `Date` for each. */
+  /** The firings that have been matched to a call. `cron` makes a new `Date` for each. */
   private readonly claimed = new WeakSet<Date>();
 
-  /** Catches up with the job's schedule. Returns undefined if it has none. */
+  /** Updates the view from the job's current schedule. Returns undefined if the job has no schedule. */
   observe(job: CronJobLike | undefined): ScheduleView | undefined {
     if (!isCronTime(job?.cronTime)) return undefined;
     detach(job);
     const schedule = Schedule.of(job.cronTime);
     const [knownSince, now] = [this.observedAt, time.wallNow()];
     this.observedAt = now;
-    // Somebody has set the clock back.
+    // The clock was set back.
     if (this.view && now < knownSince) this.view.next = -Infinity;
     if (this.view?.schedule.text === schedule.text) return this.view;
     this.previous = this.view;
@@ -118,7 +118,7 @@ export class JobTracker {
     return next === Infinity ? undefined : next;
   }
 
-  /** The first call after the job has fired is the job's. For that call, returns when it fired. */
+  /** Attributes the first call after a firing to the job. Returns the time of the firing for that call only. */
   claimFiring(job: CronJobLike | undefined): number | undefined {
     const firing = job && this.observe(job) && lastFiring(job);
     if (!firing || this.claimed.has(firing)) return undefined;
@@ -145,7 +145,7 @@ export class JobTracker {
     return { tick, periodMs: tick && view.schedule.periodAfter(tick), isDirect: !isOwn };
   }
 
-  /** For a firing without a tick: a job can't fire by a schedule that has no ticks, unless we misread it. */
+  /** Call it for a firing without a tick: a job can't fire by a schedule that has no ticks, unless we misread it. */
   warnIfUnreadable(warnings: Notices): void {
     if (this.hasWarned || this.view?.schedule.next(0) !== Infinity) return;
     this.hasWarned = true;
@@ -160,7 +160,10 @@ export function isStopped(job: CronJobLike): boolean {
   return (job.isActive ?? job.running) === false && !hasFiredOnce;
 }
 
-/** A job that is behind can fire twice at once. One that doesn't tell when it fires gets the benefit of the doubt. */
+/**
+ * A job that is behind can fire twice at once. If a job doesn't expose when it fired, any call is assumed to come from
+ * it.
+ */
 function mayBeCalling(job: CronJobLike, now: number): boolean {
   if (!job.lastDate && job.lastExecution === undefined) return true;
   return now - (lastFiring(job)?.getTime() ?? 0) < DOUBLE_FIRING_MS;
@@ -170,13 +173,16 @@ function lastFiring(job: CronJobLike): Date | null | undefined {
   return job.lastDate?.() ?? job.lastExecution;
 }
 
-/** For a job whose `cronTime` isn't what we know, as before version 2.2 of `cron`. */
+/** Warns of a job whose `cronTime` has an unknown shape, as before version 2.2 of `cron`. */
 export function warnOfUnreadableJob(warnings: Notices): void {
   const consequence = "a task doesn't know its ticks, and several nodes can run the same one";
   warnOfChangedDependency(warnings, { dependency: 'cron', member: 'CronTime.getNextDateFrom', consequence });
 }
 
-/** A tick from before the job had its schedule can't be the reason: `runOnInit` fires a job too. */
+/**
+ * Finds the tick that a firing belongs to. A tick from before the job had this schedule doesn't count: `runOnInit`
+ * fires a job too.
+ */
 function tickOfFiring({ schedule, knownSince, next, last }: ScheduleView, firedAt: number): number | undefined {
   const after = Math.min(knownSince, firedAt - STARTUP_FIRING_MS);
   const tick = schedule.recent(firedAt, next <= firedAt ? next : last) ?? schedule.last(after, firedAt);

@@ -17,12 +17,15 @@ export function tickKey(name: string, tick: number): string {
   return `${taskKey(name)}:${new Date(tick).toISOString()}`;
 }
 
-/** The key of what is stored about a task without its lock, which a run may hold for hours. */
+/** The key of a task's settings. They are written without the task's lock, which a run may hold for hours. */
 export function settingsKey(name: string): string {
   return SETTINGS_PREFIX + name;
 }
 
-/** The trace that has a task's runs in a store without records, and those that the dashboard of earlier releases kept. */
+/**
+ * The key of the trace that lists a task's runs in a store without records. The dashboard of earlier releases stored
+ * its runs there too.
+ */
 export function historyKey(name: string): string {
   return taskKey(name) + HISTORY_SUFFIX;
 }
@@ -35,7 +38,7 @@ export function parseTaskNames(key: string): string[] {
   return name.endsWith(HISTORY_SUFFIX) ? [name, name.slice(0, -HISTORY_SUFFIX.length)] : [name];
 }
 
-/** Whether it's the key of a tick or of a task's settings. No work of the application runs under those. */
+/** Whether it's the key of a tick or of a task's settings. No work of the application runs under those keys. */
 export function isTaskBookkeeping(key: string): boolean {
   return key.startsWith(SETTINGS_PREFIX) || (key.startsWith(TASK_PREFIX) && /:\d{4}-\d\d-\d\dT[\d:.]{12}Z$/.test(key));
 }

@@ -12,11 +12,11 @@ import { cooldownFor, type Timing } from './task-timing.js';
 
 /** A run that this node tries to start. */
 export interface DueRun extends Timing {
-  /** Who starts it by hand. */
+  /** The operator's name, for a run by hand. */
   readonly by?: string | undefined;
   /** Set if the node starts it by itself, for `catchUp` or `attempts`. */
   readonly attempt?: number | undefined;
-  /** Until when it's retried while Redis is unavailable, in ms since 1970. */
+  /** The deadline for retries while Redis is unavailable, in ms since 1970. */
   readonly retryUntil?: number | undefined;
 }
 
@@ -26,8 +26,8 @@ export function isScheduled({ tick, periodMs, by }: DueRun): boolean {
 }
 
 /**
- * The two locks of a run. That of the tick is named after the tick's nominal time and stays closed for a minute, so a
- * node whose clock is behind finds it taken, however short the work was, and with or without a record. That of the task
+ * The two locks of a run. The tick's lock is named after the tick's nominal time and has a cooldown of one minute, so a
+ * node whose clock is behind finds it taken, however short the work was, with or without a record. The task's lock
  * keeps runs from overlapping.
  */
 export class TaskLocks {
@@ -38,7 +38,7 @@ export class TaskLocks {
     private readonly recovers: boolean,
   ) {}
 
-  /** @throws LockBusyError if the tick is taken, and what else `acquire` throws. */
+  /** @throws LockBusyError if the tick is taken, and the other errors of `acquire`. */
   async acquireTick(tick: number, due: DueRun): Promise<ScopeHandle> {
     const { locks } = this;
     const key = LockKey.of(tickKey(this.task.name, tick));
@@ -46,14 +46,19 @@ export class TaskLocks {
     return retryOnSplitVote(locks, key, async () => locks.takeTick(key, { ...lease, retryMs: remainingRetryMs(due) }));
   }
 
-  /** Releases the lock of a tick that has started. If it can't stay closed, the record still excludes who reads it. */
+  /**
+   * Releases the lock of a started tick into its cooldown. If that fails, the record still stops every node that reads
+   * it from repeating the tick.
+   */
   async startTickCooldown(tickLock: ScopeHandle): Promise<void> {
     if (this.recovers) await tickLock.extend(TICK_WINDOW_MS).catch(() => undefined);
     tickLock.hold.minHoldMs = TICK_WINDOW_MS;
     await tickLock.release();
   }
 
-  /** Whether a node has started a tick in the last minute: its lock then rests, with the token 0. */
+  /**
+   * Whether a node has started a tick in the last minute: the tick's lock is then in its cooldown, with the token 0.
+   */
   async isTickInCooldown(tick: number): Promise<boolean> {
     const key = tickKey(this.task.name, tick);
     const state = await this.locks.ask(key, async (store) => store.inspect(key));
@@ -63,7 +68,7 @@ export class TaskLocks {
   /** @throws what `acquire` throws. */
   async acquireTask(due: DueRun): Promise<ScopeHandle> {
     const { locks, task } = this;
-    // Only a plain call may re-enter a lock that it finds itself in. No cooldown follows a run by hand.
+    // Only a plain call may re-enter a lock that its caller holds. No cooldown follows a run by hand.
     const options = { ...task.options, ...((isScheduled(due) || due.by) && { reentrant: false }) };
     const cooldown = (minHoldMs: number): number => (due.by ? 0 : cooldownFor(minHoldMs, due));
     const wait = due.attempt === undefined ? (options.wait ?? 0) : 0;
@@ -83,7 +88,7 @@ export class TaskLocks {
   }
 }
 
-/** Whether a run has the time to try again after an error. */
+/** Whether a run has time left to retry after an error. */
 export function canRetry(due: DueRun, error: unknown): boolean {
   return isRetryable(error) && (remainingRetryMs(due) ?? 0) > 0;
 }

@@ -13,7 +13,9 @@ import { formatError, isTime, parseJson } from './task-record.js';
 export interface StartedTask {
   readonly host: string;
   readonly pid: number;
-  /** Settles like the run. From another node, it has no value, and of an error only the name and the first line. */
+  /**
+   * Settles like the run. For a run on another node, it has no value, and an error keeps only its name and first line.
+   */
   readonly ended: Promise<unknown>;
 }
 
@@ -24,7 +26,7 @@ interface RunRequest {
   readonly by: string;
 }
 
-/** What a node tells the client that has asked for a run. */
+/** A node's reply to the client that requested a run. */
 type Reply =
   | { readonly type: 'offer'; readonly node: string }
   | { readonly type: 'alive' }
@@ -33,7 +35,7 @@ type Reply =
   | { readonly type: 'invalid'; readonly message: string }
   | { readonly type: 'ended'; readonly error?: string | undefined };
 
-/** A client asks who has a task, and gives the run to the first node that offers. See docs/protocol.md. */
+/** A client broadcasts `find`, and sends `run` to the first node that replies with `offer`. See docs/protocol.md. */
 type Message =
   | { readonly type: 'changed'; readonly name: string }
   | { readonly type: 'find'; readonly id: string; readonly name: string }
@@ -42,10 +44,10 @@ type Message =
 
 const CHANNEL = 'tasks';
 
-/** How long nodes have to offer, how often the chosen one says that it's alive, and when it counts as gone, in ms. */
+/** The timeout for offers, the interval of the chosen node's heartbeat, and the timeout for that heartbeat, in ms. */
 const [OFFER_TIMEOUT_MS, HEARTBEAT_MS, CONTACT_TIMEOUT_MS] = [3_000, 2_000, 30_000];
 
-/** Lets clients start each other's tasks, and tell each other of a pause. No tick depends on these messages. */
+/** Lets clients start each other's tasks, and notify each other of a pause. No tick depends on these messages. */
 export class TaskPeers {
   private subscription: PeerSubscription | undefined;
   /** Resolves to whether messages arrive. */
@@ -64,7 +66,7 @@ export class TaskPeers {
         heard: (text) => this.onMessage(parseJson(text) as Message | null | undefined),
         opened: () => {
           resolve(true);
-          // A pause may have begun or ended unheard.
+          // A pause may have begun or ended while this node wasn't subscribed.
           for (const task of this.locks.tasks.all()) task.refresh();
         },
         refused: () => resolve(false),
@@ -73,7 +75,9 @@ export class TaskPeers {
     });
   }
 
-  /** Tells all nodes to read a task's settings. One that doesn't hear it reads them before its next run anyway. */
+  /**
+   * Tells all nodes to read a task's settings. A node that misses the message reads them before its next run anyway.
+   */
   async announceChange(name: string): Promise<void> {
     this.locks.tasks.find(taskKey(name))?.refresh();
     await this.send({ type: 'changed', name });
@@ -89,7 +93,7 @@ export class TaskPeers {
     let timer: NodeJS.Timeout | undefined;
     this.listen();
     return new Promise((resolve, reject) => {
-      // Until the run has begun, its end is the end of this call.
+      // Until the run has begun, a failure rejects this call. After that, it settles `ended`.
       let settle = (error?: Error): void => reject(error ?? lostContactError(key));
       const end = (error?: Error): void => {
         time.clearTimeout(timer);
@@ -176,7 +180,7 @@ export class TaskPeers {
     }
   }
 
-  /** Whoever waits for a message that is lost runs into a time limit. */
+  /** Ignores failures: the receiver of a lost message times out. */
   private async send(message: Message): Promise<void> {
     await this.locks.deps.store.peers?.say(CHANNEL, JSON.stringify(message)).catch(() => undefined);
   }
@@ -195,7 +199,7 @@ function lostContactError(key: string): LockUnavailableError {
   return new LockUnavailableError(key, what, { retryable: false, mayHaveRun: true });
 }
 
-/** Reverses `errorText`. */
+/** Reverses `formatError`. */
 function parseError(text: string): Error {
   const [, name = 'Error', message = text] = /^(\w+): (.*)$/s.exec(text) ?? [];
   return Object.assign(new Error(message), { name });

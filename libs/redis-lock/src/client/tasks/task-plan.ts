@@ -24,7 +24,8 @@ export interface Plan {
 }
 
 /**
- * Decides what a node that has the task's lock does. Having it means that no run in the record is still valid.
+ * Detects missed ticks, abandoned runs and due retries, and decides which run to start. It assumes that the node holds
+ * the task's lock, so no run in the record can still be in progress.
  * @param view undefined if the node doesn't know the schedule.
  */
 export function planTask(
@@ -60,7 +61,7 @@ export function planTask(
   return { ...next, problems: [...problems, ...next.problems], run: isPaused ? undefined : next.run };
 }
 
-/** The run that a node with the task's lock starts for a call, or why it starts none. */
+/** Chooses the run that a call starts once it holds the task's lock, or the reason to skip the call. */
 export function chooseRun(
   { tick, by, attempt = 1 }: DueRun,
   { record, settings }: TaskState,
@@ -77,7 +78,7 @@ export function chooseRun(
   return hasRecord && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
 }
 
-/** Finds the latest tick that nobody has started, and the missed ones before it. */
+/** Finds the latest tick that no node has started, and the missed ones before it. */
 function planTick(
   record: TaskRecord,
   settings: TaskSettings,
@@ -90,7 +91,8 @@ function planTick(
   const ticks = unpausedSpans(settings, after, now).map((span) => schedule.last(...span) ?? 0);
   const tick = Math.max(0, ...ticks, fired && !isPausedTick(settings, fired.tick) ? fired.tick : 0);
   if (tick <= after) {
-    // Whatever ticks have passed were paused. A clock that is behind may still end the pause before the last minute's.
+    // Every tick that has passed was paused. Those of the last minute stay open, because a node whose clock is behind
+    // may still end the pause before them.
     const paused = schedule.last(after, now - TICK_WINDOW_MS);
     return { record: { ...record, tick: paused ?? record.tick }, problems: [], isSettled: true };
   }
@@ -98,7 +100,7 @@ function planTick(
   const ageMs = now - tick;
   const isDoneByHand = record.runs.some((run) => run.tick === tick && run.by !== undefined && !run.failed);
   const canRun = !isDoneByHand && (ageMs < catchUpMs || (tick === fired?.tick && now < fired.startBy));
-  // Until then, a node on which it has fired may still start it.
+  // During the grace period, a node on which the tick has fired may still start it.
   const isMissed = !isDoneByHand && !canRun && ageMs >= graceMs;
   const spans = unpausedSpans(settings, after, isMissed ? tick : tick - 1);
   const missed = spans.flatMap((span) => schedule.between(...span) ?? []);
@@ -115,7 +117,7 @@ function planTick(
   };
 }
 
-/** The attempts at a tick that never ended, and that nobody has reported. */
+/** The attempts at a tick that never ended, and that no node has reported. */
 function findAbandoned({ runs, open }: TaskRecord): TaskProblem[] {
   const others = runs.filter((run) => isRunning(run) && !(open && isAttempt(run, open)));
   return [...(open && open.retryAt === undefined ? [open] : []), ...others].flatMap(({ tick, attempt = 1 }) =>
@@ -126,7 +128,7 @@ function findAbandoned({ runs, open }: TaskRecord): TaskProblem[] {
 /** Adds what this node knows to the record. */
 function withLocalKnowledge(record: TaskRecord, settings: TaskSettings, view: ScheduleView, now: number): TaskRecord {
   const stoppedAt = (settings.stoppedAt ?? 0) > now + WRONG_CLOCK_MS ? 0 : (settings.stoppedAt ?? 0);
-  // A job that was stopped before a restart, and is stopped after it, has been stopped all the while.
+  // A job that was stopped before a restart, and is stopped after it, was stopped the whole time.
   const isStillStopped = stoppedAt > Math.max(record.since, record.tick);
   const since = Math.max(
     followedSince(record, view, now),

@@ -5,7 +5,7 @@ import type { RecordedRun } from '../../shared/telemetry.js';
 /** How many runs of a task are remembered. */
 export const KEPT_RUNS = 20;
 
-/** How long they stay in the store, in ms. A monthly task is still there after a deployment. */
+/** How long a record stays in the store, in ms. A monthly task is still there after a deployment. */
 export const KEPT_MS = 35 * 24 * 3_600_000;
 
 /** How many characters of an error are kept. */
@@ -17,7 +17,7 @@ export interface Attempt {
   readonly attempt: number;
 }
 
-/** What a node has told the others about a task's schedule. Times are in ms since 1970. */
+/** A task's schedule as one node has declared it. Times are in ms since 1970. */
 export interface Declared {
   readonly at: number;
   /** Names the task's code: `Jobs.report`. */
@@ -31,7 +31,7 @@ export interface Declared {
 export interface TaskRecord {
   /** The schedule whose ticks `catchUp` and `attempts` follow; empty if no node with these options has seen the task. */
   readonly schedule: string;
-  /** Since when they've followed it. Earlier ticks never happened. */
+  /** Since when that schedule has applied. Earlier ticks don't count as missed. */
   readonly since: number;
   /** The latest tick that was started, paused or reported as missed; 0 if there is none. */
   readonly tick: number;
@@ -44,7 +44,7 @@ export interface TaskRecord {
   readonly lastFailure?: RecordedRun | undefined;
   /** The latest report of missed ticks. */
   readonly missed?: { readonly tick: number; readonly count: number } | undefined;
-  /** The latest first. */
+  /** The latest run comes first. */
   readonly runs: readonly RecordedRun[];
   readonly declared?: Declared | undefined;
 }
@@ -76,7 +76,10 @@ export function parseHistory(text: string | undefined): TaskRecord | undefined {
   return runs.length > 0 ? { ...NO_RECORD, runs, lastSuccess } : undefined;
 }
 
-/** Marks the runs that never ended. Only whoever has the task's lock, or finds it free, knows that they never will. */
+/**
+ * Marks the runs that never ended. Only a caller that holds the task's lock, or finds it free, can be sure that they
+ * never will.
+ */
 export function markAbandoned(record: TaskRecord): TaskRecord {
   const running = record.runs.findIndex(isRunning);
   if (running < 0) return record;
@@ -104,7 +107,7 @@ export function parseDeclared(value: Declared | undefined): Declared | undefined
   return isValid ? value : undefined;
 }
 
-/** Whether a `Date` can hold it. */
+/** Whether a value is a number that a `Date` can represent. */
 export function isTime(value: unknown): value is number {
   return typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
 }

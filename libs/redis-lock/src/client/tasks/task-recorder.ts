@@ -20,8 +20,8 @@ interface RecorderDeps {
 }
 
 /**
- * Keeps the record for a node that runs the task. `catchUp` and `attempts` depend on it. A task without them also runs
- * where the store can't keep it.
+ * Reads and updates the record on a node that runs the task. `catchUp` and `attempts` depend on the record. A task
+ * without these options runs even if the store can't keep a record.
  */
 export class TaskRecorder {
   private readonly recordStore: TaskLedger;
@@ -43,7 +43,7 @@ export class TaskRecorder {
   }
 
   /**
-   * Waits out an outage for as long as the run may be late, because the task may be paused.
+   * Reads the state before a run. It retries during an outage until the run's deadline, because the task may be paused.
    * @throws LockUnavailableError
    */
   async readForRun(due: DueRun): Promise<TaskState> {
@@ -71,9 +71,10 @@ export class TaskRecorder {
   }
 
   /**
-   * Tells this node's schedule, if that is news. Taking the task's lock for it could make a node skip its run.
+   * Stores this node's schedule in the settings if it's newer. Writing the record instead would need the task's lock,
+   * which could make a node skip its run.
    * @param stoppedAt when this node last saw that its job had been stopped, if the others need to know.
-   * @throws LockBusyError, and what else `acquire` throws.
+   * @throws LockBusyError, and the other errors of `acquire`.
    */
   async declare(state: TaskState, stoppedAt = 0): Promise<void> {
     const { declaration } = this.deps;

@@ -13,7 +13,7 @@ export type TaskProblem =
   | (Attempt & { readonly kind: 'abandoned' })
   | (Attempt & { readonly kind: 'exhausted'; readonly cause: unknown });
 
-/** Why a node doesn't start a run. With none of these, another run comes first. */
+/** Why a node doesn't start a run. If no field is set, another run has priority. */
 export interface Skipped {
   readonly error?: LockError;
   /** The tick, if some node has it or has had it. */
@@ -36,7 +36,7 @@ export function isReasonToSkip(error: unknown): error is LockError {
   return isLockError(error) && SKIP_CODES.includes(error.code);
 }
 
-/** Tells what becomes of a task's runs: in the log, as events, and to telemetry. */
+/** Reports the outcome of a task's runs in the log, as events, and to telemetry. */
 export class TaskReporter {
   private pausedUntil: number | undefined;
 
@@ -51,7 +51,7 @@ export class TaskReporter {
     this.locks.engine.monitor.onTaskDue({ template: this.key.template, outcome: isSuccess ? 'run' : 'failed' });
   }
 
-  /** @param isDirect whether the application has made the call, and so counts on its work. */
+  /** @param isDirect whether the application has made the call, and so expects the work to run. */
   reportSkip({ error, takenTick: tick, isPaused }: Skipped, isDirect: boolean): undefined {
     const { locks, called } = this;
     const { text, template } = this.key;
@@ -82,12 +82,12 @@ export class TaskReporter {
     }
   }
 
-  /** An error that no caller gets. */
+  /** Logs an error that no caller receives. */
   reportFailure(error: unknown): void {
     this.locks.warnings.warn('TASK_FAILED', `${this.called} failed: ${inspect(error)}`);
   }
 
-  /** This node has read or written the record. */
+  /** Passes a record that this node has read or written to telemetry. */
   reportRecord({ lastSuccess, missed, runs }: TaskRecord, settings?: TaskSettings): void {
     if (settings) {
       const pause = currentPause(settings, time.wallNow());

@@ -32,15 +32,16 @@ export interface TaskSource {
   readonly work: () => unknown;
 }
 
-/** A run that this node has, with the record that has its start. */
+/** A run that this node has started: the task's lock, and the record that includes the start. */
 interface Started {
   readonly lock: ScopeHandle;
   readonly record: TaskRecord;
 }
 
 /**
- * Runs one scheduled task on one client. Every run takes the same way, whether the scheduler calls for it, somebody
- * starts it by hand, or the node catches up: it takes the locks, consults the record, and adds its start and its end.
+ * Runs one scheduled task on one client. Every run follows the same path, whether the scheduler calls it, an operator
+ * starts it by hand, or the node catches up: it acquires the locks, checks the record, and records its start and its
+ * end.
  */
 export class TaskRunner {
   private readonly recovery: Recovery | undefined;
@@ -74,7 +75,7 @@ export class TaskRunner {
    */
   register(isReplaceable = false): void {
     const { locks, task, source } = this;
-    // Before any timer starts, and not at a tick, where nobody would handle the error.
+    // Before any timer starts, and not at a tick, where no caller would handle the error.
     warnIfMeantAsSeconds(locks.warnings, task.given, task.key.text);
     locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
     if (task.recovery && !this.recovery && locks.deps.settings.enabled) {
@@ -98,7 +99,7 @@ export class TaskRunner {
   /**
    * Handles a call of the task's function. Returns undefined if this node skips it.
    * @param job the job that may have made the call.
-   * @param isDirect set if it's known that no timer has made it.
+   * @param isDirect set if it's known that no timer made the call.
    */
   async call<T>(
     work: () => T | PromiseLike<T>,
@@ -135,7 +136,7 @@ export class TaskRunner {
     return this.declaration.active();
   }
 
-  /** Another client has changed the task's settings, or may have. */
+  /** Reads the task's settings again, because another client may have changed them. */
   refresh(): void {
     this.checkTimer?.checkSoon(1);
   }
@@ -162,7 +163,7 @@ export class TaskRunner {
       return started;
     } catch (error) {
       if (!isReasonToSkip(error)) throw error;
-      // No tick wakes the watch of an interval.
+      // An interval has no tick that would trigger a check.
       if (recovery || (tick === undefined && error instanceof LockBusyError)) this.checkTimer?.checkSoon();
       return { error };
     } finally {
@@ -193,7 +194,10 @@ export class TaskRunner {
     }
   }
 
-  /** Decides by the record, now that nobody else can change it. Without `due`, it only brings the record up to date. */
+  /**
+   * Decides from the record whether to run, and records the start. The lock keeps other nodes from changing the record.
+   * Without `due`, it only brings the record up to date.
+   */
   private async planAndRecordStart(
     lock: ScopeHandle,
     tickLock: ScopeHandle | undefined,
@@ -213,7 +217,7 @@ export class TaskRunner {
     // Before the write, so that a crash in between repeats a report instead of losing it.
     if (recovery) reporter.reportProblems(plan.problems);
     const written = isSame(record, state.record) ? undefined : await this.recorder.write(lock, record);
-    // A task that goes on without its record would repeat them at every run.
+    // Only after a successful write: a task that runs without its record would repeat the reports at every run.
     if (!recovery && written?.isStored) reporter.reportProblems(plan.problems);
     lock.assertHeld();
     if (isLate()) {
@@ -269,10 +273,10 @@ export class TaskRunner {
     }
   }
 
-  /** See {@link Watched.check}. */
+  /** See {@link CheckedTask.check}. */
   private async check(view: ScheduleView | undefined): Promise<boolean> {
     const { locks, task, job, recovery } = this;
-    // Not a job that is kept off this node, nor one whose task has been replaced.
+    // A job that was never started on this node doesn't count, nor does one whose task has been replaced.
     const wasStopped = recovery && !view && job.hasBeenActive && locks.tasks.find(task.key.text) === this;
     try {
       const state = await this.recorder.read();
@@ -292,13 +296,13 @@ export class TaskRunner {
     if (view) await this.noteStarted(state.record, view);
     const { run, record, isSettled } = planTask(state, view, this.recovery, time.wallNow());
     if (!run && isSame(record, state.record)) return isSettled;
-    // Asking for a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
+    // Requesting a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
     // the arguments, and waits for the result or the error.
     if ((await taskLocks.isTaskLocked()) || this.pendingCalls > 0) return false;
     this.assertNotShuttingDown();
     if (run) {
       const started = await this.start({ ...run, periodMs: view?.schedule.periodAfter(run.tick) }, view);
-      // No scheduler is there to log the error.
+      // The scheduler didn't start this run, so it can't log the error.
       if ('lock' in started)
         this.runToEnd(started, this.source.work).catch((error: unknown) => this.reporter.reportFailure(error));
     } else {
@@ -312,7 +316,7 @@ export class TaskRunner {
     return false;
   }
 
-  /** The closed lock of its tick is all that a node of an earlier release may leave. */
+  /** Notes a tick whose lock is in its cooldown: a node of an earlier release may leave no other trace of its run. */
   private async noteStarted({ tick }: TaskRecord, view: ScheduleView): Promise<void> {
     const now = time.wallNow();
     if (view.fired && view.fired.tick <= tick && tick <= now) view.fired = undefined;

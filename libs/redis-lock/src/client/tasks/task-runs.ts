@@ -3,18 +3,18 @@ import { backoffDelay } from '../../shared/backoff.js';
 import type { RecordedRun } from '../../shared/telemetry.js';
 import { KEPT_RUNS, type Attempt, type TaskRecord } from './task-record.js';
 
-/** The pauses between the attempts at a tick. */
+/** The backoff between the attempts at a tick. */
 const BACKOFF = { initialMs: 1_000, maxMs: 60_000 };
 
 /** A run that is about to start. */
 export interface NewRun {
   readonly tick?: number | undefined;
   readonly attempt: number;
-  /** Who starts it by hand. */
+  /** The operator's name, for a run by hand. */
   readonly by?: string | undefined;
 }
 
-/** Whether a run is that attempt of the scheduler. */
+/** Whether a run is the given attempt, and wasn't started by hand. */
 export function isAttempt(run: RecordedRun, { tick, attempt }: Attempt): boolean {
   return run.tick === tick && run.attempt === attempt && run.by === undefined;
 }

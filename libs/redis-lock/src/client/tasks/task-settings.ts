@@ -1,15 +1,15 @@
 import { parseDeclared, isTime, parseJson, type Declared } from './task-record.js';
 
-/** How many pauses are remembered, for nodes that were down all the while. */
+/** How many pauses are remembered, for nodes that were down the whole time. */
 const KEPT_PAUSES = 20;
 
-/** A time in which no run starts, in ms since 1970. A tick at `until` runs. */
+/** A period in which no run starts, in ms since 1970. A tick at `until` runs. */
 export interface Pause {
   readonly since: number;
-  /** Undefined until somebody resumes the task. */
+  /** Undefined until the task is resumed. */
   readonly until?: number | undefined;
   readonly by: string;
-  /** Who ended it by hand. */
+  /** The operator who ended the pause by hand. */
   readonly resumedBy?: string | undefined;
 }
 
@@ -32,7 +32,7 @@ export function parseSettings(text: string | undefined): TaskSettings | undefine
   return { ...settings, pauses, declared: parseDeclared(settings.declared), stoppedAt };
 }
 
-/** The pause that is in force. Its start doesn't matter: it comes from another clock. */
+/** The pause that is in force. Its start is ignored, because that comes from another clock. */
 export function currentPause({ pauses }: TaskSettings, now: number): Pause | undefined {
   const last = pauses.at(-1);
   return last && last.resumedBy === undefined && (last.until ?? Infinity) > now ? last : undefined;
@@ -42,7 +42,7 @@ export function isPausedTick({ pauses }: TaskSettings, tick: number): boolean {
   return pauses.some(({ since, until = Infinity }) => since <= tick && tick < until);
 }
 
-/** What the pauses leave of a time span. Each span excludes its start and includes its end. */
+/** Returns the parts of a time span that no pause covers. Each span excludes its start and includes its end. */
 export function unpausedSpans({ pauses }: TaskSettings, start: number, end: number): [number, number][] {
   const spans: [number, number][] = [];
   let from = start;

@@ -9,11 +9,11 @@ import { currentPause } from './task-settings.js';
 /** A scheduled task as all nodes know it. Times are in ms since 1970. */
 export interface TaskStatus {
   readonly name: string;
-  /** Such as `0 2 * * * Europe/Paris` or `every 60000 ms`; undefined if no node has told it. */
+  /** Such as `0 2 * * * Europe/Paris` or `every 60000 ms`; undefined if no node has declared a schedule. */
   readonly schedule: string | undefined;
-  /** Undefined for an interval. A time in the past means that no node has looked at the task since then. */
+  /** Undefined for an interval. A time in the past means that no node has checked the task since then. */
   readonly nextTick: number | undefined;
-  /** The last 20, the latest first. One that has no `ms` and isn't `abandoned` is running now. */
+  /** The last 20, the latest first. A run that has no `ms` and isn't `abandoned` is running now. */
   readonly runs: readonly RecordedRun[];
   /** When the last successful run ended. */
   readonly lastSuccess: number | undefined;
@@ -25,7 +25,7 @@ export interface TaskStatus {
   readonly retry: { readonly tick: number; readonly attempt: number; readonly at: number } | undefined;
   /** Set while the task is paused. `until` is undefined for a pause that lasts until `resumeTask`. */
   readonly pause: { readonly since: number; readonly until: number | undefined; readonly by: string } | undefined;
-  /** Set if somebody has ended the last pause by hand. */
+  /** Set if the last pause was ended with `resumeTask`. */
   readonly resumed: { readonly at: number; readonly by: string } | undefined;
 }
 
@@ -72,7 +72,7 @@ async function readMarkingAbandoned(
   const key = taskKey(name);
   const lock = await locks.ask(key, async (store) => store.inspect(key));
   if (lock.status === 'held' && lock.token !== 0) return state;
-  // It may just have ended.
+  // The run may just have ended.
   const later = await recordStore.read();
   const isDead = later?.record.runs.find(isRunning)?.at === running.at;
   return later && isDead ? { ...later, record: markAbandoned(later.record) } : later;

@@ -21,8 +21,8 @@ const FREE_SHARE = 0.1;
 const FREE_MS = 500;
 
 /**
- * Until when a run is retried while Redis is unavailable, in ms since 1970. Undefined for a call outside of a schedule.
- * An interval that started any later would still be locked when it's due again.
+ * The deadline for retrying a run while Redis is unavailable, in ms since 1970. Undefined for a call outside of a
+ * schedule. An interval that started any later would still be locked when it's due again.
  */
 export function retryDeadline({ tick, periodMs }: Timing): number | undefined {
   if (tick !== undefined) return tick + Math.min(RETRY_MS, (periodMs ?? Infinity) * (1 - FREE_SHARE));
@@ -32,8 +32,8 @@ export function retryDeadline({ tick, periodMs }: Timing): number | undefined {
 /**
  * How long a task stays locked after a run has started. A `minHold` of up to one period ends before the next tick; a
  * longer one skips ticks on purpose. Where nodes have no ticks in common, as with intervals that count from each node's
- * start, this time alone limits them to one run per period. A run that starts late gets less of it, or the next tick
- * would be skipped.
+ * start, this time alone limits them to one run per period. A run that starts late gets a shorter cooldown, or the next
+ * tick would be skipped.
  */
 export function cooldownFor(minHoldMs: number, { tick, periodMs }: Timing): number {
   if (periodMs === undefined || minHoldMs > periodMs) return minHoldMs;

@@ -7,7 +7,7 @@ import { runTransaction } from './hold-locks.js';
 type Work = (...args: unknown[]) => unknown;
 type Wrap = (options: unknown, work: Work, ...rest: unknown[]) => unknown;
 
-/** What an adapter of `@nestjs-cls/transactional` makes of a connection. */
+/** What an adapter of `@nestjs-cls/transactional` creates for a connection. */
 interface AdapterOptions {
   readonly wrapWithTransaction: Wrap;
   readonly wrapWithNestedTransaction?: Wrap;
@@ -35,7 +35,7 @@ function withLockHolding(adapter: AdapterOptions): AdapterOptions {
     const result = await runTransaction(transaction, async () =>
       adapter.wrapWithTransaction(options, withLockCheck(work, transaction), ...rest),
     );
-    // Its statements aren't seen, so the locks around it learn only here that part of their work is final.
+    // The adapter's statements aren't visible, so the enclosing locks learn only here that part of their work is final.
     for (const scope of runningScopes()) {
       const enlistment = Enlistment.find(scope);
       if (enlistment) enlistment.footprint.hasCommitted = true;
@@ -55,11 +55,11 @@ function withLockHolding(adapter: AdapterOptions): AdapterOptions {
   return { ...adapter, wrapWithTransaction, ...(adapter.wrapWithNestedTransaction && { wrapWithNestedTransaction }) };
 }
 
-/** Asks for the transaction's locks between the work and the commit. */
+/** Verifies the transaction's locks between the work and the commit. */
 function withLockCheck(work: Work, transaction: Transaction): Work {
   return (...args) => {
     const result = work(...args);
-    // A synchronous driver, such as better-sqlite3, refuses a promise.
+    // A synchronous driver, such as better-sqlite3, throws if it gets a promise.
     if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return result;
     return Promise.resolve(result).then(async (value) => {
       await transaction.verify();

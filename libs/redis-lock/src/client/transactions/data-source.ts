@@ -3,7 +3,7 @@ import { TransactionSubscriber } from './transaction-subscriber.js';
 import type { DataSourceLike, EntityManagerLike, QueryRunnerLike } from './typeorm-shapes.js';
 
 const subscribers = new WeakMap<DataSourceLike, TransactionSubscriber>();
-/** The managers that watching has wrapped. */
+/** The managers that `watchDataSource` has wrapped. */
 const rootManagers = new WeakSet<EntityManagerLike>();
 
 /** Makes the transactions of a TypeORM data source visible to locks. Calling it again has no effect. */
@@ -14,7 +14,7 @@ export function watchDataSource(dataSource: DataSourceLike): TransactionSubscrib
   subscribers.set(dataSource, subscriber);
   subscribe(dataSource, subscriber);
   const { manager } = dataSource;
-  // A test may have put a mock there, which it wants to find again.
+  // A test may have put a mock there, which must not be replaced.
   if (typeof manager?.transaction === 'function' && !Object.hasOwn(manager, 'transaction')) {
     rootManagers.add(wrapTransactions(manager, subscriber));
   }
@@ -67,7 +67,7 @@ function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSub
 
 function watchRunner(runner: QueryRunnerLike, subscriber: TransactionSubscriber): void {
   subscriber.onRunnerCreated(runner);
-  // No hook tells of a runner that is released in mid-transaction, whose locks would be renewed forever.
+  // No hook reports a runner that is released in mid-transaction, whose locks would be renewed forever.
   const release = runner.release.bind(runner);
   runner.release = (): Promise<void> => {
     const released = release();

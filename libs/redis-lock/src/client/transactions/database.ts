@@ -4,7 +4,7 @@ import type { DataSourceLike, QueryRunnerLike } from './typeorm-shapes.js';
 
 /** A database whose plain reads come from a snapshot under `REPEATABLE READ`. */
 interface Dialect {
-  /** Asks for the isolation level of a transaction that names none. The level is in the last column. */
+  /** Queries the isolation level of a transaction that names none. The level is in the last column. */
   readonly defaultLevelSql: string;
   /** Whether any first statement takes the snapshot, instead of the first plain read. */
   readonly snapshotsAtOnce: boolean;
@@ -59,8 +59,9 @@ export class SqlDatabase implements Database {
   }
 
   /**
-   * The default isolation level of the runner's connection, or undefined if the server doesn't tell. Each connection is
-   * asked once, past TypeORM, so that the application's logger and subscribers see only its own queries.
+   * The default isolation level of the runner's connection, or undefined if the server doesn't report it. Each
+   * connection is queried once, bypassing TypeORM, so that the application's logger and subscribers see only its own
+   * queries.
    */
   async defaultLevelOf(runner: QueryRunnerLike): Promise<string | undefined> {
     const { dialect, defaultLevels } = this;
@@ -76,7 +77,7 @@ export class SqlDatabase implements Database {
     return level;
   }
 
-  /** A statement has changed a default. */
+  /** Call it when a statement has changed a default. */
   forgetDefaultLevels(): void {
     this.defaultLevels = new WeakMap();
   }

@@ -6,7 +6,7 @@ import { isPlainRead } from './sql.js';
 
 const NONE: readonly Enlistment[] = [];
 
-/** Ties a statement that the caller is about to send to the locks that guard it, and returns those. */
+/** Ties a statement that the caller is about to send to the locks that guard it, and returns those locks. */
 export function enlistStatement(
   database: Database,
   transaction: Transaction | undefined,

@@ -5,11 +5,11 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 /**
  * Holds every lock that's acquired inside `work` until `work` has settled. Wrap it around a database transaction, and
  * the next caller gets the lock only after the commit or rollback. A second call inside `work` re-enters the lock.
- * Nested in another `holdLocks`, it leaves its locks to that one. Permits of semaphores aren't held.
+ * Nested in another `holdLocks`, it leaves its locks to the outer call. Permits of semaphores aren't held.
  *
  * Idempotent results and the success of tasks are stored once `work` has returned. If it throws, they aren't.
- * @param work gets a function to await right before the commit. That function asks Redis, and throws LockLostError if
- * a lock was lost, unless its `onLost` is `'warn'`. A later loss is logged and emitted as `lost`.
+ * @param work gets a function to await right before the commit. That function checks with Redis, and throws
+ * LockLostError if a lock was lost, unless its `onLost` is `'warn'`. A later loss is logged and emitted as `lost`.
  * @throws the work's error, unchanged. LockArgumentError if `work` isn't a function.
  * @example
  * ```ts

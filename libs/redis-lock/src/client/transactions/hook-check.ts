@@ -11,10 +11,12 @@ export class HookCheck {
   warnings: Notices = new Warnings(console);
   /** Whether TypeORM has ever reported a transaction, and a new query runner. */
   readonly hasReported = { transaction: false, runner: false };
-  /** The value of `holdsLocks` with which it has checked. */
+  /** The value of `holdsLocks` at the last check. */
   private checkedWith: boolean | undefined;
 
-  /** The arguments of a `transaction()`, with a callback that checks first if that's still due. */
+  /**
+   * Wraps the callback among the arguments of `transaction()`, so that it runs the check first if that is still due.
+   */
   wrapArguments(args: unknown[], holdsLocks: boolean): unknown[] {
     if (this.checkedWith === holdsLocks) return args;
     return args.map((work) => {

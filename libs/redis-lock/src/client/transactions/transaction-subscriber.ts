@@ -9,7 +9,7 @@ import { classify } from './sql.js';
 import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-shapes.js';
 import { WatchedTransaction } from './watched-transaction.js';
 
-/** MySQL has rolled the whole transaction back, although the application may go on and commit. */
+/** MySQL has rolled the whole transaction back, although the application may continue and commit. */
 const ER_LOCK_DEADLOCK = 1213;
 
 /**
@@ -28,7 +28,7 @@ export class TransactionSubscriber {
 
   constructor(private readonly database: SqlDatabase) {}
 
-  /** Runs a call of `transaction()` in a context of its own, which hooks can't put around its work. */
+  /** Runs a call of `transaction()` in a context of its own, because hooks can't wrap a context around its work. */
   runCallbackTransaction<T>(call: () => Promise<T>): Promise<T> {
     return runTransaction(this.newTransaction(), call);
   }
@@ -147,7 +147,7 @@ export class TransactionSubscriber {
 
   private findActive(runner: QueryRunnerLike): WatchedTransaction | undefined {
     const watched = this.open.get(runner);
-    // Another subscriber may have kept it from starting.
+    // Another subscriber may have kept the transaction from starting.
     const isActive = watched && (watched.hasStarted || runner.isTransactionActive) && !watched.transaction.isSettled;
     return isActive ? watched : undefined;
   }

@@ -9,11 +9,11 @@ import type { QueryRunnerLike } from './typeorm-shapes.js';
 
 /** Follows the statements of one transaction: its savepoints, its snapshot, and the locks that guard them. */
 export class WatchedTransaction {
-  /** Whether it has started. Until then, the code that asked for it is waiting, and acquires no lock. */
+  /** Whether the transaction has started. Until then, the code that requested it is waiting, and acquires no lock. */
   hasStarted = false;
   /** How many levels TypeORM has started, savepoints included. 0 for a transaction that was started in SQL. */
   depth = 0;
-  /** Set while the isolation level is being asked for. Statements wait for it, so that they keep their order. */
+  /** Set while the isolation level is being queried. Statements wait for it, so that they keep their order. */
   levelQuery: Promise<void> | undefined;
   private snapshotAt: number | undefined;
   /** The previous statement, if it was a write, and the locks that guarded it. */
@@ -32,7 +32,7 @@ export class WatchedTransaction {
     private level: string | undefined,
   ) {}
 
-  /** A statement is about to be sent. */
+  /** Called right before a statement is sent. */
   onStatement(statement: Statement, sql: string): void {
     switch (statement.kind) {
       case 'begin':
@@ -78,7 +78,7 @@ export class WatchedTransaction {
 
   private checkRead(sql: string, guards: readonly Enlistment[], snapshotAt: number): void {
     const { transaction, lastWrite } = this;
-    // The lock of an idempotent call or a task decides whether the work runs, and doesn't pass rows on.
+    // The lock of an idempotent call or a task decides whether the work runs, and doesn't guard the rows that it reads.
     const stale = guards.filter(
       (guard) => !guard.scope.hold.settings.internal && guard.mayHaveChangedSince(snapshotAt, transaction),
     );
