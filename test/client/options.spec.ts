@@ -72,14 +72,11 @@ describeWithRedisServer('Input: options', () => {
       ...(value === 0 ? [] : [['shutdown.drain', { shutdown: { drain: value } }] as [string, object]]),
     ],
   );
-  test.each(clientOptions)(
-    'case 51: rejects an invalid %s (%o) by name when the client is created',
-    (name, bad) => {
-      const make = (): unknown => createLockClient({ store: 'memory', ...bad });
-      expect(make).toThrow(LockArgumentError);
-      expect(make).toThrow(`"${name}"`);
-    },
-  );
+  test.each(clientOptions)('case 51: rejects an invalid %s (%o) by name when the client is created', (name, bad) => {
+    const make = (): unknown => createLockClient({ store: 'memory', ...bad });
+    expect(make).toThrow(LockArgumentError);
+    expect(make).toThrow(`"${name}"`);
+  });
 
   const anyOptions: [string, (client: LockClient, options: never) => unknown][] = [
     ['run', async (client, each) => client.run('order', () => 1, each)],
@@ -94,22 +91,19 @@ describeWithRedisServer('Input: options', () => {
     ['serialize', async (client, each) => client.run('order', (lock) => lock.serialize(each))],
   ];
 
-  test.each(anyOptions)(
-    'case 51: rejects options of %s that are null, a string or misspelt',
-    async (_what, call) => {
-      const client = fixture.client();
-      for (const [given, message] of [
-        [null, 'the options must be an object'],
-        ['10s', 'the options must be an object'],
-        [{ waitt: 1 }, 'unknown option "waitt"'],
-      ]) {
-        const error = await rejection((async () => call(client, given as never))());
-        expect(error).toBeInstanceOf(LockArgumentError);
-        expect(error).toMatchObject({ message: expect.stringContaining(message as string) });
-      }
-      await fixture.expectNothingLeft();
-    },
-  );
+  test.each(anyOptions)('case 51: rejects options of %s that are null, a string or misspelt', async (_what, call) => {
+    const client = fixture.client();
+    for (const [given, message] of [
+      [null, 'the options must be an object'],
+      ['10s', 'the options must be an object'],
+      [{ waitt: 1 }, 'unknown option "waitt"'],
+    ]) {
+      const error = await rejection((async () => call(client, given as never))());
+      expect(error).toBeInstanceOf(LockArgumentError);
+      expect(error).toMatchObject({ message: expect.stringContaining(message as string) });
+    }
+    await fixture.expectNothingLeft();
+  });
 
   test.each(['take', 'permits'])('case 51: rejects null for %s instead of using the default', async (option) => {
     const call = fixture.client().acquire('order', { permits: 2, [option]: null });

@@ -115,14 +115,17 @@ describeWithRedis('What is recorded as done', () => {
         expect(fixture.logs.of('warn')).toEqual([expect.stringMatching(/RESULT_NOT_RECORDED.*committed on its own/)]);
       });
 
-      test.each(EACH_OPENER.slice(0, 2))('of work that writes nothing is dropped by a rollback of %s around it', async (_, open) => {
-        const one = await node();
-        await rolledBack(
-          async (body) => open(one.source, body),
-          async (manager) => pay(manager, await one.locks.idempotent('payment', () => 'undone')),
-        );
-        expect(await once(one, one.source.manager, 'second')).toBe('second');
-      });
+      test.each(EACH_OPENER.slice(0, 2))(
+        'of work that writes nothing is dropped by a rollback of %s around it',
+        async (_, open) => {
+          const one = await node();
+          await rolledBack(
+            async (body) => open(one.source, body),
+            async (manager) => pay(manager, await one.locks.idempotent('payment', () => 'undone')),
+          );
+          expect(await once(one, one.source.manager, 'second')).toBe('second');
+        },
+      );
 
       test('is kept if a subscriber throws after the commit', async () => {
         const one = await node();

@@ -65,20 +65,23 @@ describeWithRedisServer('The callbacks of an election', () => {
     expect(fixture.warnings).toEqual([]);
   });
 
-  test.each(['throws', 'rejects'])('report an onRevoked that %s, and the candidate stays in the election', async (how) => {
-    const a = fixture.candidate('a', undefined, {
-      onRevoked: () => {
-        if (how === 'throws') throw new Error('No farewell');
-        return Promise.reject(new Error('No farewell'));
-      },
-    });
-    await fixture.happened('a elected');
-    await a.resign();
-    await fixture.happened('a elected', 2);
-    await a.stop();
-    expect(fixture.warnings.filter((text) => text.includes('onRevoked threw: Error: No farewell'))).toHaveLength(2);
-    await fixture.expectNothingLeft();
-  });
+  test.each(['throws', 'rejects'])(
+    'report an onRevoked that %s, and the candidate stays in the election',
+    async (how) => {
+      const a = fixture.candidate('a', undefined, {
+        onRevoked: () => {
+          if (how === 'throws') throw new Error('No farewell');
+          return Promise.reject(new Error('No farewell'));
+        },
+      });
+      await fixture.happened('a elected');
+      await a.resign();
+      await fixture.happened('a elected', 2);
+      await a.stop();
+      expect(fixture.warnings.filter((text) => text.includes('onRevoked threw: Error: No farewell'))).toHaveLength(2);
+      await fixture.expectNothingLeft();
+    },
+  );
 
   test('may end the election and await its end', async () => {
     const a: Election = fixture.candidate('a', undefined, {

@@ -43,11 +43,14 @@ describeWithRedisServer('The end of an election', () => {
     ['wait', { onElected: () => 1, wait: '1s' }, 'wait'],
     ['a ttl of 0', { onElected: () => 1, ttl: 0 }, 'ttl'],
   ];
-  test.each(wrong)('never comes for invalid options, which throw a LockArgumentError that names them: %s', (_, options, name) => {
-    const elect = (): Election => fixture.client().elect('scheduler', options as ElectionOptions);
-    expect(elect).toThrow(LockArgumentError);
-    expect(elect).toThrow(`"${name}"`);
-  });
+  test.each(wrong)(
+    'never comes for invalid options, which throw a LockArgumentError that names them: %s',
+    (_, options, name) => {
+      const elect = (): Election => fixture.client().elect('scheduler', options as ElectionOptions);
+      expect(elect).toThrow(LockArgumentError);
+      expect(elect).toThrow(`"${name}"`);
+    },
+  );
 
   test('comes at the end of an await using block', async () => {
     {

@@ -121,7 +121,8 @@ describe('A caller that waits for one lock while it holds another', () => {
 });
 
 describe('A caller that wants the lock that it is inside of, with reentrant: false', () => {
-  const ALREADY_HELD = /The caller already holds this lock\. Set "reentrant: true", or do the inner work without a lock\.$/;
+  const ALREADY_HELD =
+    /The caller already holds this lock\. Set "reentrant: true", or do the inner work without a lock\.$/;
 
   test.each<[what: string, key: string | string[], outer: LockOptions, inner: LockOptions]>([
     ['waits', 'a', {}, BRIEFLY],

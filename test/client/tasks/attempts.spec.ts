@@ -77,18 +77,21 @@ describe('attempts', () => {
     expect(await nodes.record()).toMatchObject({ runs: [{ attempt: 2, failed: false }, { abandoned: true }] });
   });
 
-  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])('another node completes a tick whose node dies at command %d', async (count) => {
-    const options = { attempts: 2, catchUp: '1h', ttl: '5s' } as const;
-    const { link } = nodes.start(options);
-    await nodes.until(-1);
-    let sent = 0;
-    link.before = (): void => void (link.isDown = ++sent >= count);
-    await nodes.until(100);
-    expect(link.isDown).toBe(true);
-    nodes.start(options);
-    await nodes.until(15_000);
-    expect(await nodes.record()).toMatchObject({ tick: TICK, lastSuccess: expect.any(Number) });
-  });
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])(
+    'another node completes a tick whose node dies at command %d',
+    async (count) => {
+      const options = { attempts: 2, catchUp: '1h', ttl: '5s' } as const;
+      const { link } = nodes.start(options);
+      await nodes.until(-1);
+      let sent = 0;
+      link.before = (): void => void (link.isDown = ++sent >= count);
+      await nodes.until(100);
+      expect(link.isDown).toBe(true);
+      nodes.start(options);
+      await nodes.until(15_000);
+      expect(await nodes.record()).toMatchObject({ tick: TICK, lastSuccess: expect.any(Number) });
+    },
+  );
 });
 
 describe.each([{}, { catchUp: '1h', attempts: 2 } as const])('a task with %j', (options) => {

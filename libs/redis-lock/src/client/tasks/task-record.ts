@@ -87,6 +87,10 @@ export function markAbandoned(record: TaskRecord): TaskRecord {
   return { ...record, runs, lastFailure: runs[running] };
 }
 
+export function isSameRecord(one: TaskRecord, other: TaskRecord): boolean {
+  return one === other || JSON.stringify(one) === JSON.stringify(other);
+}
+
 export function isRunning({ ms, abandoned }: RecordedRun): boolean {
   return ms === undefined && !abandoned;
 }

@@ -6,19 +6,19 @@ import { LockArgumentError, LockBusyError, LockShutdownError } from '../../share
 import { time } from '../../shared/time.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 import type { LockRunner } from '../running/lock-runner.js';
+import { CatchUp } from './catch-up/catch-up.js';
 import { findTask, runsByLock } from './current-task.js';
-import { TICK_WINDOW_MS } from './schedule.js';
 import { ScheduleDeclaration } from './task-declaration.js';
 import type { TaskDefinition } from './task-definition.js';
 import { JobTracker, type CronJobLike, type ScheduleView, type TaskCall } from './task-job.js';
-import { BRIEF_LOCK, type TaskState } from './task-ledger.js';
+import { BRIEF_LOCK } from './task-ledger.js';
 import { isScheduled, TaskLocks, type DueRun } from './task-locks.js';
 import type { Recovery } from './task-options.js';
 import { chooseRun, planTask } from './task-plan.js';
 import { TaskRecorder } from './task-recorder.js';
 import { hasStarted, withEnd, withStart } from './task-runs.js';
 import { isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
-import { formatError, type Declared, type TaskRecord } from './task-record.js';
+import { formatError, isSameRecord, type Declared, type TaskRecord } from './task-record.js';
 import { LONGEST_PERIOD_MS, retryDeadline } from './task-timing.js';
 import { CheckTimer } from './task-watch.js';
 
@@ -50,6 +50,7 @@ export class TaskRunner {
   private readonly taskLocks: TaskLocks;
   private readonly reporter: TaskReporter;
   private readonly declaration: ScheduleDeclaration;
+  private readonly catchUp: CatchUp | undefined;
   private checkTimer: CheckTimer | undefined;
   private warnIfReplaced: (() => void) | undefined;
   /** How many calls are trying to start their run. */
@@ -65,8 +66,17 @@ export class TaskRunner {
     this.taskLocks = new TaskLocks(locks, task, this.recovery !== undefined);
     this.reporter = new TaskReporter(locks, task.key, source.called);
     this.declaration = new ScheduleDeclaration(locks.warnings, task.name, source, this.job);
-    const { recovery, reporter, declaration } = this;
+    const { recovery, reporter, declaration, taskLocks } = this;
     this.recorder = new TaskRecorder(locks, task.name, { recovery, reporter, declaration });
+    this.catchUp =
+      recovery &&
+      new CatchUp(locks, task.key, {
+        recovery,
+        taskLocks,
+        hasPendingCall: () => this.pendingCalls > 0,
+        startRun: (due, view) => this.startCatchUp(due, view),
+        updateRecord: (lock, view) => this.planAndRecordStart(lock, undefined, undefined, view),
+      });
   }
 
   /**
@@ -216,7 +226,7 @@ export class TaskRunner {
     tickLock?.assertHeld();
     // Before the write, so that a crash in between repeats a report instead of losing it.
     if (recovery) reporter.reportProblems(plan.problems);
-    const written = isSame(record, state.record) ? undefined : await this.recorder.write(lock, record);
+    const written = isSameRecord(record, state.record) ? undefined : await this.recorder.write(lock, record);
     // Only after a successful write: a task that runs without its record would repeat the reports at every run.
     if (!recovery && written?.isStored) reporter.reportProblems(plan.problems);
     lock.assertHeld();
@@ -275,13 +285,13 @@ export class TaskRunner {
 
   /** See {@link CheckedTask.check}. */
   private async check(view: ScheduleView | undefined): Promise<boolean> {
-    const { locks, task, job, recovery } = this;
+    const { locks, task, job, recovery, catchUp } = this;
     // A job that was never started on this node doesn't count, nor does one whose task has been replaced.
     const wasStopped = recovery && !view && job.hasBeenActive && locks.tasks.find(task.key.text) === this;
     try {
       const state = await this.recorder.read();
       // A tick that has begun gets its retries, even if the job has stopped since.
-      if (recovery && (view ?? wasStopped) && !(await this.recover(state, view))) return false;
+      if (catchUp && (view ?? wasStopped) && !(await catchUp.recover(state, view))) return false;
       await this.recorder.declare(state, wasStopped ? job.view?.stoppedAt : undefined);
       return true;
     } catch (error) {
@@ -290,39 +300,12 @@ export class TaskRunner {
     }
   }
 
-  /** Starts the run that `catchUp` or `attempts` call for. Returns whether the task is settled until its next tick. */
-  private async recover(state: TaskState, view: ScheduleView | undefined): Promise<boolean> {
-    const { locks, task, taskLocks } = this;
-    if (view) await this.noteStarted(state.record, view);
-    const { run, record, isSettled } = planTask(state, view, this.recovery, time.wallNow());
-    if (!run && isSame(record, state.record)) return isSettled;
-    // Requesting a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
-    // the arguments, and waits for the result or the error.
-    if ((await taskLocks.isTaskLocked()) || this.pendingCalls > 0) return false;
-    this.assertNotShuttingDown();
-    if (run) {
-      const started = await this.start({ ...run, periodMs: view?.schedule.periodAfter(run.tick) }, view);
-      // The scheduler didn't start this run, so it can't log the error.
-      if ('lock' in started)
-        this.runToEnd(started, this.source.work).catch((error: unknown) => this.reporter.reportFailure(error));
-    } else {
-      const lock = await locks.takeTick(task.key, BRIEF_LOCK);
-      try {
-        await this.planAndRecordStart(lock, undefined, undefined, view);
-      } finally {
-        await lock.release();
-      }
-    }
-    return false;
-  }
-
-  /** Notes a tick whose lock is in its cooldown: a node of an earlier release may leave no other trace of its run. */
-  private async noteStarted({ tick }: TaskRecord, view: ScheduleView): Promise<void> {
-    const now = time.wallNow();
-    if (view.fired && view.fired.tick <= tick && tick <= now) view.fired = undefined;
-    const recent = view.schedule.last(Math.max(view.started, tick, now - 2 * TICK_WINDOW_MS), now);
-    if (recent === undefined || !(await this.taskLocks.isTickInCooldown(recent))) return;
-    view.started = Math.max(view.started, recent);
+  /** Starts a run without a call: a missed tick, or a retry. */
+  private async startCatchUp(due: DueRun, view: ScheduleView | undefined): Promise<void> {
+    const started = await this.start(due, view);
+    if (!('lock' in started)) return;
+    // The scheduler didn't start this run, so it can't log the error.
+    this.runToEnd(started, this.source.work).catch((error: unknown) => this.reporter.reportFailure(error));
   }
 
   private async assertKnownTick(tick: number): Promise<void> {
@@ -343,8 +326,4 @@ export class TaskRunner {
   private assertNotShuttingDown(): void {
     if (this.locks.engine.isShuttingDown) throw new LockShutdownError(this.task.key.text);
   }
-}
-
-function isSame(one: TaskRecord, other: TaskRecord): boolean {
-  return one === other || JSON.stringify(one) === JSON.stringify(other);
 }
