@@ -18,15 +18,15 @@ export type RevocationReason = LockLossReason | 'resigned' | 'stopped' | 'failed
 /** The callbacks of a candidate. */
 export interface ElectionCallbacks {
   /**
-   * Called when this candidate becomes the leader. It runs inside the lock, and may return at once or go on for the
-   * whole term; watch `leadership.signal` to know when to stop. If it throws, the error is logged and the leader
+   * Called when this candidate becomes the leader. It runs inside the lock, and may return at once or keep running for
+   * the whole term; watch `leadership.signal` to know when to stop. If it throws, the error is logged and the leader
    * resigns.
    */
   onElected(leadership: Leadership): unknown;
   /**
-   * Called when the term has ended, right after `leadership.signal` has aborted. If the lease couldn't be renewed,
-   * that's before it can have ended in Redis. If the leader resigns or is stopped, the lock is released only once this
-   * callback and `onElected` have finished.
+   * Called when the term has ended, right after `leadership.signal` has aborted. If the lease couldn't be renewed, this
+   * happens before the lease can have expired in Redis. If the leader resigns or is stopped, the lock is released only
+   * once this callback and `onElected` have finished.
    */
   onRevoked?(reason: RevocationReason, leadership: Leadership): unknown;
 }
@@ -37,47 +37,47 @@ export interface LeaderTermDeps {
   readonly warn: Notices['warn'];
 }
 
-/** How long the callbacks may go on after the end of their term before the library logs a warning, in ms. */
-const LONG_END_MS = 10_000;
+/** How long the callbacks may keep running after the end of their term before the library logs a warning, in ms. */
+const SLOW_STOP_MS = 10_000;
 
 /** Runs the callbacks of one term. */
 export class LeaderTerm {
   readonly leadership: Leadership;
   /** Resolves once the lock is released and no callback of this term is running any more. */
-  readonly over: Promise<void>;
+  readonly finished: Promise<void>;
   endedBy: RevocationReason | undefined;
   private work: Promise<unknown> | undefined;
   private finish!: () => void;
 
   constructor(private readonly deps: LeaderTermDeps) {
     this.leadership = new Leadership(deps.lock);
-    this.over = new Promise((resolve) => (this.finish = resolve));
+    this.finished = new Promise((resolve) => (this.finish = resolve));
   }
 
   begin(): void {
     const { signal } = asCall(this.deps.lock, { name: 'onElected' });
     signal.addEventListener('abort', () => this.end((signal.reason as LockLostError).reason));
-    this.work = this.call('onElected', () => this.deps.callbacks.onElected(this.leadership));
+    this.work = this.runCallback('onElected', () => this.deps.callbacks.onElected(this.leadership));
     void this.work.then((succeeded) => succeeded || this.end('failed'));
   }
 
-  /** Tells the leader at once, and releases the lock when the callbacks have finished. */
+  /** Notifies the leader at once, and releases the lock when the callbacks have finished. */
   end(reason: RevocationReason): void {
     if (this.endedBy) return;
     this.endedBy = reason;
     this.leadership.end(reason);
-    const told = this.call('onRevoked', () => this.deps.callbacks.onRevoked?.(reason, this.leadership));
-    void this.close(told);
+    const revoked = this.runCallback('onRevoked', () => this.deps.callbacks.onRevoked?.(reason, this.leadership));
+    void this.close(revoked);
   }
 
   /** Whether the calling code runs inside `onElected` or `onRevoked` of this term. */
-  get isAroundCaller(): boolean {
+  get isInsideCallback(): boolean {
     return findScope(({ handle }) => handle === this.deps.lock) !== undefined;
   }
 
-  private async close(told: Promise<unknown>): Promise<void> {
+  private async close(revoked: Promise<unknown>): Promise<void> {
     const { lock, warn } = this.deps;
-    const late = runOutsideContext(() =>
+    const slowStopTimer = runOutsideContext(() =>
       time
         .setTimeout(() => {
           warn(
@@ -85,31 +85,31 @@ export class LeaderTerm {
             'this node cannot be re-elected until onElected and onRevoked have settled. Stop the work when its ' +
               'signal aborts',
           );
-        }, LONG_END_MS)
+        }, SLOW_STOP_MS)
         .unref(),
     );
-    await told;
+    await revoked;
     await this.work;
-    time.clearTimeout(late);
+    time.clearTimeout(slowStopTimer);
     await lock.release();
     this.finish();
   }
 
-  /** Runs a callback and returns whether it succeeded. Its errors are logged and go no further. */
-  private async call(name: keyof ElectionCallbacks, callback: () => unknown): Promise<boolean> {
+  /** Runs a callback and returns whether it succeeded. Its errors are logged and not rethrown. */
+  private async runCallback(name: keyof ElectionCallbacks, callback: () => unknown): Promise<boolean> {
     try {
-      // The callback must not run in the async context of whoever ended the term.
+      // The callback must not run in the async context of the code that ended the term.
       await runOutsideContext(() => this.deps.lock.inScope(callback));
       return true;
     } catch (error) {
       if (name === 'onElected' && this.isAbort(error)) return true;
-      const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      this.deps.warn('LEADER_CALLBACK_FAILED', `${name} threw: ${what}`);
+      const details = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      this.deps.warn('LEADER_CALLBACK_FAILED', `${name} threw: ${details}`);
       return false;
     }
   }
 
-  /** Whether an error only says that the work has obeyed the signal. Node's own functions wrap the reason. */
+  /** Whether an error only means that the work stopped because of the signal. Node's own functions wrap the reason. */
   private isAbort(error: unknown): boolean {
     const { aborted, reason } = this.leadership.signal as { aborted: boolean; reason: unknown };
     return aborted && (error === reason || (error as Error | undefined)?.name === 'AbortError');

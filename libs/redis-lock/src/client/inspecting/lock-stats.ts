@@ -2,11 +2,13 @@ import type { HotKey } from '../../engine/observing/hot-keys.js';
 import type { Counts, LockCounts } from '../../engine/observing/lock-counts.js';
 import type { ObservedCaller } from '../../engine/observing/monitor.js';
 
-/** What the locks of this process have done since the client was created, and what they do now. */
+/** The lock statistics of this process: totals since the client was created, and the current state. */
 export interface LockStats {
   /** When the client was created, in ms since the epoch. */
   readonly since: number;
-  /** By template, those that callers have waited for most first. Beyond 500 templates, `(others)` stands for the rest. */
+  /**
+   * One entry per template, sorted by total wait, longest first. Beyond 500 templates, `(others)` stands for the rest.
+   */
   readonly templates: readonly TemplateStats[];
   /** The 20 keys that callers have waited for most. */
   readonly hotKeys: readonly HotKey[];
@@ -15,20 +17,20 @@ export interface LockStats {
 /** The locks of one template in this process. */
 export interface TemplateStats {
   readonly template: string;
-  /** How many are held now. */
+  /** How many locks are held now. */
   readonly held: number;
-  /** How many callers wait now because somebody else has the lock. */
+  /** How many callers are waiting because another caller holds the lock. */
   readonly waiting: number;
-  /** How long the first of them has waited, in ms; 0 if nobody waits. */
+  /** How long the oldest waiter has waited, in ms; 0 if nobody waits. */
   readonly oldestWaiterMs: number;
   readonly acquisitions: number;
   /** How many callers found the lock taken. */
   readonly contentions: number;
-  /** How many got the lock from another caller of this process, without Redis. */
+  /** How many callers got the lock from another caller of this process, without Redis. */
   readonly handOvers: number;
-  /** How many gave up after `wait`. */
+  /** How many callers gave up after `wait`. */
   readonly timeouts: number;
-  /** How many were refused at once. */
+  /** How many callers were rejected at once. */
   readonly busy: number;
   readonly lost: number;
   /** How long callers waited until they had the lock or gave up, in ms. Each value is up to 10 % too high. */
@@ -36,43 +38,43 @@ export interface TemplateStats {
 }
 
 /** How many hot keys to list. */
-const HOTTEST = 20;
+const MAX_HOT_KEYS = 20;
 
-interface Now {
+interface CurrentUse {
   held: number;
   waiting: number;
   oldestWaiterMs: number;
 }
 
 /** See LockClient.stats. */
-export function statsOf(counts: LockCounts, activities: Iterable<ObservedCaller>): LockStats {
-  const now = new Map<Counts, Now>();
+export function toLockStats(counts: LockCounts, activities: Iterable<ObservedCaller>): LockStats {
+  const current = new Map<Counts, CurrentUse>();
   for (const { template, waitedMs } of activities) {
     const counted = counts.of(template);
-    const { held, waiting, oldestWaiterMs } = now.get(counted) ?? NOTHING;
-    now.set(
+    const { held, waiting, oldestWaiterMs } = current.get(counted) ?? UNUSED;
+    current.set(
       counted,
       waitedMs === undefined
         ? { held: held + 1, waiting, oldestWaiterMs }
         : { held, waiting: waiting + 1, oldestWaiterMs: Math.max(oldestWaiterMs, waitedMs) },
     );
   }
-  const templates = [...counts.entries()].sort(([, one], [, other]) => waitedIn(other) - waitedIn(one));
+  const templates = [...counts.entries()].sort(([, one], [, other]) => totalWait(other) - totalWait(one));
   return {
     since: counts.since,
-    templates: templates.map(([template, each]) => templateStats(template, each, now.get(each) ?? NOTHING)),
-    hotKeys: counts.hottest(HOTTEST),
+    templates: templates.map(([template, each]) => toTemplateStats(template, each, current.get(each) ?? UNUSED)),
+    hotKeys: counts.hottest(MAX_HOT_KEYS),
   };
 }
 
-const NOTHING: Now = { held: 0, waiting: 0, oldestWaiterMs: 0 };
+const UNUSED: CurrentUse = { held: 0, waiting: 0, oldestWaiterMs: 0 };
 
-function waitedIn({ waits }: Counts): number {
+function totalWait({ waits }: Counts): number {
   return waits.count === 0 ? 0 : waits.mean * waits.count;
 }
 
-function templateStats(template: string, { waits, ...counts }: Counts, now: Now): TemplateStats {
+function toTemplateStats(template: string, { waits, ...counts }: Counts, current: CurrentUse): TemplateStats {
   const inMs = (us: number): number => (waits.count === 0 ? 0 : us / 1_000);
   const waitMs = { p50: inMs(waits.percentile(50)), p99: inMs(waits.percentile(99)), max: inMs(waits.max) };
-  return { template, ...now, ...counts, waitMs };
+  return { template, ...current, ...counts, waitMs };
 }

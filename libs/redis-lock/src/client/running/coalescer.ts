@@ -18,15 +18,18 @@ export interface CoalescedCall<T> {
   readonly complete: (lock: ScopeHandle, onWorkEnd: () => void) => Promise<T>;
 }
 
-/** A run that has started. Its outcome is wrapped, so that an error of the work isn't taken for a refusal of the lock. */
+/**
+ * A run that has started. Its outcome is wrapped, so that an error of the work isn't mistaken for a failure to acquire
+ * the lock.
+ */
 export interface StartedRun<T> {
   readonly outcome: Promise<T>;
 }
 
 /**
- * Lets the calls of one method share runs. Each caller of a pending run asks the engine for the lock like any other
- * caller, so deadlines, errors, the place in the queue and the shutdown are the engine's. The first grant starts the run
- * for all of them, and their other requests are withdrawn.
+ * Lets the calls of one method share runs. Each caller of a pending run requests the lock from the engine like any
+ * other caller, so deadlines, errors, the place in the queue and the shutdown are all handled by the engine. The first
+ * grant starts the run for all of them, and their other requests are withdrawn.
  */
 export class Coalescer {
   private readonly pendingByKey = new Map<string, SharedRun>();
@@ -39,35 +42,35 @@ export class Coalescer {
     const { key, mode } = call;
     const caller = new RunCaller(mode, runningScopes());
     const running = this.runningByKey.get(key.text);
-    if (running?.admits(caller)) return this.follow(running, caller, call);
+    if (running?.canAdmit(caller)) return this.follow(running, caller, call);
     const run = this.pendingByKey.get(key.text) ?? new SharedRun();
     this.pendingByKey.set(key.text, run);
     // Whichever request is granted, the work starts after this `await`, in the async context of its own call.
-    const lock = await this.untilStarted(run, caller, call);
+    const lock = await this.waitForStart(run, caller, call);
     return lock ? this.lead(run, lock, call) : this.follow(run, caller, call);
   }
 
-  /** Resolves to the lock if the run is to do the work of this caller. */
-  private async untilStarted<T>(
+  /** Resolves to the lock if this caller's work is the one that runs. */
+  private async waitForStart<T>(
     run: SharedRun,
     caller: RunCaller,
     { key, settings }: CoalescedCall<T>,
   ): Promise<ScopeHandle | undefined> {
-    const asked = now();
+    const startedAt = now();
     const leave = (error: unknown): void => {
       if (!run.remove(caller)) return;
       if (run.callers.size === 0) this.pendingByKey.delete(key.text);
       caller.refuse(
-        isLockError(error) ? this.engine.reportRefusal({ key, settings }, error, elapsedSince(asked)) : error,
+        isLockError(error) ? this.engine.reportRefusal({ key, settings }, error, elapsedSince(startedAt)) : error,
       );
     };
     run.callers.add(caller);
-    const forgetSignal = watchSignal(key, settings, leave);
+    const unwatchSignal = watchSignal(key, settings, leave);
     this.request(run, caller, key, settings).catch(leave);
     try {
       return await caller.started;
     } finally {
-      forgetSignal?.();
+      unwatchSignal?.();
     }
   }
 
@@ -75,7 +78,8 @@ export class Coalescer {
     const acquire = async (own: Partial<LockSettings>): Promise<void> =>
       this.start(run, key, await this.engine.acquire(key, { ...settings, ...own }, true));
     if (!isQueuing(settings)) {
-      // The engine would refuse a second attempt while the first is in flight. No caller's signal may end it for all.
+      // The engine would reject a second attempt while the first is in flight. The attempt is shared, so no single
+      // caller's signal may abort it.
       run.attempt ??= acquire({ signal: undefined }).finally(() => (run.attempt = undefined));
       return run.attempt;
     }
@@ -87,7 +91,7 @@ export class Coalescer {
   }
 
   private start(run: SharedRun, key: LockKey, lock: ScopeHandle): void {
-    // Its callers have left, or another of their requests was granted first.
+    // The run's callers have left, or another of their requests was granted first.
     if (this.pendingByKey.get(key.text) !== run) return void lock.releaseUnused();
     this.pendingByKey.delete(key.text);
     this.runningByKey.set(key.text, run);
@@ -105,21 +109,21 @@ export class Coalescer {
   private follow<T>(run: SharedRun, caller: RunCaller, { key, settings }: CoalescedCall<T>): StartedRun<T> {
     this.engine.monitor.onCoalesced(key, settings);
     run.callers.add(caller);
-    let forgetSignal: (() => void) | undefined;
+    let unwatchSignal: (() => void) | undefined;
     const outcome = new Promise<T>((resolve, reject) => {
       (run.outcome as Promise<T>).then(resolve, reject);
-      forgetSignal = watchSignal(key, settings, reject);
+      unwatchSignal = watchSignal(key, settings, reject);
     }).finally(() => {
       run.callers.delete(caller);
-      forgetSignal?.();
+      unwatchSignal?.();
     });
     return { outcome };
   }
 }
 
 /** Whether a call may share a run. If not, it's an ordinary call. */
-export function mayShare(key: LockKey, { reentrant, signal }: LockSettings): boolean {
-  // A rollback would undo what the other callers were told is done.
+export function canCoalesce(key: LockKey, { reentrant, signal }: LockSettings): boolean {
+  // A rollback would undo work whose result the other callers have already received.
   if (presumedTransactions().length > 0 || signal?.aborted) return false;
   return !reentrant || !runningScopes().some(({ hold }) => hold.key.text === key.text);
 }

@@ -9,13 +9,13 @@ import type { Warnings } from '../../shared/warnings.js';
 import type { Holders, LockStore } from '../../store/lock-store.js';
 import { LockKey, type LockKeys } from '../key/lock-key.js';
 import { SeveralKeys } from './several-keys.js';
-import { Coalescer, mayShare, type StartedRun } from './coalescer.js';
+import { Coalescer, canCoalesce, type StartedRun } from './coalescer.js';
 import { checkCoalesce, refuseSeveralToCoalesce } from '../options/lock-coalescing.js';
 import type { LockOptions, RunOptions } from '../options/lock-options.js';
-import { refuseUnsupported, resolveLockSettings, type Given } from '../options/lock-settings.js';
-import { refusePermits } from '../options/permit-options.js';
-import { TaskNames } from './task-names.js';
-import { orNotObtained, type TryRunResult } from './try-run.js';
+import { assertSupported, resolveLockSettings, type OptionsOrigin } from '../options/lock-settings.js';
+import { assertSupportsPermits } from '../options/permit-options.js';
+import { TaskRegistry } from './task-names.js';
+import { catchNotAcquired, type TryRunResult } from './try-run.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 
 /** Work that runs under a lock. */
@@ -37,10 +37,10 @@ export class LockRunner {
   /** @internal */
   readonly engine: LockEngine;
   private readonly tryDefaults: LockSettings;
-  /** By the method whose calls share runs. For `run` and `tryRun`, that is this client. */
+  /** One coalescer per method whose calls share runs. For `run` and `tryRun`, the key is this client. */
   private readonly coalescers = new WeakMap<object, Coalescer>();
   /** @internal */
-  readonly tasks: TaskNames;
+  readonly tasks: TaskRegistry;
   /** @internal */
   protected closing: Promise<void> | undefined;
 
@@ -50,12 +50,12 @@ export class LockRunner {
     readonly deps: LockClientDeps,
   ) {
     this.warnings = deps.warnings;
-    this.tasks = new TaskNames(deps.warnings);
+    this.tasks = new TaskRegistry(deps.warnings);
     this.events = new LockEventEmitter(deps.warnings);
     this.engine = new LockEngine(deps, this.events);
     this.tryDefaults = { ...deps.settings.lock, waitMs: 0, optional: true };
     this.warnings.emitTo((warning) => this.events.emitSafely('warning', warning));
-    // If nobody listens by then, they're kept for Nest, whose providers start to listen later.
+    // If no listener is attached by then, early warnings are kept for Nest, whose providers start to listen later.
     void Promise.resolve().then(() => this.events.listenerCount('warning') > 0 && this.warnings.emitEarly());
   }
 
@@ -70,8 +70,8 @@ export class LockRunner {
     if (options?.coalesce !== undefined) {
       return (await this.coalesce(this, key, work, options, this.deps.settings.lock)).outcome;
     }
-    const wanted = this.prepare(key, options, this.deps.settings.lock, work);
-    return this.complete(await this.acquireChecked(wanted), work, wanted.settings.onLost);
+    const call = this.validateCall(key, options, this.deps.settings.lock, work);
+    return this.complete(await this.acquireChecked(call), work, call.settings.onLost);
   }
 
   /**
@@ -80,14 +80,14 @@ export class LockRunner {
    */
   async tryRun<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<TryRunResult<T>> {
     if (options?.coalesce !== undefined) {
-      const run = await orNotObtained(this.coalesce(this, key, work, options, this.tryDefaults));
+      const run = await catchNotAcquired(this.coalesce(this, key, work, options, this.tryDefaults));
       return typeof run === 'string' ? { ran: false, reason: run } : { ran: true, value: await run.outcome };
     }
-    const wanted = this.prepare(key, options, this.tryDefaults, work);
-    const lock = await orNotObtained(this.acquireChecked(wanted));
+    const call = this.validateCall(key, options, this.tryDefaults, work);
+    const lock = await catchNotAcquired(this.acquireChecked(call));
     return typeof lock === 'string'
       ? { ran: false, reason: lock }
-      : { ran: true, value: await this.complete(lock, work, wanted.settings.onLost) };
+      : { ran: true, value: await this.complete(lock, work, call.settings.onLost) };
   }
 
   /**
@@ -97,7 +97,7 @@ export class LockRunner {
    * LockArgumentError.
    */
   async acquire(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
-    return this.acquireChecked(this.prepare(key, options, this.deps.settings.lock));
+    return this.acquireChecked(this.validateCall(key, options, this.deps.settings.lock));
   }
 
   /**
@@ -105,23 +105,23 @@ export class LockRunner {
    * @throws the same errors as `acquire`, except for LockBusyError and LockTimeoutError.
    */
   async tryAcquire(key: LockKeys, options?: LockOptions): Promise<LockHandle | null> {
-    const lock = await orNotObtained(this.acquireChecked(this.prepare(key, options, this.tryDefaults)));
+    const lock = await catchNotAcquired(this.acquireChecked(this.validateCall(key, options, this.tryDefaults)));
     return typeof lock === 'string' ? null : lock;
   }
 
   /**
-   * Like {@link acquire}, for a caller that goes on without the lock if it's busy.
+   * Like {@link acquire}, for a caller that continues without the lock if it's busy.
    * @internal
    */
   async acquireOptional(key: LockKeys, options?: LockOptions): Promise<LockHandle> {
     const { lock } = this.deps.settings;
-    return this.acquireChecked(this.prepare(key, options, { ...lock, optional: true }));
+    return this.acquireChecked(this.validateCall(key, options, { ...lock, optional: true }));
   }
 
   /**
    * Like {@link run} with `coalesce`, for a decorator. Resolves once the run has started.
    * @param method the same object for all calls that may share a run.
-   * @param optional whether the caller goes on without the lock if it's busy.
+   * @param optional whether the caller continues without the lock if it's busy.
    * @internal
    */
   async startCoalesced<T>(
@@ -135,20 +135,20 @@ export class LockRunner {
   }
 
   /**
-   * Who holds a semaphore or read/write lock.
+   * Returns the holders of a semaphore or read/write lock.
    * @internal
    */
   async holdersOf(name: LockKey): Promise<Holders> {
     const { store } = this.deps;
-    refusePermits(store, name.text);
-    return this.ask(name.text, async () => (await store.holders?.(name.text)) ?? NOBODY);
+    assertSupportsPermits(store, name.text);
+    return this.ask(name.text, async () => (await store.holders?.(name.text)) ?? NO_HOLDERS);
   }
 
   /**
-   * Makes callers that wait here for a semaphore ask again.
+   * Makes the local waiters of a semaphore send their request again.
    * @internal
    */
-  askAgain(name: LockKey): void {
+  retryWaiters(name: LockKey): void {
     this.engine.pollWaiters(name);
   }
 
@@ -175,36 +175,36 @@ export class LockRunner {
    * Validates everything the caller passed before anything is sent.
    * @internal
    */
-  protected prepare(
+  protected validateCall(
     key: LockKeys,
     options: LockOptions | undefined,
     defaults: LockSettings,
     work: unknown = noWork,
-    given?: Given,
+    origin?: OptionsOrigin,
   ): CheckedCall {
-    const wanted = LockKey.any(key);
-    const name = wanted instanceof LockKey ? wanted.text : wanted.join(', ');
+    const lockKeys = LockKey.any(key);
+    const name = lockKeys instanceof LockKey ? lockKeys.text : lockKeys.join(', ');
     if (typeof work !== 'function') {
       throw new LockArgumentError(`Lock "${name}": the work must be a function; the options come last.`, name);
     }
-    const settings = resolveLockSettings(options, defaults, name, given);
-    this.check(settings, options, name);
-    return { key: wanted, settings };
+    const settings = resolveLockSettings(options, defaults, name, origin);
+    this.checkSettings(settings, options, name);
+    return { key: lockKeys, settings };
   }
 
   /** @internal */
-  protected check(settings: LockSettings, options: object | undefined, name: string): void {
-    refuseUnsupported(this.deps.store, settings, name);
+  protected checkSettings(settings: LockSettings, options: object | undefined, name: string): void {
+    assertSupported(this.deps.store, settings, name);
     warnIfMeantAsSeconds(this.warnings, options, name);
   }
 
   /**
-   * Asks the store something that isn't part of an acquisition.
+   * Sends the store a command that isn't part of an acquisition.
    * @internal
    */
-  async ask<T>(key: string, question: (store: LockStore) => Promise<T>, once = false): Promise<T> {
+  async ask<T>(key: string, command: (store: LockStore) => Promise<T>, once = false): Promise<T> {
     if (this.closing) throw new LockShutdownError(key);
-    return this.engine.send(key, question, once);
+    return this.engine.send(key, command, once);
   }
 
   private acquireChecked({ key, settings }: CheckedCall): Promise<LockHandle> {
@@ -219,12 +219,12 @@ export class LockRunner {
     options: RunOptions,
     defaults: LockSettings,
   ): Promise<StartedRun<T>> {
-    const { key, settings } = this.prepare(keys, options, defaults, work, { extra: ['coalesce'] });
+    const { key, settings } = this.validateCall(keys, options, defaults, work, { extra: ['coalesce'] });
     if (!(key instanceof LockKey)) refuseSeveralToCoalesce(key.join(', '));
     const mode = checkCoalesce(options, key.text);
     const complete = async (lock: LockHandle, onWorkEnd?: () => void): Promise<T> =>
       this.complete(lock, async () => (async () => work(lock))().finally(onWorkEnd), settings.onLost);
-    if (!this.deps.settings.enabled || !mayShare(key, settings)) {
+    if (!this.deps.settings.enabled || !canCoalesce(key, settings)) {
       return { outcome: complete(await this.engine.acquire(key, settings)) };
     }
     const coalescer = this.coalescers.get(method) ?? new Coalescer(this.engine);
@@ -233,19 +233,19 @@ export class LockRunner {
   }
 
   /**
-   * Acquires the lock of a scheduled task. `rest` computes its `minHold`, in ms, from the one in the options.
+   * Acquires the lock of a scheduled task. `cooldown` computes its `minHold`, in ms, from the one in the options.
    * @internal
    */
   async acquireTask(
     key: LockKey,
     options: LockOptions,
-    rest: (minHoldMs: number) => number,
+    cooldown: (minHoldMs: number) => number,
     retryMs?: number,
   ): Promise<ScopeHandle> {
-    const { settings } = this.prepare(key, options, this.deps.settings.lock);
+    const { settings } = this.validateCall(key, options, this.deps.settings.lock);
     return this.engine.acquire(key, {
       ...settings,
-      minHoldMs: rest(settings.minHoldMs),
+      minHoldMs: cooldown(settings.minHoldMs),
       retryMs,
       internal: true,
       optional: true,
@@ -253,11 +253,11 @@ export class LockRunner {
   }
 
   /**
-   * Acquires the lock of one tick, with its own settings.
+   * Acquires a lock for the library's own use, such as the lock of a tick.
    * @internal
    */
-  async takeTick(key: LockKey, own: Partial<LockSettings>): Promise<ScopeHandle> {
-    return this.engine.acquire(key, { ...this.deps.settings.lock, ...own }, true);
+  async takeTick(key: LockKey, overrides: Partial<LockSettings>): Promise<ScopeHandle> {
+    return this.engine.acquire(key, { ...this.deps.settings.lock, ...overrides }, true);
   }
 
   /**
@@ -277,7 +277,7 @@ export class LockRunner {
   }
 }
 
-/** What a caller asked for, validated. */
+/** The validated key and options of a call. */
 interface CheckedCall {
   readonly key: LockKey | readonly LockKey[];
   readonly settings: LockSettings;
@@ -285,4 +285,4 @@ interface CheckedCall {
 
 function noWork(): void {}
 
-const NOBODY: Holders = { holders: [], permits: 0, queued: 0 };
+const NO_HOLDERS: Holders = { holders: [], permits: 0, queued: 0 };

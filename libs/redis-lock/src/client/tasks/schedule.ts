@@ -28,7 +28,7 @@ export interface TickRange {
   readonly count: number;
 }
 
-/** How long the lock of a tick stays closed, in ms. Clocks and timers are less late than that. */
+/** The cooldown of a tick's lock, in ms. It exceeds the expected clock skew and timer delay. */
 export const TICK_WINDOW_MS = 60_000;
 
 const HOUR_MS = 3_600_000;
@@ -37,10 +37,10 @@ const HOUR_MS = 3_600_000;
 const LONGEST_CHANGE_MS = 2 * HOUR_MS;
 
 /** Counting stops here: a task that runs every second may have been down for weeks. */
-const MOST_COUNTED = 100;
+const MAX_COUNTED_TICKS = 100;
 
 /** How many schedules are shared, and how many results each of them remembers. */
-const [MOST_SHARED, MOST_RESULTS] = [1_000, 32];
+const [MAX_CACHED_SCHEDULES, MAX_CACHED_RESULTS] = [1_000, 32];
 
 export function isCronTime(value: unknown): value is CronTimeLike {
   return typeof (value as Partial<CronTimeLike> | null | undefined)?.getNextDateFrom === 'function';
@@ -53,7 +53,7 @@ export function isCronTime(value: unknown): value is CronTimeLike {
 export class Schedule {
   private static readonly byTime = new WeakMap<CronTimeLike, Schedule>();
   private static readonly byText = new Map<string, Schedule>();
-  /** The next tick, by the second after which it was asked for. */
+  /** The next tick, cached by the second from which the search starts. */
   private readonly results = new Map<number, number | undefined>();
 
   private constructor(
@@ -71,7 +71,7 @@ export class Schedule {
     const text = realDate ? String(Number(source)) : `${String(source)} ${timeZone ?? utcOffset ?? zone}`;
     const name = `${text} ${zone}`;
     schedule = Schedule.byText.get(name) ?? new Schedule(time, zone, text);
-    if (typeof source === 'string') remember(Schedule.byText, name, schedule, MOST_SHARED);
+    if (typeof source === 'string') setBounded(Schedule.byText, name, schedule, MAX_CACHED_SCHEDULES);
     Schedule.byTime.set(time, schedule);
     return schedule;
   }
@@ -79,7 +79,7 @@ export class Schedule {
   /** The first tick after a time; Infinity if there is none. */
   next(after: number): number {
     if (this.time.realDate) return Number(this.time.source) > after ? Number(this.time.source) : Infinity;
-    // When the clocks go back, the arithmetic may stand still for an hour.
+    // When the clocks go back, the arithmetic may find no later date for an hour.
     return this.calculate(after) ?? this.calculate(after + HOUR_MS) ?? Infinity;
   }
 
@@ -102,7 +102,7 @@ export class Schedule {
     if (tick === undefined) return undefined;
     const firstTick = this.next(after);
     let count = 1;
-    for (let at = firstTick; at < tick && count < MOST_COUNTED; at = this.next(at)) count++;
+    for (let at = firstTick; at < tick && count < MAX_COUNTED_TICKS; at = this.next(at)) count++;
     return { firstTick, tick, count };
   }
 
@@ -113,11 +113,11 @@ export class Schedule {
   recent(now: number, expected = Infinity): number | undefined {
     const isRecent = (tick: number): boolean => tick <= now && now - tick < TICK_WINDOW_MS;
     if (isRecent(expected) && this.next(expected) > now) return expected;
-    // Nearly every call comes within a second, which leaves few ticks to go through even if there's one every second.
+    // Nearly every call comes within a second, which leaves few ticks to search even if there's one every second.
     const tick = this.last(now - 1_000, now) ?? this.last(now - TICK_WINDOW_MS, now);
     if (tick !== undefined || this.time.realDate) return tick;
-    // A tick that a clock change has moved, such as a skipped 02:30 that fires at 03:30, is only found when asked for
-    // from just before the change. Clocks change on a quarter hour, by two hours at most.
+    // A tick that a clock change has moved, such as a skipped 02:30 that fires at 03:30, is only found by a search that
+    // starts just before the change. Clocks change on a quarter hour, by two hours at most.
     const quarterMs = HOUR_MS / 4;
     for (let back = 0; back <= LONGEST_CHANGE_MS / quarterMs; back++) {
       const moved = this.next((Math.floor(now / quarterMs) - back) * quarterMs - 1);
@@ -145,12 +145,12 @@ export class Schedule {
 
   private calculate(after: number): number | undefined {
     const second = Math.floor(after / 1_000);
-    if (!this.results.has(second)) remember(this.results, second, this.ask(after), MOST_RESULTS);
+    if (!this.results.has(second)) setBounded(this.results, second, this.calculateUncached(after), MAX_CACHED_RESULTS);
     return this.results.get(second);
   }
 
   /** Returns undefined if no later date is found, as for February 30. */
-  private ask(after: number): number | undefined {
+  private calculateUncached(after: number): number | undefined {
     try {
       const date = this.time.getNextDateFrom(new Date(after), this.zone);
       const earlier = date.toMillis() - LONGEST_CHANGE_MS;
@@ -176,7 +176,7 @@ function zoneOf(time: CronTimeLike): string | undefined {
 }
 
 /** Adds an entry, and drops the oldest one beyond a limit. */
-function remember<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, limit: number): void {
+function setBounded<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, limit: number): void {
   map.set(key, value);
   if (map.size > limit) map.delete(map.keys().next().value as Key);
 }

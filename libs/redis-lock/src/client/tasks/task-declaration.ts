@@ -1,12 +1,15 @@
 import { time } from '../../shared/time.js';
 import type { Warnings } from '../../shared/warnings.js';
-import { isStopped, type CronJobLike, type TaskJob } from './task-job.js';
+import { isStopped, type CronJobLike, type JobTracker } from './task-job.js';
 import type { Declared } from './task-record.js';
 
-/** At how many of its own ticks a node must have found another schedule before it warns. */
-const DISAGREEMENTS = 3;
+/** At how many of its own ticks a node must find a different schedule in the store before it warns. */
+const DISAGREEMENTS_BEFORE_WARNING = 3;
 
-/** How long a task may have two schedules or two methods, in ms. A rolling deployment that changes one is over by then. */
+/**
+ * How long a task may have two schedules or two methods, in ms. A rolling deployment that changes one has finished by
+ * then.
+ */
 const DEPLOYMENT_MS = 10 * 60_000;
 
 interface DeclaredSource {
@@ -15,8 +18,8 @@ interface DeclaredSource {
   readonly intervalMs: number | undefined;
 }
 
-/** What this node tells the others about a task's schedule, compared with what they tell. */
-export class TaskDeclaration {
+/** Describes the schedule that this node declares for a task, and compares it with those of other nodes. */
+export class ScheduleDeclaration {
   private calls = 0;
   private disagreement: { schedule: string; since: number; count: number; atCall: number } | undefined;
 
@@ -24,7 +27,7 @@ export class TaskDeclaration {
     private readonly warnings: Warnings,
     private readonly name: string,
     private readonly source: DeclaredSource,
-    private readonly job: TaskJob,
+    private readonly job: JobTracker,
   ) {}
 
   own(): Declared {
@@ -40,19 +43,19 @@ export class TaskDeclaration {
     return this.isStarted() || this.source.intervalMs !== undefined ? this.own() : undefined;
   }
 
-  /** A node that follows no schedule only fills a gap. */
+  /** Whether to replace the stored declaration. A node that follows no schedule only adds what is missing. */
   isNewerThan(stored: Declared | undefined): boolean {
     const { schedule, nextTick = 0 } = this.own();
     if (stored?.schedule === undefined) return !stored || schedule !== undefined;
     return this.active() !== undefined && (schedule !== stored.schedule || nextTick > (stored.nextTick ?? 0));
   }
 
-  /** The scheduler has called the task on this node. */
+  /** Notes that the scheduler has called the task on this node. */
   countCall(): void {
     this.calls++;
   }
 
-  /** Warns if other nodes keep telling another schedule, or other code. */
+  /** Warns if other nodes keep declaring a different schedule or method. */
   compare(theirs: Declared | undefined): void {
     if (theirs?.schedule === undefined || this.calls === 0) return;
     const { at, schedule, called } = this.own();
@@ -67,7 +70,7 @@ export class TaskDeclaration {
     if (disagreement.atCall === this.calls) return;
     disagreement.atCall = this.calls;
     const mayBeDeployment = !(isOtherCode && isOtherSchedule) && at - disagreement.since < DEPLOYMENT_MS;
-    if (++disagreement.count < DISAGREEMENTS || mayBeDeployment) return;
+    if (++disagreement.count < DISAGREEMENTS_BEFORE_WARNING || mayBeDeployment) return;
     this.warnings.warn(
       'TASK_SCHEDULES_DIFFER',
       `Nodes disagree about the task "${this.name}": ${called} has "${schedule}" here, and ` +
@@ -79,6 +82,6 @@ export class TaskDeclaration {
 
   private isStarted(): boolean {
     const job = this.source.job();
-    return job !== undefined && this.job.see(job) !== undefined && !isStopped(job);
+    return job !== undefined && this.job.observe(job) !== undefined && !isStopped(job);
   }
 }

@@ -5,11 +5,11 @@ import type { RecordedRun } from '../../shared/telemetry.js';
 /** How many runs of a task are remembered. */
 export const KEPT_RUNS = 20;
 
-/** How long they stay in the store, in ms. A monthly task is still there after a deployment. */
+/** How long a record stays in the store, in ms. A monthly task is still there after a deployment. */
 export const KEPT_MS = 35 * 24 * 3_600_000;
 
 /** How many characters of an error are kept. */
-const ERROR_LENGTH = 200;
+const MAX_ERROR_LENGTH = 200;
 
 /** One attempt at a tick. */
 export interface Attempt {
@@ -17,7 +17,7 @@ export interface Attempt {
   readonly attempt: number;
 }
 
-/** What a node has told the others about a task's schedule. Times are in ms since 1970. */
+/** A task's schedule as one node has declared it. Times are in ms since 1970. */
 export interface Declared {
   readonly at: number;
   /** Names the task's code: `Jobs.report`. */
@@ -31,7 +31,7 @@ export interface Declared {
 export interface TaskRecord {
   /** The schedule whose ticks `catchUp` and `attempts` follow; empty if no node with these options has seen the task. */
   readonly schedule: string;
-  /** Since when they've followed it. Earlier ticks never happened. */
+  /** Since when that schedule has applied. Earlier ticks don't count as missed. */
   readonly since: number;
   /** The latest tick that was started, paused or reported as missed; 0 if there is none. */
   readonly tick: number;
@@ -44,7 +44,7 @@ export interface TaskRecord {
   readonly lastFailure?: RecordedRun | undefined;
   /** The latest report of missed ticks. */
   readonly missed?: { readonly tick: number; readonly count: number } | undefined;
-  /** The latest first. */
+  /** The latest run comes first. */
   readonly runs: readonly RecordedRun[];
   readonly declared?: Declared | undefined;
 }
@@ -61,27 +61,34 @@ export function parseRecord(text: string | undefined): TaskRecord | undefined {
   if (!numbers.every(isTime)) return undefined;
   return {
     ...record,
-    runs: runsIn(record.runs),
-    lastFailure: runsIn([lastFailure])[0],
+    runs: parseRuns(record.runs),
+    lastFailure: parseRuns([lastFailure])[0],
     missed: isTime(missed?.tick) ? missed : undefined,
-    declared: declaredIn(declared),
+    declared: parseDeclared(declared),
   };
 }
 
 /** Reads a list of runs that is stored without a record; undefined if there are none. */
 export function parseHistory(text: string | undefined): TaskRecord | undefined {
-  const runs = runsIn(parseJson(text));
+  const runs = parseRuns(parseJson(text));
   const success = runs.find(({ ms, failed }) => ms !== undefined && !failed);
   const lastSuccess = success && success.at + (success.ms ?? 0);
   return runs.length > 0 ? { ...NO_RECORD, runs, lastSuccess } : undefined;
 }
 
-/** Marks the runs that never ended. Only whoever has the task's lock, or finds it free, knows that they never will. */
-export function withoutRunning(record: TaskRecord): TaskRecord {
+/**
+ * Marks the runs that never ended. Only a caller that holds the task's lock, or finds it free, can be sure that they
+ * never will.
+ */
+export function markAbandoned(record: TaskRecord): TaskRecord {
   const running = record.runs.findIndex(isRunning);
   if (running < 0) return record;
   const runs = record.runs.map((run) => (isRunning(run) ? { ...run, failed: true, abandoned: true } : run));
   return { ...record, runs, lastFailure: runs[running] };
+}
+
+export function isSameRecord(one: TaskRecord, other: TaskRecord): boolean {
+  return one === other || JSON.stringify(one) === JSON.stringify(other);
 }
 
 export function isRunning({ ms, abandoned }: RecordedRun): boolean {
@@ -89,22 +96,22 @@ export function isRunning({ ms, abandoned }: RecordedRun): boolean {
 }
 
 /** An error's name and first line, short and safe to print. */
-export function errorText(error: unknown): string {
+export function formatError(error: unknown): string {
   const { name, message } = Object(error) as Partial<Error>;
   const text =
     typeof message === 'string'
       ? `${typeof name === 'string' ? name : 'Error'}: ${message.trimStart()}`
       : inspect(error, { depth: 0, breakLength: Infinity });
-  const line = printable(text.slice(0, ERROR_LENGTH + 1).split(/\r?\n/, 1)[0] ?? '');
-  return (line.length > ERROR_LENGTH ? `${line.slice(0, ERROR_LENGTH - 1)}…` : line).toWellFormed();
+  const line = printable(text.slice(0, MAX_ERROR_LENGTH + 1).split(/\r?\n/, 1)[0] ?? '');
+  return (line.length > MAX_ERROR_LENGTH ? `${line.slice(0, MAX_ERROR_LENGTH - 1)}…` : line).toWellFormed();
 }
 
-export function declaredIn(value: Declared | undefined): Declared | undefined {
-  const isSound = isTime(value?.at) && typeof (value.schedule ?? '') === 'string' && isTime(value.nextTick ?? 0);
-  return isSound ? value : undefined;
+export function parseDeclared(value: Declared | undefined): Declared | undefined {
+  const isValid = isTime(value?.at) && typeof (value.schedule ?? '') === 'string' && isTime(value.nextTick ?? 0);
+  return isValid ? value : undefined;
 }
 
-/** Whether a `Date` can hold it. */
+/** Whether a value is a number that a `Date` can represent. */
 export function isTime(value: unknown): value is number {
   return typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
 }
@@ -117,6 +124,6 @@ export function parseJson(text = 'null'): unknown {
   }
 }
 
-function runsIn(list: unknown): RecordedRun[] {
+function parseRuns(list: unknown): RecordedRun[] {
   return Array.isArray(list) ? (list as RecordedRun[]).filter((run) => isTime(run?.at) && isTime(run.tick ?? 0)) : [];
 }

@@ -1,15 +1,15 @@
-import { declaredIn, isTime, parseJson, type Declared } from './task-record.js';
+import { parseDeclared, isTime, parseJson, type Declared } from './task-record.js';
 
-/** How many pauses are remembered, for nodes that were down all the while. */
+/** How many pauses are remembered, for nodes that were down the whole time. */
 const KEPT_PAUSES = 20;
 
-/** A time in which no run starts, in ms since 1970. A tick at `until` runs. */
+/** A period in which no run starts, in ms since 1970. A tick at `until` runs. */
 export interface Pause {
   readonly since: number;
-  /** Undefined until somebody resumes the task. */
+  /** Undefined until the task is resumed. */
   readonly until?: number | undefined;
   readonly by: string;
-  /** Who ended it by hand. */
+  /** The operator who ended the pause by hand. */
   readonly resumedBy?: string | undefined;
 }
 
@@ -29,10 +29,10 @@ export function parseSettings(text: string | undefined): TaskSettings | undefine
   if (!Array.isArray(settings?.pauses)) return undefined;
   const pauses = (settings.pauses as readonly Pause[]).filter((each) => isTime(each?.since) && isTime(each.until ?? 0));
   const stoppedAt = isTime(settings.stoppedAt) ? settings.stoppedAt : undefined;
-  return { ...settings, pauses, declared: declaredIn(settings.declared), stoppedAt };
+  return { ...settings, pauses, declared: parseDeclared(settings.declared), stoppedAt };
 }
 
-/** The pause that is in force. Its start doesn't matter: it comes from another clock. */
+/** The pause that is in force. Its start is ignored, because that comes from another clock. */
 export function currentPause({ pauses }: TaskSettings, now: number): Pause | undefined {
   const last = pauses.at(-1);
   return last && last.resumedBy === undefined && (last.until ?? Infinity) > now ? last : undefined;
@@ -42,7 +42,7 @@ export function isPausedTick({ pauses }: TaskSettings, tick: number): boolean {
   return pauses.some(({ since, until = Infinity }) => since <= tick && tick < until);
 }
 
-/** What the pauses leave of a time span. Each span excludes its start and includes its end. */
+/** Returns the parts of a time span that no pause covers. Each span excludes its start and includes its end. */
 export function unpausedSpans({ pauses }: TaskSettings, start: number, end: number): [number, number][] {
   const spans: [number, number][] = [];
   let from = start;
@@ -56,14 +56,14 @@ export function unpausedSpans({ pauses }: TaskSettings, start: number, end: numb
 }
 
 /** Starts a pause, or gives the current one another end. */
-export function paused(settings: TaskSettings, { since, until, by }: Pause): TaskSettings {
+export function withPause(settings: TaskSettings, { since, until, by }: Pause): TaskSettings {
   const current = currentPause(settings, since);
   const earlier = settings.pauses.filter((pause) => pause !== current);
   return { ...settings, pauses: [...earlier, { since: current?.since ?? since, until, by }].slice(-KEPT_PAUSES) };
 }
 
 /** Ends the current pause, if there is one. */
-export function resumed(settings: TaskSettings, now: number, by: string): TaskSettings {
+export function withResume(settings: TaskSettings, now: number, by: string): TaskSettings {
   const current = currentPause(settings, now);
   if (!current) return settings;
   return { ...settings, pauses: [...settings.pauses.slice(0, -1), { ...current, until: now, resumedBy: by }] };
