@@ -55,7 +55,7 @@ export default {
       from: { path: src, pathNot: `${src}((nest|terminus|dashboard/module)/|compat/(status-code|nest-10))` },
       to: { path: '^node_modules/(@nestjs|rxjs|reflect-metadata)/' },
     },
-    ...inwardsOnly(['module', 'server', 'board', 'reporting'], `${src}dashboard/`),
+    ...inwardsOnly(['module', 'server', 'feed', 'reporting'], `${src}dashboard/`),
     {
       name: 'the-page-needs-nothing-of-node',
       severity: error,

@@ -30,7 +30,7 @@ const names = (cell = ''): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, 
 const rowsOf = (title: string): string[][] => tableRows(reference.get(title) ?? '');
 
 describe('The protocol reference', () => {
-  const groups = ['Locks', 'Locks with shares', 'Results, fences and traces', 'Inspection', 'On a Redlock node'];
+  const groups = ['Locks', 'Locks with shares', 'Results, fences and traces', 'Inspection', 'On a Redlock server'];
   const rows = groups.flatMap(rowsOf);
 
   test('lists every script once', () => {

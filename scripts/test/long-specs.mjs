@@ -27,7 +27,7 @@ const LONG = [
   'store/redis/services',
   'scripts/topologies',
   // Chromium, Prometheus, Valkey, Lua, PostgreSQL
-  'dashboard/(connection|for-everybody|lock|locks|on-call|places|views|support)',
+  'dashboard/(accessibility|connection|lock|locks|mount-paths|task-actions|views|support)',
   'flash-sale/page',
   'otel/(prometheus|queries)',
   'store/contract/(valkey|versions)',
@@ -36,7 +36,7 @@ const LONG = [
   'transactions/postgres',
   // The examples in the manual, the packed package, and earlier releases
   '(docs|docs-run|getting-started)',
-  'package/(api-reference|command-line|links|package)',
+  'package/(api-reference|command-line|links|package|store-entry)',
   'releases',
   'store/redis/rolling-upgrade',
 ];

@@ -38,8 +38,8 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
   });
 
   test.each([
-    ['8073787', 3, '{<prefix>:product:3}:fence'],
-    ['8f68022', 4, '<prefix>:{product:4}:fence'],
+    ['the first release', 3, '{<prefix>:product:3}:fence'],
+    ['the second release', 4, '<prefix>:{product:4}:fence'],
   ])('raises the fence of %s, and writes nothing with a stale token', async (_release, id, key) => {
     const fence = key.replace('<prefix>', app.prefix);
     const status = async (): Promise<number> => (await app.post(`/stock/${id}/deduct`, { quantity: 1 })).status;

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb, uniquePrefix } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { DATABASE_8073787, SaleDatabase } from './support/sale-database.js';
+import { FIRST_RELEASE_DATABASE, SaleDatabase } from './support/sale-database.js';
 
 describeWithMariadb('Upgrading the example app', () => {
   const newDatabase = SaleDatabase.use();
@@ -16,15 +16,15 @@ describeWithMariadb('Upgrading the example app', () => {
       tables = await empty.tables();
     });
 
-    test('convert a database of 8073787 with safety nets', async () => {
-      const database = await newDatabase(`${DATABASE_8073787} DELETE FROM voucher_order WHERE id = 2;
+    test('convert a database of the first release with safety nets', async () => {
+      const database = await newDatabase(`${FIRST_RELEASE_DATABASE} DELETE FROM voucher_order WHERE id = 2;
         ALTER TABLE voucher_order DROP INDEX one_order_a_user, ADD UNIQUE one_order_a_user (userId, voucherId)`);
       const contents = await database.contents();
       await database.migrate();
       expect([await database.tables(), await database.contents()]).toEqual([tables, contents]);
     });
 
-    test('convert a database of 8f68022, and invent no createdAt', async () => {
+    test('convert a database of the second release, and invent no createdAt', async () => {
       const database = await newDatabase();
       await database.migrate({ count: 3 });
       await database.query(`INSERT INTO seckill_voucher VALUES (1, 50, 9, NOW(), NOW());
@@ -44,7 +44,7 @@ describeWithMariadb('Upgrading the example app', () => {
     });
 
     test('resume after an interruption at every write, while an old node keeps selling', async () => {
-      const database = await newDatabase(DATABASE_8073787);
+      const database = await newDatabase(FIRST_RELEASE_DATABASE);
       const reached = new Set<string>();
       const beforeQuery = (sql: string, parameters?: unknown[]): void => {
         // The order counter's value differs on each attempt.
@@ -70,15 +70,15 @@ describeWithMariadb('Upgrading the example app', () => {
     });
 
     test('report a foreign key to the orders before they change any table', async () => {
-      const database = await newDatabase(`${DATABASE_8073787}
+      const database = await newDatabase(`${FIRST_RELEASE_DATABASE}
         CREATE TABLE shipment (orderId INT, FOREIGN KEY (orderId) REFERENCES voucher_order (id))`);
       const before = await database.tables();
       await expect(database.migrate()).rejects.toThrow('drop the foreign keys on shipment.orderId');
       expect(await database.tables()).toMatchObject(before);
     });
 
-    test('report the privileges that a database of 8073787 needs before they change it, and need none for other databases', async () => {
-      const [old, empty] = [await newDatabase(DATABASE_8073787), await newDatabase()];
+    test('report the privileges that a database of the first release needs before they change it, and need none for other databases', async () => {
+      const [old, empty] = [await newDatabase(FIRST_RELEASE_DATABASE), await newDatabase()];
       await old.query(
         `CREATE USER shop@'127.0.0.1'; GRANT SELECT, INSERT, UPDATE, CREATE, ALTER ON *.* TO shop@'127.0.0.1'`,
       );
@@ -99,7 +99,7 @@ describeWithMariadb('Upgrading the example app', () => {
     }
   });
 
-  describe('two nodes in Shanghai that start at once on a database of 8073787', () => {
+  describe('two nodes in Shanghai that start at once on a database of the first release', () => {
     const purchased = { status: 400, message: 'User has already purchased' };
     let database: SaleDatabase;
     let app: TestApp;
@@ -108,7 +108,7 @@ describeWithMariadb('Upgrading the example app', () => {
     let after: unknown;
 
     beforeAll(async () => {
-      database = await newDatabase(DATABASE_8073787);
+      database = await newDatabase(FIRST_RELEASE_DATABASE);
       before = await database.contents();
       // Setting TZ has no effect inside Jest.
       const options = new Intl.DateTimeFormat('en', { timeZone: 'Asia/Shanghai' }).resolvedOptions();

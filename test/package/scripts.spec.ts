@@ -42,7 +42,7 @@ describe('The published scripts', () => {
       keys: ['lock', 'queue', 'fence'],
       args: ['member', 'leaseMs', 'notAfterUs'],
       optional: ['arrival', 'mark'],
-      description: expect.stringMatching(/^Makes a member the owner[^]*ARGV[^]*Answer: /),
+      description: expect.stringMatching(/^Makes a member the owner[^]*ARGV[^]*Reply: /),
     });
     expect(scripts['release']?.optional).toEqual(['successor', 'successorLeaseMs', 'arrival', 'mark']);
     expect(scripts['describe-all']?.repeats).toBe(true);

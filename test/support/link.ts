@@ -1,19 +1,19 @@
-import {
-  LockUnavailableError,
-  type AcquireCommand,
-  type AcquireReply,
-  type Grant,
-  type GrantInbox,
-  type GrantListener,
-  type Holders,
-  type LockState,
-  type LockStore,
-  type ReduceCommand,
-  type ReleaseCommand,
-  type ReleaseReply,
-  type RenewCommand,
-  type RenewReply,
-} from 'nestjs-redis-lock';
+import { LockUnavailableError } from 'nestjs-redis-lock';
+import type {
+  AcquireCommand,
+  AcquireReply,
+  Grant,
+  GrantInbox,
+  GrantListener,
+  Holders,
+  LockState,
+  LockStore,
+  ReduceCommand,
+  ReleaseCommand,
+  ReleaseReply,
+  RenewCommand,
+  RenewReply,
+} from 'nestjs-redis-lock/store';
 
 /** Uses the global timers, which a test may have faked. */
 export const sleep = async (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

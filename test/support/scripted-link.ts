@@ -1,3 +1,4 @@
+import type { MemoryLockStore } from 'nestjs-redis-lock';
 import type {
   AcquireCommand,
   AcquireReply,
@@ -6,12 +7,11 @@ import type {
   GrantListener,
   HandOffCommand,
   JoinCommand,
-  MemoryLockStore,
   ReleaseCommand,
   ReleaseReply,
   RenewCommand,
   RenewReply,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/store';
 import { Link } from './link.js';
 
 interface Replies {

@@ -9,5 +9,7 @@ void (async () => {
   assert.strictEqual(required.LockService, imported.LockService);
   assert.strictEqual(required.LockError, imported.LockError);
   assert.strictEqual(require('nestjs-redis-lock/core').LockError, imported.LockError);
+  assert.strictEqual(require('nestjs-redis-lock/store').LockUnavailableError, imported.LockUnavailableError);
+  assert.strictEqual((await import('nestjs-redis-lock/store')).LockUnavailableError, required.LockUnavailableError);
   assert.strictEqual(requiredTesting.storeContract, importedTesting.storeContract);
 })();

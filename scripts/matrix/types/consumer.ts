@@ -8,8 +8,8 @@ import {
   LockService,
   RedisLockModule,
   type LockHandle,
-  type LockStore,
 } from 'nestjs-redis-lock';
+import { NO_INBOX, type LockStore } from 'nestjs-redis-lock/store';
 import { attachLocks, storeContract, type StoreUnderTest } from 'nestjs-redis-lock/testing';
 import { LockHealthIndicator } from 'nestjs-redis-lock/terminus';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
@@ -69,4 +69,9 @@ export async function use(manager: EntityManager): Promise<void> {
 export const ready = (health: HealthCheckService, locks: LockHealthIndicator): Promise<HealthCheckResult> =>
   health.check([() => locks.isHealthy('redis', { timeout: '500ms' })]);
 
-export const checks = (store: LockStore, under: () => StoreUnderTest): unknown => [store, storeContract, under];
+export const checks = (store: LockStore, under: () => StoreUnderTest): unknown => [
+  store,
+  storeContract,
+  under,
+  NO_INBOX,
+];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import type { LockStore } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import { SaysKeptButFrees } from '../../store/contract/broken-leases.js';
 import { KeepsSharersWhoLeave, LetsEverybodyShare, LetsSmallOnesPass } from '../../store/contract/broken-shares.js';
 import { EverybodyGetsIn, ReleasesNothing } from '../../store/contract/broken-locks.js';

@@ -1,5 +1,5 @@
 import { leaseNow } from '../../../libs/redis-lock/src/store/memory/lease-clock.js';
-import type { AcquireCommand, AcquireReply, ReleaseCommand, ReleaseReply } from 'nestjs-redis-lock';
+import type { AcquireCommand, AcquireReply, ReleaseCommand, ReleaseReply } from 'nestjs-redis-lock/store';
 import { MAX_PERMITS } from '../../../libs/redis-lock/src/engine/model/shares.js';
 import type { MemoryQueues } from '../../../libs/redis-lock/src/store/memory/memory-queue.js';
 import type { SharedLock } from '../../../libs/redis-lock/src/store/memory/memory-shares.js';

@@ -1,4 +1,5 @@
-import { type LockOptions, RESERVED_SHARE_TOKENS, RESERVED_TOKENS } from 'nestjs-redis-lock';
+import type { LockOptions } from 'nestjs-redis-lock';
+import { RESERVED_SHARE_TOKENS, RESERVED_TOKENS } from 'nestjs-redis-lock/store';
 
 /** Plain locks, of which the first is asked for most. */
 export const PLAIN_KEYS = ['a', 'a', 'a', 'b'] as const;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { GRANT_CONFIRM_MS, POLL_CAP_MS } from 'nestjs-redis-lock';
+import { GRANT_CONFIRM_MS, POLL_CAP_MS } from 'nestjs-redis-lock/store';
 import { sleep } from '../../support/link.js';
 import { release } from './caller.js';
 import { Ledger } from './ledger.js';

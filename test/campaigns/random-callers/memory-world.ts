@@ -1,5 +1,6 @@
 import { leaseNow } from '../../../libs/redis-lock/src/store/memory/lease-clock.js';
-import { MemoryLockStore, type LockStore } from 'nestjs-redis-lock';
+import { MemoryLockStore } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import type { MemoryHolds } from '../../../libs/redis-lock/src/store/memory/memory-holds.js';
 import type { MemoryQueues } from '../../../libs/redis-lock/src/store/memory/memory-queue.js';
 import type { MemoryShares, SharedLock } from '../../../libs/redis-lock/src/store/memory/memory-shares.js';

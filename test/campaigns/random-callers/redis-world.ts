@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis';
-import type { LockStore } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { uniquePrefix } from '../../support/redis.js';
 import { COMMAND_TIMEOUT_MS, World } from './world.js';

@@ -1,4 +1,5 @@
-import { createLockClient, type LockClient, type LockStore } from 'nestjs-redis-lock';
+import { createLockClient, type LockClient } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import { connected } from '../../support/connected.js';
 import { Link } from '../../support/link.js';
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { createLockClient, LockArgumentError, MemoryLockStore, type LockStore } from 'nestjs-redis-lock';
+import { createLockClient, LockArgumentError, MemoryLockStore } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import { rejection } from '../../support/outcomes.js';
 import { counted } from './counted.js';
 

@@ -8,8 +8,8 @@ import {
   type LockClient,
   type LockClientOptions,
   type LockHandle,
-  type RenewReply,
 } from 'nestjs-redis-lock';
+import type { RenewReply } from 'nestjs-redis-lock/store';
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { deferred, waitFor } from '../../support/wait-for.js';
 

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { LockAbortedError, LockUnavailableError, RESERVED_TOKENS, type LockHandle } from 'nestjs-redis-lock';
+import { LockAbortedError, LockUnavailableError, type LockHandle } from 'nestjs-redis-lock';
+import { RESERVED_TOKENS } from 'nestjs-redis-lock/store';
 import { setImmediate as turn } from 'node:timers/promises';
 import { connected } from '../../support/connected.js';
 import { rejection } from '../../support/outcomes.js';

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { GRANT_CONFIRM_MS, POLL_CAP_MS, type LockOptions } from 'nestjs-redis-lock';
+import type { LockOptions } from 'nestjs-redis-lock';
+import { GRANT_CONFIRM_MS, POLL_CAP_MS } from 'nestjs-redis-lock/store';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { MemoryFixture, outcomeOf } from '../../support/memory-fixture.js';
 import { openInboxes, untilQueued } from '../../support/queue.js';

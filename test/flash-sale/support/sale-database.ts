@@ -5,7 +5,7 @@ import { AdvancedConsoleLogger, DataSource } from 'typeorm';
 import { migrations } from '../../../apps/flash-sale/src/database/migrations/index.js';
 import { startMariadb, type MariadbServer } from '../../../scripts/lib/servers.mjs';
 
-export const DATABASE_8073787 = readFileSync(new URL('database-8073787.sql', import.meta.url), 'utf8');
+export const FIRST_RELEASE_DATABASE = readFileSync(new URL('database-first-release.sql', import.meta.url), 'utf8');
 
 type Row = Record<string, unknown>;
 
@@ -71,13 +71,13 @@ export class SaleDatabase {
     return tables;
   }
 
-  /** Vouchers and orders, with the columns of 8073787. */
+  /** Vouchers and orders, with the columns of the first release. */
   contents(): Promise<Row[][]> {
     return this.query(`SELECT id, stock, begin, end FROM seckill_voucher;
       SELECT CONCAT(id), userId, voucherId, status, fence, createdAt FROM voucher_order ORDER BY 1`);
   }
 
-  /** Buys voucher 1 the way a node of 8073787 does, and returns the id that such a node would return. */
+  /** Buys voucher 1 the way a node of the first release does, and returns the id that such a node would return. */
   async buyAsOldNode(userId: number): Promise<number> {
     await this.query('UPDATE seckill_voucher SET stock = stock - 1 WHERE id = 1');
     const { insertId } = await this.query<{ insertId: number }>(`

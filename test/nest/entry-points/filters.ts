@@ -3,8 +3,8 @@ import { BaseWsExceptionFilter, WsException } from '@nestjs/websockets';
 import { LockError } from 'nestjs-redis-lock';
 import { throwError, type Observable } from 'rxjs';
 
-/** What a client may know: not the message, which names the key and who holds it. */
-function told({ code, httpStatus }: LockError) {
+/** The fields that are safe for a client. The original message isn't, because it names the key and its holder. */
+function toClientError({ code, httpStatus }: LockError) {
   const busy = code === 'LOCK_BUSY' || code === 'LOCK_TIMEOUT';
   return { code, httpStatus, message: busy ? 'Busy, please try again' : 'Could not be done' };
 }
@@ -12,7 +12,7 @@ function told({ code, httpStatus }: LockError) {
 @Catch(LockError)
 export class LockRpcFilter implements RpcExceptionFilter<LockError> {
   catch(error: LockError): Observable<never> {
-    return throwError(() => ({ status: 'error', ...told(error) }));
+    return throwError(() => ({ status: 'error', ...toClientError(error) }));
   }
 }
 
@@ -21,6 +21,6 @@ export class LockWsFilter extends BaseWsExceptionFilter {
   override catch(error: LockError, host: ArgumentsHost): void {
     const ws = host.switchToWs();
     const cause = { pattern: ws.getPattern(), data: ws.getData<unknown>() };
-    this.handleError(ws.getClient<object>(), new WsException({ status: 'error', ...told(error) }), cause);
+    this.handleError(ws.getClient<object>(), new WsException({ status: 'error', ...toClientError(error) }), cause);
   }
 }

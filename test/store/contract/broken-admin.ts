@@ -1,4 +1,4 @@
-import type { ForceCommand, ForceReply, ListCommand, ListReply, LockDescription } from 'nestjs-redis-lock';
+import type { ForceCommand, ForceReply, ListCommand, ListReply, LockDescription } from 'nestjs-redis-lock/store';
 import { Store } from './store.js';
 
 /** Says of everybody that nobody holds it. */

@@ -1,12 +1,12 @@
-import {
-  MemoryLockStore,
-  type Grant,
-  type GrantListener,
-  type KeepCommand,
-  type LockAnswers,
-  type ReleaseCommand,
-  type ReleaseReply,
-} from 'nestjs-redis-lock';
+import { MemoryLockStore } from 'nestjs-redis-lock';
+import type {
+  Grant,
+  GrantListener,
+  KeepCommand,
+  LockAnswers,
+  ReleaseCommand,
+  ReleaseReply,
+} from 'nestjs-redis-lock/store';
 import { Store } from './store.js';
 
 /** Keeps answers in another way. */

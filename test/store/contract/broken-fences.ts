@@ -1,4 +1,4 @@
-import type { FenceCommand } from 'nestjs-redis-lock';
+import type { FenceCommand } from 'nestjs-redis-lock/store';
 import { Store } from './store.js';
 
 /** Gives the token back that it was given. */

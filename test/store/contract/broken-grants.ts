@@ -9,7 +9,7 @@ import {
   type ReleaseReply,
   type RenewCommand,
   type RenewReply,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/store';
 import { Store, TrackingStore } from './store.js';
 
 /** Nobody gets what is released. */

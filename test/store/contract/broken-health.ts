@@ -1,4 +1,4 @@
-import type { PingReply } from 'nestjs-redis-lock';
+import type { PingReply } from 'nestjs-redis-lock/store';
 import { Store } from './store.js';
 
 export class AnswersNoPing extends Store {

@@ -5,7 +5,7 @@ import type {
   ReleaseReply,
   RenewCommand,
   RenewReply,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/store';
 import { Store } from './store.js';
 
 export class LeasesNeverEnd extends Store {

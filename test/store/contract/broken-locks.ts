@@ -6,7 +6,7 @@ import type {
   ReleaseReply,
   RenewCommand,
   RenewReply,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/store';
 import { Store } from './store.js';
 
 export class EverybodyGetsIn extends Store {

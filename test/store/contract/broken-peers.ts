@@ -1,4 +1,4 @@
-import type { LockPeers, PeerListener, PeerSubscription } from 'nestjs-redis-lock';
+import type { LockPeers, PeerListener, PeerSubscription } from 'nestjs-redis-lock/store';
 import { Store } from './store.js';
 
 abstract class BrokenPeers extends Store implements LockPeers {

@@ -8,7 +8,7 @@ import type {
   QueuePlace,
   ReleaseCommand,
   ReleaseReply,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/store';
 import { instanceOf, Store, TrackingStore } from './store.js';
 
 /** Answers those who do not own a lock otherwise. */

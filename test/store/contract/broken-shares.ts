@@ -10,7 +10,7 @@ import type {
   ReleaseReply,
   RenewCommand,
   RenewReply,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/store';
 import { Store, TrackingStore } from './store.js';
 
 /** Asks for another share than it was told to. */

@@ -1,4 +1,4 @@
-import { type AcquireReply, GRANT_LEASE_MS, type ReleaseCommand, type ReleaseReply } from 'nestjs-redis-lock';
+import { type AcquireReply, GRANT_LEASE_MS, type ReleaseCommand, type ReleaseReply } from 'nestjs-redis-lock/store';
 import { instanceOf, Store, TrackingStore } from './store.js';
 
 /** Changes what a release does for the successor. */

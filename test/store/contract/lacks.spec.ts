@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import type { HandOffCommand, JoinCommand, LockStore, RenewReply } from 'nestjs-redis-lock';
+import type { HandOffCommand, JoinCommand, LockStore, RenewReply } from 'nestjs-redis-lock/store';
 import { storeContract, type StoreCheck, type StorePart } from 'nestjs-redis-lock/testing';
 import { PassThroughLockStore } from '../../../libs/redis-lock/src/store/pass-through/pass-through.store.js';
 import { ClaimsToBeFair, PARTIAL_STORES, RefusesInboxes, SeesNobodyListen } from './partial-stores.js';
@@ -138,11 +138,11 @@ describe('Without the option `lacks`', () => {
   });
 
   test('the capabilities that a store has are still checked', async () => {
-    expect(await failures(GrantsToEverybody)).toContain('frees the key when nobody in the queue listens');
+    expect(await failures(GrantsToEverybody)).toContain('frees the key if no waiter has an open inbox');
   });
 
   test('a store need not hand off a lock that was joined', async () => {
     expect(await failures(HandsOffOnce)).toEqual([]);
-    expect(await failures(HandsOffOnce, [])).toEqual(['hands a lock on from the last member in it to the next']);
+    expect(await failures(HandsOffOnce, [])).toEqual(['hands off a lock again from its last remaining member']);
   });
 });

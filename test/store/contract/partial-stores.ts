@@ -1,3 +1,4 @@
+import { MemoryLockStore } from 'nestjs-redis-lock';
 import {
   type AcquireCommand,
   type AcquireReply,
@@ -5,11 +6,10 @@ import {
   type GrantListener,
   type LockFeature,
   type LockStore,
-  MemoryLockStore,
   NO_INBOX,
   type ReleaseCommand,
   type ReleaseReply,
-} from 'nestjs-redis-lock';
+} from 'nestjs-redis-lock/store';
 import type { StorePart } from 'nestjs-redis-lock/testing';
 import { Store } from './store.js';
 

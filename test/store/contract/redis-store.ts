@@ -1,4 +1,4 @@
-import type { LockStore } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import { RedisLockStore } from '../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { uniquePrefix } from '../../support/redis.js';
 

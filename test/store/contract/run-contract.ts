@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import type { LockStore } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import type { StoreCheck, StorePart, StoreUnderTest } from 'nestjs-redis-lock/testing';
 import { deferred, type Deferred } from '../../support/wait-for.js';
 
@@ -12,21 +12,21 @@ export const REDLOCK_WITHOUT: readonly StorePart[] = ['answers', 'fences', 'join
 /** Together they send each command of a store, and receive each kind of answer and message. */
 const EACH_COMMAND = [
   'has every capability not listed in "lacks"',
-  'gives a free key to the first member and says to the second who holds it',
-  'answers renewals of several keys one by one',
+  'gives a free key to the first member, and reports the holder to the second',
+  'replies separately to each renewal in a batch',
   'keeps keys apart',
-  'opens an inbox when it is told to, and says so each time',
-  'grants a released key to the first in the queue, and tells its client',
-  'makes a successor that is the first in the queue the owner with the answer',
-  'keeps an answer as it is, in place of the one before',
-  'remembers the highest token that was seen for a name, and for no other',
-  'answers a ping with the time that it took, and has no problems',
-  'lets members in together until all permits are taken',
-  'leaves a holder with one permit, and grants the others',
-  'lets a member join a lock, which is free when its last owner has left',
-  'hands nothing off that was joined already',
-  'lists each lock that matches once, on pages that are no longer than asked for',
-  'describes all who share a lock, and takes away what one of them has',
+  'opens an inbox on request, and reports each opening',
+  'grants a released key to the first waiter, and notifies its client',
+  'makes a successor the owner in the reply if it is first in the queue',
+  'stores a result unchanged, replacing the previous one',
+  'remembers the highest token separately for each name',
+  'replies to a ping with the round-trip time and no problems',
+  'admits holders until all permits are taken',
+  'reduces a holder to one permit, and grants the others',
+  'lets a member join a lock, and frees the lock when its last owner leaves',
+  'does not hand off a lock that was already joined',
+  'lists each matching lock once, in pages within the limit',
+  'describes all holders of shares, and force-releases a single one',
 ];
 
 /**

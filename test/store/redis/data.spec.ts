@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { RESERVED_TOKENS } from 'nestjs-redis-lock';
+import { RESERVED_TOKENS } from 'nestjs-redis-lock/store';
 import { describeWithRedisServer, newRedis } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';
 import { waitFor } from '../../support/wait-for.js';

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { RESERVED_TOKENS, type AcquireCommand, type LockClient, type LockOptions } from 'nestjs-redis-lock';
+import type { LockClient, LockOptions } from 'nestjs-redis-lock';
+import { RESERVED_TOKENS, type AcquireCommand } from 'nestjs-redis-lock/store';
 import { READER, WRITER } from '../../../libs/redis-lock/src/engine/model/shares.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { MINUTE, StoreFixture } from './store-fixture.js';

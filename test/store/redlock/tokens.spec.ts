@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { LockArgumentError, RESERVED_TOKENS } from 'nestjs-redis-lock';
+import { LockArgumentError } from 'nestjs-redis-lock';
+import { RESERVED_TOKENS } from 'nestjs-redis-lock/store';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { RedlockServers } from './servers.js';

@@ -1,18 +1,16 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import {
-  LockUnavailableError,
-  MemoryLockStore,
-  type AcquireCommand,
-  type AcquiredReply,
-  type AcquireReply,
-  type JoinCommand,
-  type LockFeature,
-  type LockOptions,
-  type ReleaseCommand,
-  type ReleaseReply,
-  type RenewCommand,
-  type RenewReply,
-} from 'nestjs-redis-lock';
+import { LockUnavailableError, MemoryLockStore, type LockOptions } from 'nestjs-redis-lock';
+import type {
+  AcquireCommand,
+  AcquiredReply,
+  AcquireReply,
+  JoinCommand,
+  LockFeature,
+  ReleaseCommand,
+  ReleaseReply,
+  RenewCommand,
+  RenewReply,
+} from 'nestjs-redis-lock/store';
 import { MemoryFixture } from '../../../../test/support/memory-fixture.js';
 import { adaptStore } from './adapt-store.js';
 

@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
-import { RESERVED_TOKENS, type AcquireCommand, type AcquireReply, type LockStore } from 'nestjs-redis-lock';
+import { RESERVED_TOKENS, type AcquireCommand, type AcquireReply, type LockStore } from 'nestjs-redis-lock/store';
 import { BATCH_SIZE } from '../../../../libs/redis-lock/src/store/redis/connection/batching-sender.js';
 import { ENTERPRISE, PROFILES, Service } from '../../../../scripts/lib/service-profiles.mjs';
 import { documentedRights, makeUser } from '../../../support/acl.js';

@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
-import type { LockClient, LockClientOptions, LockStore } from 'nestjs-redis-lock';
+import type { LockClient, LockClientOptions } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import { createRequire } from 'node:module';
 import { describeWithRedis, newRedis, sharedRedisUrl, uniquePrefix } from '../../../support/redis.js';
 import { opened, testStoreContract } from '../../contract/run-contract.js';

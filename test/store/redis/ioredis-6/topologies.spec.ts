@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { startCluster, startNodes, startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
-import type { LockStore } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 import type { StorePart } from 'nestjs-redis-lock/testing';
 import { describeWithRedisServer, uniquePrefix } from '../../../support/redis.js';
 import { eachCommand, opened, REDLOCK_WITHOUT, testStoreContract } from '../../contract/run-contract.js';

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { createLockClient, MemoryLockStore, type RenewCommand, type RenewReply } from '../../index.js';
+import { createLockClient, MemoryLockStore } from '../../index.js';
+import type { RenewCommand, RenewReply } from '../../store/index.js';
 
 /** Counts the renewals that it receives, and replies after a delay. */
 class SlowStore extends MemoryLockStore {

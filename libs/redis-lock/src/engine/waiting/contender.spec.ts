@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import type { AcquireReply } from 'nestjs-redis-lock';
+import type { AcquireReply } from 'nestjs-redis-lock/store';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 import { sleep } from '../../../../../test/support/link.js';
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import type { AcquireReply, LockClient } from 'nestjs-redis-lock';
+import type { LockClient } from 'nestjs-redis-lock';
+import type { AcquireReply } from 'nestjs-redis-lock/store';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 
 describe('The inbox of a client', () => {

@@ -1,4 +1,4 @@
--- The tables as 8073787 creates them with FLASH_SALE_SAFETY_NETS=off; otherwise the index is unique.
+-- The tables as the first release creates them with FLASH_SALE_SAFETY_NETS=off; otherwise the index is unique.
 CREATE TABLE seckill_voucher (
   id int NOT NULL AUTO_INCREMENT,
   stock int NOT NULL,
