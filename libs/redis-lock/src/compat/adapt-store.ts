@@ -16,11 +16,15 @@ import { MemoryLockStore } from '../store/memory/memory.store.js';
  */
 export function adaptStore(store: LockStore): LockStore {
   if (isBuiltIn(store)) return store;
-  const adapted: Pick<LockStore, 'unsupported' | 'acquire' | 'release' | 'renew' | 'join'> = {
+  const adapted: Pick<LockStore, 'unsupported' | 'canSplitVote' | 'acquire' | 'release' | 'renew' | 'join'> = {
     get unsupported() {
       return Array.isArray(store.lacks)
         ? [...(store.lacks as LockFeature[]), ...(store.unsupported ?? [])]
         : store.unsupported;
+    },
+    // Stores that were written before this member existed rely on the retries, so they're the default without `fair`.
+    get canSplitVote() {
+      return store.canSplitVote ?? adapted.unsupported?.includes('fair');
     },
     acquire(command) {
       const { queue } = command;

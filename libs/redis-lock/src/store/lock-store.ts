@@ -64,6 +64,13 @@ export interface LockStore
    * @deprecated Use `unsupported`.
    */
   readonly lacks?: readonly LockFeature[];
+  /**
+   * Whether simultaneous attempts can all get the reply `held` although none acquires the lock. That happens on a store
+   * that needs a majority of independent servers, such as Redlock. A scheduled task that is refused then checks with
+   * `inspect` whether the lock is really held, and retries if it's free.
+   * @default true for a custom store that lists `fair` as unsupported, and otherwise false
+   */
+  readonly canSplitVote?: boolean;
 }
 
 /**

@@ -15,8 +15,7 @@ const BACKOFF = { initialMs: 20, maxMs: 500 };
 export function retryOnSplitVote<T>(locks: LockRunner, { text }: LockKey, acquire: () => Promise<T>): Promise<T> {
   return retry(acquire, {
     async nextDelayMs(error, retries) {
-      // A store that can be fair decides in one place.
-      const mayBeSplit = error instanceof LockBusyError && locks.deps.store.unsupported?.includes('fair');
+      const mayBeSplit = error instanceof LockBusyError && locks.deps.store.canSplitVote === true;
       if (!mayBeSplit || retries === MAX_RETRIES) return undefined;
       const { status } = await locks.ask(text, async (store) => store.inspect(text));
       return status === 'held' ? undefined : backoffDelay(retries, BACKOFF);

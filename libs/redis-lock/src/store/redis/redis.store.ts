@@ -89,7 +89,9 @@ const RESULT_SCRIPTS = [readResultScript, storeResultScript];
 const TRACE_SCRIPTS = [keepTraceScript, readTraceScript];
 
 /** Locks in one Redis or Cluster. Each lock is a hash, its queue is a sorted set, and each command is one script. */
-export class RedisLockStore implements LockStore, RationingStore, Required<Omit<LockStore, 'unsupported' | 'lacks'>> {
+export class RedisLockStore
+  implements LockStore, RationingStore, Required<Omit<LockStore, 'unsupported' | 'lacks' | 'canSplitVote'>>
+{
   readonly rationsTokens = true;
   readonly answers: LockAnswers = {
     read: (key) => this.run(readResultScript, key, []),

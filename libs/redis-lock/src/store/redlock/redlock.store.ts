@@ -89,6 +89,7 @@ const SCRIPTS = [
  */
 export class RedlockLockStore implements LockStore, Required<AdminStore & HealthStore> {
   readonly unsupported: readonly LockFeature[];
+  readonly canSplitVote = true;
   private readonly deps: RedlockDeps;
   private readonly commands = new ObservedCommands();
   readonly admin: LockAdmin;
