@@ -102,7 +102,7 @@ describeWithRedisServer('The claims of the articles', () => {
 
       // Nor when the holder cannot know yet: its lease is long, and another owns the key nevertheless.
       const unaware = await holder.acquire('order', { ttl: MINUTE });
-      const stranger = await fixture.giveToSomebodyElse('order');
+      const stranger = await fixture.replaceHolder('order');
       expect(unaware.held).toBe(true);
       expect(await unaware.release()).toBe('lost');
       expect(await redis.hgetall(fixture.redisKey('order'))).toEqual(stranger);
@@ -313,7 +313,7 @@ describeWithRedisServer('The claims of the articles', () => {
       expect(await redis.pttl(key)).toBeGreaterThan(1_000);
 
       await endsWhen(async () => {
-        const theirs = await fixture.giveToSomebodyElse('order');
+        const theirs = await fixture.replaceHolder('order');
         return async () => {
           expect(await redis.hgetall(fixture.redisKey('order'))).toEqual(theirs);
           expect(await redis.pttl(fixture.redisKey('order'))).toBe(-1);

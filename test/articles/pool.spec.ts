@@ -147,7 +147,7 @@ describeWithRedisServer('Pools, as the articles describe them', () => {
     const dies = fixture.process(new URL('../client/shares/permit-holder.mjs', import.meta.url), {
       ttl: 1_000,
     });
-    await dies.said('holding');
+    await dies.waitForEvent('holding');
     const { holders } = await semaphores(2)[0].inspect();
     dies.kill('SIGKILL');
     return holders.at(-1);

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import type { Support } from '../../libs/redis-lock/src/cli/conformance/examine.js';
+import type { FeatureResult } from '../../libs/redis-lock/src/cli/conformance/examine.js';
 import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
 import { findValkeyServer, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
 import { startCluster } from '../../scripts/lib/topologies/index.mjs';
-import { documentedRights, makeUser } from '../support/acl.js';
+import { documentedPermissions, makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
 import { publishedScripts } from '../support/published-scripts.js';
 import { describeWithRedisServer, describeWithValkey, newRedis } from '../support/redis.js';
@@ -13,7 +13,7 @@ interface Report {
   readonly ok: boolean;
   readonly protocol: number;
   readonly servers: readonly { readonly about: string }[];
-  readonly features: readonly Support[];
+  readonly features: readonly FeatureResult[];
 }
 
 const STANDALONE = FEATURES.filter(({ only }) => only !== 'cluster').map(({ name }) => name);
@@ -92,7 +92,7 @@ describeWithRedisServer('The conformance command on Redis', () => {
   });
 
   test('needs only the permissions of the documented user, except for listing and replicas', async () => {
-    const { lacks } = await asUser(...documentedRights('lock'));
+    const { lacks } = await asUser(...documentedPermissions('lock'));
     expect(lacks).toEqual({ listing: expect.stringMatching(/'scan'/), replicas: expect.stringMatching(/'wait'/) });
   });
 

@@ -6,7 +6,7 @@ import {
   tryShareScripts,
   type TryScript,
 } from '../../libs/redis-lock/src/cli/doctor/probes/script-trials.js';
-import { documentedRights } from '../support/acl.js';
+import { documentedPermissions } from '../support/acl.js';
 import { digestsIn } from '../support/scripts.js';
 
 test('The doctor tries every script of the library', async () => {
@@ -22,7 +22,7 @@ test('The doctor tries every script of the library', async () => {
 });
 
 test('The doctor tries every command of the documented user', () => {
-  const documented = documentedRights('lock').flatMap((right) => (right.startsWith('+') ? [right.slice(1)] : []));
+  const documented = documentedPermissions('lock').flatMap((right) => (right.startsWith('+') ? [right.slice(1)] : []));
   // These need a separate connection; see the "messages" check.
   const own = ['subscribe', 'publish'];
   expect([...REQUIRED_COMMANDS.map(({ name }) => name), ...own].sort()).toEqual(documented.sort());

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer, newRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { examine, withoutLatencyWarnings } from './support/cli.js';
+import { runDoctor, withoutLatencyWarnings } from './support/cli.js';
 
 const PERSISTENT = ['--appendonly', 'yes'];
 
@@ -14,7 +14,7 @@ describeWithRedisServer('In the stored data, the doctor reports', () => {
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
     await fill(redis);
-    return withoutLatencyWarnings((await examine(['--url', server.url])).findings);
+    return withoutLatencyWarnings((await runDoctor(['--url', server.url])).findings);
   }
 
   test('keys that the library has not written', async () => {
@@ -59,7 +59,7 @@ describeWithRedisServer('In the stored data, the doctor reports', () => {
     await waitFor(async () => (await redis.keys('*:queue')).length === waiting.length);
     const parts = (await redis.keys('*')).map((name) => name.replace(/^lock:(\{.*\}:?)?/, ''));
     expect([...new Set(parts)].sort()).toEqual(['', 'answer', 'fence', 'highest', 'members', 'queue']);
-    expect(withoutLatencyWarnings((await examine(['--url', server.url])).findings)).toEqual([]);
+    expect(withoutLatencyWarnings((await runDoctor(['--url', server.url])).findings)).toEqual([]);
   });
 
   test('a lock in its cooldown that has no expiry', async () => {
@@ -69,7 +69,7 @@ describeWithRedisServer('In the stored data, the doctor reports', () => {
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
     expect(await redis.persist('lock:{order:7}')).toBe(1);
-    expect(withoutLatencyWarnings((await examine(['--url', server.url])).findings)).toEqual([
+    expect(withoutLatencyWarnings((await runDoctor(['--url', server.url])).findings)).toEqual([
       'FAIL endless locks: No expiry, so they can never be acquired: lock:{order:7}',
     ]);
   });

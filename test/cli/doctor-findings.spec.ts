@@ -2,10 +2,10 @@ import { expect, test } from '@jest/globals';
 import { Network } from '../../scripts/lib/network.mjs';
 import { findFaketime, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
 import { REDIS_6_0, Service } from '../../scripts/lib/service-profiles.mjs';
-import { documentedRights, makeUser } from '../support/acl.js';
+import { documentedPermissions, makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithFaketime, describeWithRedisServer, newRedis } from '../support/redis.js';
-import { cli, examine, withoutLatencyWarnings } from './support/cli.js';
+import { cli, runDoctor, withoutLatencyWarnings } from './support/cli.js';
 
 const PERSISTENT = ['--appendonly', 'yes'];
 
@@ -15,7 +15,7 @@ describeWithRedisServer('The doctor reports', () => {
 
   async function findingsOf(args: readonly string[], flags: readonly string[] = []): Promise<readonly string[]> {
     const server = await fixture.ownRedis(...PERSISTENT, ...args);
-    return withoutLatencyWarnings((await examine(['--url', server.url, ...flags])).findings);
+    return withoutLatencyWarnings((await runDoctor(['--url', server.url, ...flags])).findings);
   }
 
   async function proxied(): Promise<Network> {
@@ -28,7 +28,7 @@ describeWithRedisServer('The doctor reports', () => {
     const server = await fixture.ownRedis(...PERSISTENT);
     await makeUser([server], 'locks', rights);
     const args = ['--url', server.url, '--user', 'locks', ...flags];
-    const { code, findings } = await examine(args, { REDIS_PASSWORD: 'secret' });
+    const { code, findings } = await runDoctor(args, { REDIS_PASSWORD: 'secret' });
     return { code, findings: withoutLatencyWarnings(findings) };
   }
 
@@ -85,7 +85,7 @@ describeWithRedisServer('The doctor reports', () => {
   });
 
   test('a user that lacks a permission', async () => {
-    const { code, findings } = await asUser([...documentedRights('lock'), '+config|get', '+scan', '-zrem']);
+    const { code, findings } = await asUser([...documentedPermissions('lock'), '+config|get', '+scan', '-zrem']);
     expect(findings).toEqual([
       'FAIL permissions: User locks may not run zrem',
       expect.stringMatching(/^FAIL scripts: .*lacks a permission/),
@@ -94,13 +94,13 @@ describeWithRedisServer('The doctor reports', () => {
   });
 
   test('a user whose permissions are for another prefix', async () => {
-    const { findings } = await asUser([...documentedRights('lock'), '+config|get'], ['--prefix', 'orders']);
+    const { findings } = await asUser([...documentedPermissions('lock'), '+config|get'], ['--prefix', 'orders']);
     expect(findings).toContainEqual('FAIL permissions: User locks may not use the keys orders:*');
     expect(findings).toContainEqual(expect.stringMatching(/^WARN messages: Waiters cannot be notified/));
   });
 
   test('no fault with the documented user, and skips the checks that this user may not run', async () => {
-    const { code, findings } = await asUser(documentedRights('lock'));
+    const { code, findings } = await asUser(documentedPermissions('lock'));
     expect(findings.filter((line) => !line.startsWith('SKIP'))).toEqual([]);
     expect(findings).toContainEqual(expect.stringMatching(/^SKIP persistence: Not reported by Redis: NOPERM/));
     expect(code).toBe(0);
@@ -108,7 +108,7 @@ describeWithRedisServer('The doctor reports', () => {
 
   test('a wrong password without printing it', async () => {
     const server = await fixture.ownRedis('--requirepass', 'right');
-    const { code, all } = await examine(['--url', `redis://:hunter2@127.0.0.1:${server.port}`]);
+    const { code, all } = await runDoctor(['--url', `redis://:hunter2@127.0.0.1:${server.port}`]);
     expect(all).toEqual([expect.stringMatching(/^FAIL connection: Redis rejected the password/)]);
     expect(all.join()).not.toContain('hunter2');
     expect(code).toBe(1);
@@ -133,7 +133,7 @@ describeWithRedisServer('The doctor reports', () => {
     const server: RedisServer = await fixture.ownRedis();
     server.pause();
     fixture.closeLater(() => server.resume());
-    const { code, findings } = await examine(['--url', server.url, '--timeout', '200ms']);
+    const { code, findings } = await runDoctor(['--url', server.url, '--timeout', '200ms']);
     expect(findings).toEqual([
       expect.stringMatching(/^FAIL connection: .*it accepts the connection but does not respond/),
     ]);
@@ -143,7 +143,7 @@ describeWithRedisServer('The doctor reports', () => {
   test('a network that is too slow for the default timeouts', async () => {
     const proxy = await proxied();
     proxy.delay('answers', () => 150);
-    const { findings } = await examine(['--url', proxy.url]);
+    const { findings } = await runDoctor(['--url', proxy.url]);
     expect(findings).toEqual([
       expect.stringMatching(/^WARN round trip: p50 1\d\d\.\d ms, p99 .*: slower than the defaults allow for$/),
     ]);
@@ -152,13 +152,13 @@ describeWithRedisServer('The doctor reports', () => {
   test('a version that is too old', async () => {
     const { network } = await Service.before((await fixture.ownRedis(...PERSISTENT)).port, REDIS_6_0);
     fixture.closeLater(() => network.close());
-    const { findings } = await examine(['--url', network.url]);
+    const { findings } = await runDoctor(['--url', network.url]);
     expect(findings).toContain('FAIL version: Redis 6.0.16 is too old: 6.2 or later is needed');
   });
 
   test('its findings without leaving keys behind', async () => {
     const server = await fixture.ownRedis(...PERSISTENT);
-    await examine(['--url', server.url]);
+    await runDoctor(['--url', server.url]);
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());
     expect(await redis.keys('*')).toEqual([]);
@@ -169,7 +169,7 @@ describeWithFaketime('The doctor reports', () => {
   test('a clock that is wrong', async () => {
     expect(findFaketime()).toBeDefined();
     await using server = await startRedis({ args: PERSISTENT, clockOffset: '-90s' });
-    const { findings } = await examine(['--url', server.url]);
+    const { findings } = await runDoctor(['--url', server.url]);
     expect(withoutLatencyWarnings(findings)).toEqual([
       expect.stringMatching(/^WARN clock: The server clock is 1m \d+s behind the local clock$/),
     ]);

@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from '@jest/globals';
 import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
 import { describeWithRedisServer } from '../support/redis.js';
-import { examine } from './support/cli.js';
+import { runDoctor } from './support/cli.js';
 
 const addresses = (servers: readonly { port: number }[]): string =>
   servers.map(({ port }) => `127.0.0.1:${port}`).join(',');
@@ -20,26 +20,26 @@ describeWithRedisServer('A setup that follows the documentation', () => {
   test('passes every check as a single server', async () => {
     const [server] = await startNodes(1, { args: PERSISTENT });
     stop = async () => server?.stop();
-    expect(await examine(['--url', server?.url ?? ''])).toMatchObject({ ...HEALTHY, checks: 16 });
+    expect(await runDoctor(['--url', server?.url ?? ''])).toMatchObject({ ...HEALTHY, checks: 16 });
   });
 
   test('passes every check as a master with replicas and Sentinels', async () => {
     const group = await startSentinelGroup({ args: REPLICATED });
     stop = group.stop;
     expect(
-      await examine(['--sentinel', addresses(group.sentinels), '--master-name', group.connection.name]),
+      await runDoctor(['--sentinel', addresses(group.sentinels), '--master-name', group.connection.name]),
     ).toMatchObject({ ...HEALTHY, checks: 18 });
   });
 
   test('passes every check as a Cluster', async () => {
     const cluster = await startCluster({ args: REPLICATED });
     stop = async () => cluster.stop();
-    expect(await examine(['--cluster', addresses(cluster.nodes)])).toMatchObject({ ...HEALTHY, checks: 18 });
+    expect(await runDoctor(['--cluster', addresses(cluster.nodes)])).toMatchObject({ ...HEALTHY, checks: 18 });
   });
 
   test('passes every check as three Redlock servers', async () => {
     const nodes = await startNodes(3, { args: ['--appendonly', 'yes', '--appendfsync', 'always'] });
     stop = async () => Promise.all(nodes.map(async (node) => node.stop()));
-    expect(await examine(nodes.flatMap(({ url }) => ['--node', url]))).toMatchObject({ ...HEALTHY, checks: 18 });
+    expect(await runDoctor(nodes.flatMap(({ url }) => ['--node', url]))).toMatchObject({ ...HEALTHY, checks: 18 });
   });
 });

@@ -4,7 +4,7 @@ import { startCluster, startSentinelGroup } from '../../scripts/lib/topologies/i
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { examine, withoutLatencyWarnings } from './support/cli.js';
+import { runDoctor, withoutLatencyWarnings } from './support/cli.js';
 
 const ALWAYS = ['--appendonly', 'yes', '--appendfsync', 'always'];
 
@@ -12,7 +12,7 @@ describeWithRedisServer('The doctor reports', () => {
   const fixture = ClientFixture.of(() => ({}));
 
   async function redlock(...urls: readonly string[]): Promise<readonly string[]> {
-    return withoutLatencyWarnings((await examine(['--node', urls.join(',')])).findings);
+    return withoutLatencyWarnings((await runDoctor(['--node', urls.join(',')])).findings);
   }
 
   test('an even number of Redlock servers', async () => {
@@ -48,7 +48,7 @@ describeWithRedisServer('The doctor reports', () => {
   test('too few Sentinels, and a master that grants locks when it is cut off', async () => {
     const group = await startSentinelGroup({ replicas: 1, sentinels: 1, args: ['--appendonly', 'yes'] });
     fixture.closeLater(group.stop);
-    const { findings } = await examine([
+    const { findings } = await runDoctor([
       '--sentinel',
       `127.0.0.1:${group.sentinels[0]?.port}`,
       '--master-name',
@@ -70,7 +70,7 @@ describeWithRedisServer('The doctor reports', () => {
     await waitFor(async () => / master,fail /.test(String(await ask(first, 'CLUSTER', 'NODES'))), {
       what: 'the others know that the third node has failed',
     });
-    const { findings } = await examine(['--cluster', `127.0.0.1:${first.port}`]);
+    const { findings } = await runDoctor(['--cluster', `127.0.0.1:${first.port}`]);
     expect(findings).toContainEqual('FAIL slots: 1 of 16384 slots are not served, so their locks are unavailable');
     expect(findings).toContainEqual(expect.stringMatching(/^WARN nodes: Failing: 127\.0\.0\.1:\d+ \(master,fail\)$/));
     expect(findings).toContainEqual(expect.stringMatching(/^FAIL connection: .*ECONNREFUSED/));

@@ -5,7 +5,7 @@ import { freePort } from '../../scripts/lib/servers.mjs';
 import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
 import { makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
-import { describeWithRedisServer, PATIENT } from '../support/redis.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
 import { Certificate, describeWithTls } from '../store/redis/topologies/certificate.js';
 import { cli, cliJson } from './support/cli.js';
 
@@ -22,7 +22,9 @@ describeWithRedisServer('The command line finds and force-releases a lock', () =
     flags: readonly string[],
     env?: NodeJS.ProcessEnv,
   ) {
-    const held = await fixture.client({ commandTimeout: PATIENT, ...options }).acquire('order:7', { wait: '10s' });
+    const held = await fixture
+      .client({ commandTimeout: LONG_COMMAND_TIMEOUT, ...options })
+      .acquire('order:7', { wait: '10s' });
     const all = [...flags, '--prefix', fixture.prefix];
     const { json } = await cliJson<{ locks: { key: string }[] }>(['list', ...all], env);
     const before = await cli(['inspect', 'order:7', ...all], env);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { currentLock, holdLocks, LockArgumentError, LockLostError } from 'nestjs-redis-lock';
 import { MemoryFixture, outcomeOf } from '../support/memory-fixture.js';
-import { letPass } from '../support/no-time.js';
+import { advanceUntilSettled } from '../support/no-time.js';
 import { recordEvents, rejection } from '../support/outcomes.js';
 
 /** Runs on the fixture's fake timers, so no real time passes. */
@@ -62,7 +62,7 @@ describe('holdLocks', () => {
           committed = written ?? 0;
         });
       const three = async () => Promise.all([transaction(), transaction(), transaction()]);
-      await letPass(isInside ? locked(three) : three());
+      await advanceUntilSettled(isInside ? locked(three) : three());
       expect({ committed, refused, warnings: fixture.warnings }).toEqual({ committed: 9, refused: [], warnings: [] });
       await fixture.pass(10);
       await fixture.expectFree();

@@ -4,7 +4,7 @@ import { currentLock, LockArgumentError, LockLostError, type LockClient } from '
 import { LockFixture } from '../support/lock-fixture.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
-import { documentedRights, makeUser, refusals } from '../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../support/acl.js';
 
 describeWithRedisServer('Shared holds', () => {
   const fixture = LockFixture.use();
@@ -23,10 +23,10 @@ describeWithRedisServer('Shared holds', () => {
     const worker = fixture.process(new URL('./joiner.mjs', import.meta.url), {
       ttl: 2_000,
     });
-    await worker.said('ready');
+    await worker.waitForEvent('ready');
     const lock = await mine.acquire('order', { ttl: '2s' });
-    worker.tell(lock.serialize());
-    expect(await worker.said('joined')).toMatchObject({ key: 'order', fencingToken: lock.fencingToken });
+    worker.writeLine(lock.serialize());
+    expect(await worker.waitForEvent('joined')).toMatchObject({ key: 'order', fencingToken: lock.fencingToken });
     expect(await holds()).toBe(2);
     expect(await fixture.redis.hget(fixture.redisKey('order'), '@holds')).toBe('2');
     expect(await lock.release()).toBe('released');
@@ -34,8 +34,8 @@ describeWithRedisServer('Shared holds', () => {
     const before = performance.now();
     while (performance.now() - before < 3_000) expect(await theirs.tryAcquire('order')).toBeNull();
     const waiting = theirs.acquire('order', { wait: '50s' });
-    worker.tell('leave');
-    expect(await worker.said('left')).toMatchObject({ outcome: 'released' });
+    worker.writeLine('leave');
+    expect(await worker.waitForEvent('left')).toMatchObject({ outcome: 'released' });
     const next = await waiting;
     expect(next.fencingToken).toBeGreaterThan(lock.fencingToken);
     await next.release();
@@ -48,10 +48,10 @@ describeWithRedisServer('Shared holds', () => {
     const worker = fixture.process(new URL('./joiner.mjs', import.meta.url), {
       ttl: 2_000,
     });
-    await worker.said('ready');
+    await worker.waitForEvent('ready');
     const lock = await mine.acquire('order', { ttl: '2s' });
-    worker.tell(lock.serialize());
-    await worker.said('joined');
+    worker.writeLine(lock.serialize());
+    await worker.waitForEvent('joined');
     worker.kill('SIGKILL');
     const before = performance.now();
     while (performance.now() - before < 3_000) expect(await theirs.tryAcquire('order')).toBeNull();
@@ -237,7 +237,7 @@ describeWithRedisServer('Shared holds', () => {
   });
 
   test('case 47: needs no more than the documented rights', async () => {
-    await makeUser([fixture.server], 'joiner', documentedRights(fixture.prefix));
+    await makeUser([fixture.server], 'joiner', documentedPermissions(fixture.prefix));
     const connection = { host: '127.0.0.1', port: fixture.server.port, username: 'joiner', password: 'secret' };
     const [mine, theirs] = [fixture.client({ connection }), fixture.client({ connection })];
     const lock = await mine.acquire('order');

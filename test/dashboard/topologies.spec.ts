@@ -4,9 +4,9 @@ import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/
 import { LiveFeed } from '../../libs/redis-lock/src/dashboard/feed/live-feed.js';
 import type { Frame } from '../../libs/redis-lock/src/dashboard/frames.js';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
-import { documentedRights, makeUser, refusals } from '../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
-import { describeWithRedisServer, PATIENT } from '../support/redis.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 
 describeWithRedisServer('The dashboard receives locks and the reports of other processes', () => {
@@ -14,8 +14,8 @@ describeWithRedisServer('The dashboard receives locks and the reports of other p
 
   /** A process that holds a lock for which its own callers wait, and another one that shows the page. */
   async function waitingAsShown(options: Partial<LockClientOptions>): Promise<number> {
-    const reporting = fixture.client({ commandTimeout: PATIENT, ...options });
-    const showing = fixture.client({ commandTimeout: PATIENT, ...options });
+    const reporting = fixture.client({ commandTimeout: LONG_COMMAND_TIMEOUT, ...options });
+    const showing = fixture.client({ commandTimeout: LONG_COMMAND_TIMEOUT, ...options });
     new Reporter(reporting as never);
     await reporting.acquire('order:7', { wait: '10s', reentrant: false });
     for (let n = 0; n < 3; n++) reporting.run('order:7', () => undefined, { wait: '1m' }).catch(() => undefined);
@@ -51,7 +51,7 @@ describeWithRedisServer('The dashboard receives locks and the reports of other p
 
   test('as a user who may do what locks need, and SCAN', async () => {
     const server = await fixture.ownRedis();
-    await makeUser([server], 'locks', [...documentedRights(fixture.prefix), '+scan']);
+    await makeUser([server], 'locks', [...documentedPermissions(fixture.prefix), '+scan']);
     expect(await waitingAsShown({ connection: { port: server.port, username: 'locks', password: 'secret' } })).toBe(3);
     expect(await refusals([server])).toEqual([]);
   });

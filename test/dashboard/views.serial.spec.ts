@@ -4,7 +4,7 @@ import type { Locator, Page } from 'playwright-core';
 import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/task-record.js';
 import { Schedule } from '../../libs/redis-lock/src/client/tasks/schedule.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
-import { documentedRights, makeUser } from '../support/acl.js';
+import { documentedPermissions, makeUser } from '../support/acl.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithRedis } from '../support/redis.js';
 import { describeWithBrowser } from './support/browser.js';
@@ -48,7 +48,7 @@ describeWithRedis('The dashboard', () => {
 
     test('says that other processes cannot report if Redis refuses pub/sub', async () => {
       const server = await fixture.ownRedis();
-      const rights = documentedRights(fixture.prefix).filter((right) => !right.startsWith('&'));
+      const rights = documentedPermissions(fixture.prefix).filter((right) => !right.startsWith('&'));
       await makeUser([server], 'locks', [...rights, '+scan']);
       const lock = { connection: { port: server.port, username: 'locks', password: 'secret' } };
       const { url } = await fixture.server({ lock, imports: [dashboard()] });

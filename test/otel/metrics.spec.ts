@@ -67,7 +67,7 @@ describeWithRedisServer('The metrics of locks', () => {
   test('record a lock that another holder takes', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     const lock = await client.acquire('order:7', { ttl: '2s' });
-    await fixture.giveToSomebodyElse('order:7');
+    await fixture.replaceHolder('order:7');
     await waitFor(() => !lock.held);
     await untilIs('lost', 1);
     expect(await sdk.value('lost', { reason: 'taken' })).toBe(1);

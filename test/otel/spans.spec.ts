@@ -31,13 +31,13 @@ describeWithRedisServer('The spans of locks', () => {
   test('link a caller that waited to its holder in another process', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     const holder = fixture.process(HOLDER, { key: 'order:7' });
-    const { trace } = await holder.said('holds');
+    const { trace } = await holder.waitForEvent('holds');
     const waiting = client.run('order:7', async () => {}, { wait: '1m' });
     await untilQueued(fixture, 'order:7', 1);
     // Long enough to be worth a link: the holder has left its trace, and the caller looks for one.
     await waitFor(async () => (await fixture.redisKeys()).some((name) => name.endsWith(':trace')));
     await waitFor(() => client.stats().templates.some(({ oldestWaiterMs }) => oldestWaiterMs > 50));
-    holder.tell('release');
+    holder.writeLine('release');
     await waiting;
     const { links } = await sdk.span('acquire order:<>');
     expect(links).toHaveLength(1);

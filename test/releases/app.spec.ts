@@ -4,7 +4,7 @@ import { createConnection, type Connection, type RowDataPacket } from 'mysql2/pr
 import { createLockClient } from 'nestjs-redis-lock';
 import { Cleanup } from '../../scripts/lib/cleanup.mjs';
 import { findMariadb, findRedisServer, startMariadb, startRedis } from '../../scripts/lib/servers.mjs';
-import { describeIf, newRedis, PATIENT } from '../support/redis.js';
+import { describeIf, newRedis, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
 import { today, type Checkout } from './support/checkout.js';
 import { describeReleases, isSince } from './support/describe-releases.js';
@@ -215,7 +215,7 @@ describeWithServers("Today's example app beside", () => {
         const locks = createLockClient({
           connection: redis,
           prefix: 'flash-sale:lock',
-          commandTimeout: PATIENT,
+          commandTimeout: LONG_COMMAND_TIMEOUT,
           logger: { warn: () => {} },
         });
         cleanup.add(() => locks.close());

@@ -3,7 +3,7 @@ import type * as Library from 'nestjs-redis-lock';
 import { PROFILES, Service } from '../../scripts/lib/service-profiles.mjs';
 import { LockFixture } from '../support/lock-fixture.js';
 import { untilQueued } from '../support/queue.js';
-import { describeWithRedisServer, PATIENT } from '../support/redis.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
 import { LIBRARY } from './support/checkout.js';
 import { describeReleases } from './support/describe-releases.js';
 
@@ -15,7 +15,13 @@ describeWithRedisServer("Where scripts can't publish, beside", () => {
       const { network, connection } = await Service.before(fixture.server.port, PROFILES['ElastiCache Serverless']);
       fixture.closeLater(() => network.close());
       const { createLockClient }: typeof Library = await release.import(LIBRARY);
-      const options = { connection, prefix: fixture.prefix, commandTimeout: PATIENT, ttl: '2m', wait: '30s' } as const;
+      const options = {
+        connection,
+        prefix: fixture.prefix,
+        commandTimeout: LONG_COMMAND_TIMEOUT,
+        ttl: '2m',
+        wait: '30s',
+      } as const;
       const old = createLockClient({ ...options, shutdown: { drain: 0 }, logger: { warn: () => {} } });
       fixture.closeLater(() => old.close());
       const now = fixture.client(options);

@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import type { RedisServer } from '../../scripts/lib/servers.mjs';
 
 /** The Redis user's permissions from docs/deployment.md, adapted to another prefix than `lock`. */
-export function documentedRights(prefix: string): string[] {
+export function documentedPermissions(prefix: string): string[] {
   const page = readFileSync(new URL('../../docs/deployment.md', import.meta.url), 'utf8');
   const [, rights = ''] = /ACL SETUSER locks on >password (.*)/.exec(page) ?? [];
   return rights.replaceAll('lock:*', `${prefix}:*`).split(' ');

@@ -5,7 +5,7 @@ import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { waitFor } from './wait-for.js';
 
-export interface Said {
+export interface ChildEvent {
   readonly event: string;
   readonly [detail: string]: unknown;
 }
@@ -13,12 +13,12 @@ export interface Said {
 /** A child process that runs a script against the built package, and prints its events. */
 export class ChildProcess {
   /** Every event that the process has printed, in order. */
-  readonly events: Said[] = [];
+  readonly events: ChildEvent[] = [];
   errors = '';
   private readonly exited: Promise<unknown[]>;
 
   private constructor(private readonly child: ChildProcessByStdio<Writable, Readable, Readable>) {
-    createInterface({ input: child.stdout }).on('line', (line) => this.events.push(JSON.parse(line) as Said));
+    createInterface({ input: child.stdout }).on('line', (line) => this.events.push(JSON.parse(line) as ChildEvent));
     child.stderr.on('data', (chunk: Buffer) => (this.errors += chunk.toString()));
     this.exited = once(child, 'close');
   }
@@ -36,8 +36,8 @@ export class ChildProcess {
   }
 
   /** Waits until the process has printed this event. */
-  async said(event: string): Promise<Said> {
-    const find = (): Said | undefined => this.events.find((each) => each.event === event);
+  async waitForEvent(event: string): Promise<ChildEvent> {
+    const find = (): ChildEvent | undefined => this.events.find((each) => each.event === event);
     const ended = (): boolean => this.child.exitCode !== null || this.child.signalCode !== null;
     await waitFor(() => find() ?? ended(), { what: `the process says "${event}"` });
     const found = find();
@@ -50,7 +50,7 @@ export class ChildProcess {
   }
 
   /** Writes a line to the process's stdin. */
-  tell(line: string): void {
+  writeLine(line: string): void {
     this.child.stdin.write(`${line}\n`);
   }
 

@@ -5,14 +5,14 @@ import { until } from '../../scripts/lib/until.mjs';
 import { ask } from '../../scripts/lib/topologies/ask.mjs';
 import { startCluster } from '../../scripts/lib/topologies/index.mjs';
 import { ClientFixture } from './client-fixture.js';
-import { newRedis, PATIENT } from './redis.js';
+import { newRedis, LONG_COMMAND_TIMEOUT } from './redis.js';
 
 /** A private Cluster for the tests of one `describe`, and clients of it. */
 export class ClusterFixture extends ClientFixture {
   cluster!: Awaited<ReturnType<typeof startCluster>>;
 
   private constructor(options: Parameters<typeof startCluster>[0]) {
-    super(() => ({ connection: { cluster: this.cluster.seeds }, commandTimeout: PATIENT }));
+    super(() => ({ connection: { cluster: this.cluster.seeds }, commandTimeout: LONG_COMMAND_TIMEOUT }));
     beforeAll(async () => {
       this.cluster = await startCluster(options);
       // A short timeout forms the Cluster quickly, but would later mark a server as failed on a busy machine.

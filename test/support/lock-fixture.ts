@@ -11,7 +11,7 @@ import { ChildProcess } from './child-process.js';
 import { ClientFixture } from './client-fixture.js';
 import { CommandLog } from './command-log.js';
 import { connected } from './connected.js';
-import { newRedis, PATIENT } from './redis.js';
+import { newRedis, LONG_COMMAND_TIMEOUT } from './redis.js';
 import { isTaskRecord } from './task-records.js';
 import { waitFor } from './wait-for.js';
 import { Warnings } from '../../libs/redis-lock/src/shared/warnings.js';
@@ -23,7 +23,7 @@ export class LockFixture extends ClientFixture {
   redis!: Redis;
 
   protected constructor() {
-    super(() => ({ connection: this.server.url, commandTimeout: PATIENT }));
+    super(() => ({ connection: this.server.url, commandTimeout: LONG_COMMAND_TIMEOUT }));
     beforeAll(async () => {
       this.server = await startRedis();
       this.redis = newRedis(this.server.url);
@@ -109,7 +109,7 @@ export class LockFixture extends ClientFixture {
   }
 
   /** Replaces the current holder of a key with another owner, as a failover or an operator can. */
-  async giveToSomebodyElse(key: string): Promise<Record<string, string>> {
+  async replaceHolder(key: string): Promise<Record<string, string>> {
     const theirs = { 'somebody-else#1/9000000000000000': '9000000000000' };
     await this.redis
       .multi()

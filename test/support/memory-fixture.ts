@@ -7,7 +7,7 @@ import {
   type LockHandle,
   type LockOptions,
 } from 'nestjs-redis-lock';
-import { letPass } from './no-time.js';
+import { advanceUntilSettled } from './no-time.js';
 import { ScriptedLink } from './scripted-link.js';
 
 /** Clients of one memory store under Jest's fake timers, so that time passes only when a test advances it. */
@@ -24,7 +24,7 @@ export class MemoryFixture {
       fixture.warnings.length = 0;
     });
     afterEach(async () => {
-      await letPass(Promise.all(fixture.clients.splice(0).map(async (client) => client.close())));
+      await advanceUntilSettled(Promise.all(fixture.clients.splice(0).map(async (client) => client.close())));
       await fixture.store.close();
       jest.useRealTimers();
     });

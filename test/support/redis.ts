@@ -23,7 +23,7 @@ export function uniquePrefix(): string {
 }
 
 /** The `commandTimeout` for tests that aren't about timeouts. A busy machine may stall a process for over a second. */
-export const PATIENT = '10s';
+export const LONG_COMMAND_TIMEOUT = '10s';
 
 /** A plain client, for inspecting and changing the data in Redis. The test must close it. */
 export function newRedis(url = sharedRedisUrl(), options: RedisOptions = {}): Redis {

@@ -64,7 +64,7 @@ export class ScriptedLink extends Link {
   }
 
   /** Delivers a grant to the client, whether or not the store made it. */
-  inform(grant: Grant): void {
+  deliverGrant(grant: Grant): void {
     this.listener?.granted(grant);
   }
 

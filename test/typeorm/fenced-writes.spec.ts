@@ -66,7 +66,7 @@ describeWithMariadb('fencedUpdate', () => {
       const { url } = fixture.server;
       const config = { url, prefix: fixture.prefix, to: 'typeorm', database: mariadb.url };
       const late = fixture.process(new URL('../support/fenced-writer.mjs', import.meta.url), config);
-      await late.said('holding');
+      await late.waitForEvent('holding');
       late.kill('SIGSTOP');
       const token = await fixture.client().run(
         'order',
@@ -77,8 +77,8 @@ describeWithMariadb('fencedUpdate', () => {
         { wait: '50s' },
       );
       late.kill('SIGCONT');
-      late.tell('write');
-      expect(await late.said('rejected')).toMatchObject({ code: 'LOCK_FENCED' });
+      late.writeLine('write');
+      expect(await late.waitForEvent('rejected')).toMatchObject({ code: 'LOCK_FENCED' });
       expect(await row(1)).toEqual({ id: 1, stock: 9, token });
       expect(await late.exit()).toEqual({ code: 0, signal: null });
     });

@@ -107,11 +107,11 @@ interface ClientContext {
  * @throws LockArgumentError for invalid options.
  */
 export function createLockClient(options: LockClientConfig): LockClient {
-  return new LockClient(resolveParts(options as LockClientOptions, 'createLockClient'));
+  return new LockClient(resolveClientDeps(options as LockClientOptions, 'createLockClient'));
 }
 
 /** @internal */
-export function resolveParts(
+export function resolveClientDeps(
   options: LockClientOptions,
   owner: string,
   { name = 'default', defaultLogger = processWarnings, extra = [], own = [] }: ClientContext = {},

@@ -119,7 +119,7 @@ export class Crowd {
 
   /** Ends the processes, and judges what they have said. */
   async finish(): Promise<Outcome> {
-    for (const { process } of this.alive) process.tell('finish');
+    for (const { process } of this.alive) process.writeLine('finish');
     const ends = await Promise.all(this.alive.map(async ({ process }) => process.exit()));
     const counter = new FencedCounter(this.counterUrl);
     const values = await Promise.all(this.keys.map(async (key) => [key, await counter.value(key)] as const));

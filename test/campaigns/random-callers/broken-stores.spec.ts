@@ -6,7 +6,7 @@ import { EverybodyGetsIn, ReleasesNothing } from '../../store/contract/broken-lo
 import { LastComeFirstServed } from '../../store/contract/broken-queues.js';
 import { Store } from '../../store/contract/store.js';
 import * as broken from './broken-stores.js';
-import { inNoTime } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/no-time.js';
 import { locksProperty } from './locks-property.js';
 import { MemoryWorld } from './memory-world.js';
 import { violation } from './runs.js';
@@ -56,7 +56,7 @@ describe('The property of random callers', () => {
     'is violated by $store: $rule',
     async ({ Type, rule, peace }) => {
       expect(
-        await inNoTime(async () =>
+        await withFakeTimers(async () =>
           violation(
             locksProperty(() => new MemoryWorld(new Type()), peace, rule),
             RUNS,

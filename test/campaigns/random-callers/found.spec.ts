@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { createLockClient, MemoryLockStore } from 'nestjs-redis-lock';
 import { Link, sleep } from '../../support/link.js';
-import { inNoTime } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/no-time.js';
 import { describeWithRedis, newRedis, sharedRedisUrl } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { limitOf, type Key } from './kinds.js';
@@ -13,7 +13,7 @@ const logger = { warn: (): void => undefined };
 
 describe('Bugs that random callers found', () => {
   test('fair callers that wait behind minHold are all served', async () =>
-    inNoTime(async () => {
+    withFakeTimers(async () => {
       const store = new MemoryLockStore();
       await using client = createLockClient({ store, logger });
       // A process that crashes with the lock.
@@ -25,7 +25,7 @@ describe('Bugs that random callers found', () => {
     }));
 
   test('a fair caller sends its own attempt if the caller ahead of it leaves with an attempt in flight', async () =>
-    inNoTime(async () => {
+    withFakeTimers(async () => {
       const store = new MemoryLockStore();
       const link = new Link(store);
       await using client = createLockClient({ store: link, logger });
@@ -43,7 +43,7 @@ describe('Bugs that random callers found', () => {
     }));
 
   test('a grant that is being confirmed is not released when an earlier reply arrives', async () =>
-    inNoTime(async () => {
+    withFakeTimers(async () => {
       const store = new MemoryLockStore();
       const link = new Link(store);
       await using client = createLockClient({ store: link, logger });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { inNoTime } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/no-time.js';
 import { locksProperty } from './locks-property.js';
 import { MemoryWorld } from './memory-world.js';
 import { runs, timeoutOf, violation } from './runs.js';
@@ -13,7 +13,7 @@ describe('Random callers of the memory store', () => {
     'never exceed the capacity of %s, never wait forever, and leave nothing behind',
     async (_, { everything }) => {
       expect(
-        await inNoTime(async () =>
+        await withFakeTimers(async () =>
           violation(
             locksProperty(() => new MemoryWorld(), everything),
             runs(200),

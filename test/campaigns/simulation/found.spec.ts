@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import { createLockClient, MemoryLockStore } from 'nestjs-redis-lock';
 import { Link, sleep } from '../../support/link.js';
-import { inNoTime } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/no-time.js';
 
 const logger = { warn: (): void => undefined };
 
 describe('Bugs that the simulation found', () => {
   test('a late grant message does not end the lock of the remaining readers', async () =>
-    inNoTime(async () => {
+    withFakeTimers(async () => {
       const store = new MemoryLockStore();
       const link = new Link(store);
       await using readers = createLockClient({ store: link, logger });

@@ -44,7 +44,7 @@ export function withoutLatencyWarnings(findings: readonly string[]): readonly st
 }
 
 /** Runs the doctor. `findings` has a line `<STATUS> <check>: <found>` for everything that didn't pass. */
-export async function examine(args: readonly string[], env?: NodeJS.ProcessEnv) {
+export async function runDoctor(args: readonly string[], env?: NodeJS.ProcessEnv) {
   const { code, json } = await cliJson<{ ok: boolean; findings: Finding[] }>(['doctor', ...args], env);
   const all = json.findings.map(({ status, check, found }) => `${status} ${check}: ${found}`);
   const checks = new Set(json.findings.map(({ check }) => check)).size;

@@ -23,9 +23,9 @@ describeWithRedisServer('Leader election among processes', () => {
     ttl?: number,
   ): Promise<[leader: ChildProcess, candidate: ChildProcess]> {
     const leader = start(url, ttl);
-    await leader.said('elected');
+    await leader.waitForEvent('elected');
     const candidate = start();
-    await candidate.said('stands');
+    await candidate.waitForEvent('stands');
     await waitFor(async () => {
       const [member = ''] = await fixture.redis.zrange(`${fixture.redisKey('scheduler')}:queue`, 0, 0);
       const [, count] = await fixture.redis.pubsub('NUMSUB', `${fixture.prefix}:inbox:${member.split('#')[0]}`);
@@ -35,14 +35,14 @@ describeWithRedisServer('Leader election among processes', () => {
   }
 
   const timeOf = async (process: ChildProcess, event: string): Promise<number> =>
-    Number((await process.said(event))['at']);
+    Number((await process.waitForEvent(event))['at']);
 
   test('notifies a leader on SIGTERM, releases its lock, and elects the next candidate at once', async () => {
     const [leader, candidate] = await leaderAndCandidate(fixture.server.url, 60_000);
     const ended = clock();
     leader.kill('SIGTERM');
     const elected = await timeOf(candidate, 'elected');
-    expect(await leader.said('revoked')).toMatchObject({ reason: 'shutdown', isLeader: false });
+    expect(await leader.waitForEvent('revoked')).toMatchObject({ reason: 'shutdown', isLeader: false });
     expect(await timeOf(leader, 'revoked')).toBeLessThan(elected);
     // Far sooner than its lease would have ended.
     expect(elected - ended).toBeLessThan(10_000);
@@ -54,11 +54,11 @@ describeWithRedisServer('Leader election among processes', () => {
 
   test('elects another candidate with a higher token once the lease of a killed leader has expired', async () => {
     const [leader, candidate] = await leaderAndCandidate();
-    const { fencingToken: before } = await leader.said('elected');
+    const { fencingToken: before } = await leader.waitForEvent('elected');
     const left = await fixture.lease('scheduler');
     const killed = clock();
     leader.kill('SIGKILL');
-    const { fencingToken } = await candidate.said('elected');
+    const { fencingToken } = await candidate.waitForEvent('elected');
     expect((await timeOf(candidate, 'elected')) - killed).toBeGreaterThan(left - 100);
     expect((await timeOf(candidate, 'elected')) - killed).toBeLessThan(10 * TTL_MS);
     expect(Number(fencingToken)).toBeGreaterThan(Number(before));
@@ -69,15 +69,15 @@ describeWithRedisServer('Leader election among processes', () => {
     const [leader, candidate] = await leaderAndCandidate(proxy.url);
     proxy.hold('commands', 'answers', 'messages');
     const elected = await timeOf(candidate, 'elected');
-    expect(await leader.said('revoked')).toMatchObject({ reason: 'expired', isLeader: false });
+    expect(await leader.waitForEvent('revoked')).toMatchObject({ reason: 'expired', isLeader: false });
     expect(await timeOf(leader, 'revoked')).toBeLessThan(elected);
   });
 
   test('notifies a suspended leader when it resumes', async () => {
     const [leader, candidate] = await leaderAndCandidate();
     leader.kill('SIGSTOP');
-    await candidate.said('elected');
+    await candidate.waitForEvent('elected');
     leader.kill('SIGCONT');
-    expect(await leader.said('revoked')).toMatchObject({ reason: 'expired', isLeader: false });
+    expect(await leader.waitForEvent('revoked')).toMatchObject({ reason: 'expired', isLeader: false });
   });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { documentedRights, makeUser, refusals } from '../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { ClusterFixture } from '../../support/cluster-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { reasonsOf, untilHealth } from './until-health.js';
@@ -11,7 +11,7 @@ describeWithRedisServer('The health of a client of a Cluster', () => {
 
   test('is up under the documented rights, degraded without a master, and down without any', async () => {
     const { nodes, seeds } = fixture.cluster;
-    await makeUser(nodes, fixture.prefix, [...documentedRights(fixture.prefix), ...RIGHTS]);
+    await makeUser(nodes, fixture.prefix, [...documentedPermissions(fixture.prefix), ...RIGHTS]);
     const redisOptions = { username: fixture.prefix, password: 'secret' };
     const client = fixture.client({ connection: { cluster: seeds, options: { redisOptions } } });
     expect(await client.health()).toMatchObject({ status: 'up', roundTripMs: expect.any(Number) });

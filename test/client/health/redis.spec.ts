@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockHealth } from 'nestjs-redis-lock';
-import { documentedRights, makeUser, refusals } from '../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection, timed } from '../../support/outcomes.js';
@@ -15,7 +15,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
 
   /** A client whose user has the documented rights, and these. */
   async function withRights(...rights: string[]): Promise<LockClient> {
-    await makeUser([fixture.server], fixture.prefix, [...documentedRights(fixture.prefix), ...rights]);
+    await makeUser([fixture.server], fixture.prefix, [...documentedPermissions(fixture.prefix), ...rights]);
     return fixture.client({
       connection: { port: fixture.server.port, username: fixture.prefix, password: 'secret' },
     });

@@ -64,9 +64,11 @@ describeWithRedisServer('Idempotent calls', () => {
   test('run once if two processes call at the same time, and both get the result', async () => {
     const config = { workMs: 200 };
     const processes = [1, 2].map(() => fixture.process(new URL('./caller.mjs', import.meta.url), config));
-    for (const process of processes) await process.said('ready');
-    for (const process of processes) process.tell(JSON.stringify({ key: 'pay', options: { wait: '30s' } }));
-    const results = await Promise.all(processes.map(async (process) => (await process.said('returned'))['result']));
+    for (const process of processes) await process.waitForEvent('ready');
+    for (const process of processes) process.writeLine(JSON.stringify({ key: 'pay', options: { wait: '30s' } }));
+    const results = await Promise.all(
+      processes.map(async (process) => (await process.waitForEvent('returned'))['result']),
+    );
     expect(results[1]).toEqual(results[0]);
     expect(results[0]).toMatchObject({ charged: 1 });
     expect(processes.flatMap(({ events }) => events).filter(({ event }) => event === 'working')).toHaveLength(1);
@@ -75,9 +77,9 @@ describeWithRedisServer('Idempotent calls', () => {
   test('run again once the lease of a killed process has expired', async () => {
     const config = { workMs: 60_000 };
     const process = fixture.process(new URL('./caller.mjs', import.meta.url), config);
-    await process.said('ready');
-    process.tell(JSON.stringify({ key: 'pay', options: { ttl: 500 } }));
-    await process.said('working');
+    await process.waitForEvent('ready');
+    process.writeLine(JSON.stringify({ key: 'pay', options: { ttl: 500 } }));
+    await process.waitForEvent('working');
     process.kill('SIGKILL');
     expect(await fixture.client().idempotent('pay', () => 'second', { wait: '30s' })).toBe('second');
   });

@@ -4,7 +4,7 @@ import { partOf, physicalKey } from '../../../libs/redis-lock/src/store/redis/ph
 import { slotOf } from '../../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
-import { documentedRights, makeUser, refusals } from '../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { ClusterFixture } from '../../support/cluster-fixture.js';
 
 const KEYS = ['pay', '{a}b', 'a{}b', '}{', '{}', 'a:b', 'x{y', '\\', '中文', '😀', ' ', '__proto__'];
@@ -34,7 +34,7 @@ describeWithRedisServer('Idempotent calls in a Cluster', () => {
 
   test('need no more than the documented rights', async () => {
     const rights = [
-      ...documentedRights(fixture.prefix),
+      ...documentedPermissions(fixture.prefix),
       '+cluster|slots',
       '+cluster|info',
       '+asking',

@@ -2,11 +2,11 @@ import { expect, test } from '@jest/globals';
 import type { LockClient, LockDetails, ListOptions } from 'nestjs-redis-lock';
 import { startNodes } from '../../../scripts/lib/topologies/index.mjs';
 import { physicalKey } from '../../../libs/redis-lock/src/store/redis/physical-key.js';
-import { documentedRights, makeUser, refusals } from '../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer, PATIENT } from '../../support/redis.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
 describeWithRedisServer('list', () => {
@@ -39,7 +39,12 @@ describeWithRedisServer('list', () => {
     const nodes = await startNodes(3);
     fixture.closeLater(async () => Promise.all(nodes.map(async (node) => node.stop())));
     const urls = nodes.map(({ url }) => url);
-    const options = { connection: undefined, nodes: urls, nodeTimeout: '1s', commandTimeout: PATIENT } as const;
+    const options = {
+      connection: undefined,
+      nodes: urls,
+      nodeTimeout: '1s',
+      commandTimeout: LONG_COMMAND_TIMEOUT,
+    } as const;
     const keys = ['order:1', 'order:2', 'order:3'];
     for (const key of keys) await fixture.client(options).acquire(key, { ttl: '5m', wait: '10s' });
     nodes[0]?.pause();
@@ -154,7 +159,7 @@ describeWithRedisServer('list', () => {
   });
 
   test('needs SCAN in addition to the documented rights, unlike inspect and forceRelease', async () => {
-    const rights = documentedRights(fixture.prefix);
+    const rights = documentedPermissions(fixture.prefix);
     await makeUser([fixture.server], 'locks', rights);
     await makeUser([fixture.server], 'admin', [...rights, '+scan']);
     const urlOf = (name: string): string => fixture.server.url.replace('://', `://${name}:secret@`);

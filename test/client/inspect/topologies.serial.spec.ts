@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { LockClientOptions } from 'nestjs-redis-lock';
 import { startCluster, startNodes, startSentinelGroup } from '../../../scripts/lib/topologies/index.mjs';
-import { ChildProcess, type Said } from '../../support/child-process.js';
+import { ChildProcess, type ChildEvent } from '../../support/child-process.js';
 import { ClientFixture } from '../../support/client-fixture.js';
-import { describeWithRedisServer, PATIENT } from '../../support/redis.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
 interface Servers {
@@ -46,7 +46,7 @@ async function ofNodes(count: number, options: (urls: string[]) => Partial<LockC
 describeWithRedisServer('Inspecting and force-releasing locks', () => {
   describe.each(TOPOLOGIES)('on %s', (name, start) => {
     let servers: Servers;
-    const fixture = ClientFixture.of(() => ({ ...servers.options, commandTimeout: PATIENT }));
+    const fixture = ClientFixture.of(() => ({ ...servers.options, commandTimeout: LONG_COMMAND_TIMEOUT }));
     beforeAll(async () => {
       servers = await start();
     });
@@ -55,12 +55,12 @@ describeWithRedisServer('Inspecting and force-releasing locks', () => {
     test(`notifies a holder in another process at once, ${ROUNDS} times out of ${ROUNDS}`, async () => {
       const admin = fixture.client();
       const warmUp = await admin.acquire('warm-up', { ttl: '1m', wait: '20s' });
-      const config = { ...servers.options, prefix: fixture.prefix, commandTimeout: PATIENT };
+      const config = { ...servers.options, prefix: fixture.prefix, commandTimeout: LONG_COMMAND_TIMEOUT };
       const holder = ChildProcess.start(new URL('holder.mjs', import.meta.url), config);
       fixture.closeLater(() => holder.kill('SIGKILL'));
       await waitFor(async () => (await admin.inspect('warm-up')).waiters[0]?.listening);
       await warmUp.release();
-      const said = async (event: string, round: number): Promise<Said> =>
+      const said = async (event: string, round: number): Promise<ChildEvent> =>
         waitFor(() => holder.events.find((each) => each.event === event && each['round'] === round), {
           timeoutMs: 30_000,
         });

@@ -47,7 +47,7 @@ describeWithRedisServer('Several keys, on a loss or at the end of their lease,',
   test('report an unnoticed loss of one key on release, and release the other', async () => {
     const client = fixture.client();
     const lock = await client.acquire(['a', 'b']);
-    await fixture.giveToSomebodyElse('a');
+    await fixture.replaceHolder('a');
     expect(await lock.release()).toBe('lost');
     expect(await lock.release()).toBe('lost');
     expect(lock.lost).toMatchObject({ key: 'a' });

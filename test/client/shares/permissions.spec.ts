@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
-import { documentedRights, makeUser, refusals } from '../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { haveListened } from './listening.js';
 
 describeWithRedisServer('Semaphores and read/write locks of a user with the documented rights', () => {
   const fixture = LockFixture.use();
 
   test('case 47: work without any command being denied', async () => {
-    await makeUser([fixture.server], 'locks', documentedRights(fixture.prefix));
+    await makeUser([fixture.server], 'locks', documentedPermissions(fixture.prefix));
     const connection = { host: '127.0.0.1', port: fixture.server.port, username: 'locks', password: 'secret' };
     const [one, other] = [fixture.client({ connection }), fixture.client({ connection })];
     const [mine, theirs] = [one.semaphore('pool', { permits: 2 }), other.semaphore('pool', { permits: 2 })];

@@ -46,7 +46,7 @@ describeWithRedisServer('A semaphore', () => {
     const dies = fixture.process(new URL('./permit-holder.mjs', import.meta.url), {
       ttl: 2_000,
     });
-    await dies.said('holding');
+    await dies.waitForEvent('holding');
     const waiting = theirs.acquire({ wait: '50s' });
     await waitFor(async () => (await mine.inspect()).queued === 1);
     dies.kill('SIGKILL');

@@ -9,7 +9,7 @@ import {
   type GuardOptions,
   type LockClient,
 } from 'nestjs-redis-lock';
-import { letPass } from '../../support/no-time.js';
+import { advanceUntilSettled } from '../../support/no-time.js';
 
 export const [MINUTE, HOUR] = [60_000, 3_600_000];
 
@@ -49,7 +49,7 @@ export class CronNodes {
     });
     afterEach(async () => {
       for (const node of this.nodes.splice(0)) await node.stop();
-      for (const client of this.clients.splice(0)) await letPass(client.close());
+      for (const client of this.clients.splice(0)) await advanceUntilSettled(client.close());
       await this.store.close();
       jest.useRealTimers();
     });
@@ -86,7 +86,7 @@ export class CronNodes {
     });
     const stop = async (): Promise<void> => {
       await job.stop();
-      await letPass(locks.close());
+      await advanceUntilSettled(locks.close());
     };
     const node = { locks, job, guarded, link, stop };
     this.nodes.push(node);

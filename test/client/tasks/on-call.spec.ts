@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { LockUnavailableError, type LockClient } from 'nestjs-redis-lock';
-import { letPass } from '../../support/no-time.js';
+import { advanceUntilSettled } from '../../support/no-time.js';
 import { recordEvents } from '../../support/outcomes.js';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
@@ -129,10 +129,10 @@ describe('runTask', () => {
     const operator = nodes.client();
     const running = operator.runTask('export', { tick: '2026-01-05T02:00+01:00', by: 'ops' });
     await nodes.until(-9_000);
-    expect(await letPass(operator.runTask('export'))).toEqual({ ran: false, reason: 'busy' });
+    expect(await advanceUntilSettled(operator.runTask('export'))).toEqual({ ran: false, reason: 'busy' });
     await nodes.until(5 * MINUTE);
     gate.resolve();
-    expect(await letPass(running)).toEqual({ ran: true, value: undefined });
+    expect(await advanceUntilSettled(running)).toEqual({ ran: true, value: undefined });
     expect(nodes.runs).toEqual([[TICK - HOUR, 1]]);
     expect(await operator.listTasks()).toMatchObject([{ runs: [{ tick: TICK - HOUR, by: 'ops' }] }]);
   });
@@ -140,10 +140,12 @@ describe('runTask', () => {
   test("passes on another node's error, and fails if no node is up", async () => {
     const node = nodes.start({ work: fail });
     await nodes.until(-50_000);
-    await expect(letPass(nodes.client().runTask('export'))).rejects.toMatchObject({ name: 'TypeError' });
+    await expect(advanceUntilSettled(nodes.client().runTask('export'))).rejects.toMatchObject({ name: 'TypeError' });
     expect(nodes.warnings).toEqual([expect.stringContaining('TASK_FAILED')]);
     await node.stop();
-    await expect(letPass(nodes.client().runTask('export'))).rejects.toThrow('no node that has the task "export" is up');
+    await expect(advanceUntilSettled(nodes.client().runTask('export'))).rejects.toThrow(
+      'no node that has the task "export" is up',
+    );
   });
 
   test('a node whose job is stopped leaves a tick to one that follows the schedule', async () => {
@@ -151,7 +153,7 @@ describe('runTask', () => {
     await web.job.stop();
     nodes.start({});
     await nodes.until(-50_000);
-    expect(await letPass(web.locks.runTask('export', { tick: TICK - HOUR }))).toMatchObject({ ran: true });
+    expect(await advanceUntilSettled(web.locks.runTask('export', { tick: TICK - HOUR }))).toMatchObject({ ran: true });
   });
 
   test("runs the work with the job's context", async () => {
@@ -206,7 +208,7 @@ describe('bad input changes nothing:', () => {
     await nodes.until(-50_000);
     const locks = nodes.client();
     const before = await locks.listTasks();
-    await expect(letPass(call(locks))).rejects.toMatchObject({
+    await expect(advanceUntilSettled(call(locks))).rejects.toMatchObject({
       code: 'LOCK_ARGUMENT',
       message: expect.stringContaining(message),
     });

@@ -4,12 +4,12 @@ import { currentTask, type LockClientOptions } from 'nestjs-redis-lock';
 import { PROFILES, Service, type Profile } from '../../../scripts/lib/service-profiles.mjs';
 import { startCluster, startSentinelGroup } from '../../../scripts/lib/topologies/index.mjs';
 import { ClientFixture } from '../../support/client-fixture.js';
-import { describeWithRedisServer, newRedis, PATIENT } from '../../support/redis.js';
+import { describeWithRedisServer, newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { internalsOf } from '../../support/internals.js';
 
 describeWithRedisServer('A task is retried by another node, listed and paused', () => {
-  const fixture = ClientFixture.of(() => ({ commandTimeout: PATIENT }));
+  const fixture = ClientFixture.of(() => ({ commandTimeout: LONG_COMMAND_TIMEOUT }));
 
   async function attemptsOnSecondNode(connection: LockClientOptions['connection']): Promise<number[]> {
     const job = { cronTime: new CronTime(new Date()) };

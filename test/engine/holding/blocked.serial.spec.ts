@@ -34,11 +34,11 @@ describeWithRedisServer('A process whose event loop is blocked for three leases'
   ): Promise<[key: string, outcome: unknown[]]> {
     const hold = [{ key, options: { ttl: TTL_MS, ...options, ...both } }];
     const holder = fixture.process(PUPPET, { client: { maxBlocked: '1h', ...client }, hold }, ENV);
-    await holder.said('obtained');
-    holder.tell(`block ${BLOCKED_MS}`);
-    await holder.said('blocking');
+    await holder.waitForEvent('obtained');
+    holder.writeLine(`block ${BLOCKED_MS}`);
+    await holder.waitForEvent('blocking');
     const other = await others.tryAcquire(key, { wait: BLOCKED_MS - TTL_MS / 2, ...both });
-    await holder.said('awake');
+    await holder.waitForEvent('awake');
     await other?.release();
     return [key, [other ? 'in' : 'out', ...(await endOf(holder, key))]];
   }
@@ -47,17 +47,17 @@ describeWithRedisServer('A process whose event loop is blocked for three leases'
   async function takenAway(key: string): Promise<[key: string, outcome: unknown[]]> {
     const client = { watchdog: 'thread' };
     const holder = fixture.process(PUPPET, { client, hold: [{ key, options: { ttl: TTL_MS } }] });
-    await holder.said('obtained');
-    holder.tell(`block ${BLOCKED_MS}`);
-    await holder.said('blocking');
+    await holder.waitForEvent('obtained');
+    holder.writeLine(`block ${BLOCKED_MS}`);
+    await holder.waitForEvent('blocking');
     await fixture.client().forceRelease(key, { by: 'test' });
-    await holder.said('awake');
+    await holder.waitForEvent('awake');
     return [key, await endOf(holder, key)];
   }
 
   async function endOf(holder: ChildProcess, key: string): Promise<unknown[]> {
-    holder.tell(`release ${key}`);
-    const { event, code } = await Promise.race([holder.said('done'), holder.said('failed')]);
+    holder.writeLine(`release ${key}`);
+    const { event, code } = await Promise.race([holder.waitForEvent('done'), holder.waitForEvent('failed')]);
     return [event, code];
   }
 

@@ -39,7 +39,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '3s' });
     const log = await fixture.commandLog();
-    const theirs = await fixture.giveToSomebodyElse('order');
+    const theirs = await fixture.replaceHolder('order');
 
     const { reason } = await aborted(lock);
     expect(await log.scripts()).toEqual(['renew']);
@@ -52,7 +52,7 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
   test('case 11: a release before the next renewal reports the loss if the key has another owner, whose lock stays untouched', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '1m' });
-    const theirs = await fixture.giveToSomebodyElse('order');
+    const theirs = await fixture.replaceHolder('order');
     expect(await lock.release()).toBe('lost');
     expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(theirs);
     expect(await fixture.lease('order')).toBe(-1);

@@ -12,7 +12,7 @@ describeWithRedisServer('Releasing: when a process ends', () => {
     const process = fixture.process(new URL('./holder.mjs', import.meta.url), {
       ...config,
     });
-    await process.said('holding');
+    await process.waitForEvent('holding');
     return process;
   }
 
@@ -25,14 +25,14 @@ describeWithRedisServer('Releasing: when a process ends', () => {
     const before = await connections();
     const process = await holder();
     process.kill('SIGTERM');
-    expect(await process.said('waiter refused')).toMatchObject({ code: 'LOCK_SHUTDOWN' });
-    expect(await process.said('newcomer refused')).toMatchObject({ code: 'LOCK_SHUTDOWN' });
+    expect(await process.waitForEvent('waiter refused')).toMatchObject({ code: 'LOCK_SHUTDOWN' });
+    expect(await process.waitForEvent('newcomer refused')).toMatchObject({ code: 'LOCK_SHUTDOWN' });
 
     // During the drain, the work still runs and holds the key.
     expect(process.events.map(({ event }) => event)).not.toContain('closed');
     expect(await fixture.holds('order')).toHaveLength(1);
     expect(await connections()).toBe(before + 1);
-    process.tell('finish');
+    process.writeLine('finish');
 
     expect(await process.exit()).toEqual({ code: 0, signal: null });
     expect(process.events.filter(({ event }) => !event.endsWith('refused'))).toEqual([
@@ -56,7 +56,7 @@ describeWithRedisServer('Releasing: when a process ends', () => {
     process.kill('SIGTERM');
 
     const theirs = await waiting;
-    await process.said('closed');
+    await process.waitForEvent('closed');
     expect(await process.exit()).toEqual({ code: 0, signal: null });
     expect(process.events.filter(({ event }) => event === 'aborted' || event === 'lost')).toEqual([
       { event: 'aborted', reason: 'shutdown' },

@@ -63,11 +63,11 @@ describeWithRedisServer('Holding: Redis is unreachable', () => {
     'case 12: a process that holds, waits, renews and releases exits by itself without a crash when Redis is gone (%s)',
     async (disaster) => {
       const process = fixture.process(new URL('./out-of-reach.mjs', import.meta.url), {});
-      await process.said('holding');
+      await process.waitForEvent('holding');
       if (disaster === 'kill') await fixture.server.kill();
       else fixture.server.pause();
       try {
-        const { outcomes } = await process.said('settled');
+        const { outcomes } = await process.waitForEvent('settled');
         expect(outcomes).toEqual({
           held: { LOCK_LOST: 20 },
           queued: { LOCK_UNAVAILABLE: 20 },

@@ -110,7 +110,7 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     expect(await fixture.lease('order')).toBeLessThanOrEqual(30_000);
 
     const { signal } = lock;
-    await fixture.giveToSomebodyElse('order');
+    await fixture.replaceHolder('order');
     await expect(lock.extend()).rejects.toMatchObject({ code: 'LOCK_LOST', fencingToken: lock.fencingToken });
     expect([signal.aborted, old.signal.aborted]).toEqual([true, false]);
     await fixture.redis.del(fixture.redisKey('order'));

@@ -21,7 +21,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
       hold: [{ key: 'order', options: { ttl: '10m' } }],
       wait: [{ key: 'order', options: { ttl: '10m', wait: '1m' }, callers: 100 }],
     });
-    await process.said('obtained');
+    await process.waitForEvent('obtained');
     process.kill('SIGTERM');
     await waitFor(() => said(process, 'failed').length === 100);
     expect(said(process, 'failed')).toEqual(
@@ -29,8 +29,8 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     );
     // During the drain, the work still runs and holds the key.
     expect(await fixture.holds('order')).toHaveLength(1);
-    process.tell('release order');
-    await process.said('closed');
+    process.writeLine('release order');
+    await process.waitForEvent('closed');
     expect(await process.exit()).toEqual({ code: 0, signal: null });
     expect(said(process, 'done')).toHaveLength(1);
     expect(said(process, 'obtained')).toHaveLength(1);
@@ -61,13 +61,13 @@ describeWithRedisServer('Many callers and the end of their process', () => {
       hold: [{ key: 'order', options: { ttl: '10m' } }],
       wait: [{ key: 'order', options: { wait: '1m' }, callers: 100 }],
     });
-    await process.said('obtained');
+    await process.waitForEvent('obtained');
     const acquiring = next.acquire('order', { ttl: '1m', wait: '1m' });
     await untilQueued(fixture, 'order', 1);
     process.kill('SIGTERM');
     const lock = await acquiring;
     await waitFor(() => said(process, 'failed').length === 100);
-    expect(await process.said('lost')).toEqual({ event: 'lost', key: 'order', reason: 'shutdown' });
+    expect(await process.waitForEvent('lost')).toEqual({ event: 'lost', key: 'order', reason: 'shutdown' });
     expect(said(process, 'obtained')).toHaveLength(1);
     await lock.extend();
     expect(await lock.release()).toBe('released');
@@ -81,7 +81,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
       hold: [{ key: 'order', options: { ttl: '1500ms' } }],
       wait: [{ key: 'order', options: { wait: '1m' }, callers: 100 }],
     });
-    const { fencingToken } = await process.said('obtained');
+    const { fencingToken } = await process.waitForEvent('obtained');
     const acquiring = next
       .acquire('order', { ttl: '1m', wait: '1m' })
       .then((lock) => ({ lock, at: performance.now() }));

@@ -19,19 +19,19 @@ describeWithRedisServer('Many callers that wait', () => {
       wait: [{ key: 'order', options: { wait: '4s' }, callers: 100 }],
       late: true,
     });
-    await process.said('ready');
+    await process.waitForEvent('ready');
     const holder = fixture.client();
     const first = await holder.acquire('order', { ttl: '10m' });
     const callbacks = async (): Promise<number> => {
       const before = process.events.length;
-      process.tell('callbacks');
+      process.writeLine('callbacks');
       return Number(
         (await waitFor(() => process.events.slice(before).find(({ event }) => event === 'callbacks'))).count,
       );
     };
     const log = await fixture.commandLog();
-    process.tell('ask');
-    await process.said('asked');
+    process.writeLine('ask');
+    await process.waitForEvent('asked');
     const requestedAt = performance.now();
     await untilQueued(fixture, 'order', 1);
     await untilListening(fixture, 1);
@@ -50,7 +50,7 @@ describeWithRedisServer('Many callers that wait', () => {
     expect(scripts.filter((script) => script !== 'acquire')).toEqual(['release']);
     await first.release();
     process.kill('SIGTERM');
-    await process.said('closed');
+    await process.waitForEvent('closed');
     await fixture.expectNothingLeft();
   });
 
@@ -58,10 +58,11 @@ describeWithRedisServer('Many callers that wait', () => {
     const before = await onlyOurs();
     const config = { keys: 5_000 };
     const processes = [0, 1].map(() => fixture.process(new URL('./crowd.mjs', import.meta.url), config));
-    for (const process of processes) await process.said('ready');
+    for (const process of processes) await process.waitForEvent('ready');
     await fixture.redis.config('RESETSTAT');
-    for (const process of processes) process.tell('ask');
-    for (const process of processes) expect(await process.said('settled')).toMatchObject({ outcomes: { done: 5_000 } });
+    for (const process of processes) process.writeLine('ask');
+    for (const process of processes)
+      expect(await process.waitForEvent('settled')).toMatchObject({ outcomes: { done: 5_000 } });
     const channels = (await fixture.redis.pubsub('CHANNELS')) as string[];
     expect(channels.filter((channel) => !channel.startsWith(`${fixture.prefix}:inbox:`))).toEqual([]);
     expect(channels.length).toBeLessThanOrEqual(2);
@@ -69,7 +70,7 @@ describeWithRedisServer('Many callers that wait', () => {
     expect(await connections()).toBe(before + 2 + channels.length);
     expect(await callsOf(fixture, 'publish')).toBeLessThanOrEqual(5_000 + 2 * 5);
     expect(await fixture.redisKeys()).toEqual([`${fixture.prefix}:fence`]);
-    for (const process of processes) process.tell('close');
+    for (const process of processes) process.writeLine('close');
     for (const process of processes) expect(await process.exit()).toEqual({ code: 0, signal: null });
     await waitFor(async () => (await connections()) === before);
     expect(await fixture.redis.pubsub('CHANNELS')).toEqual([]);

@@ -46,7 +46,7 @@ describeWithRedis('Fencing a request', () => {
         service: `${server.url}/reports/7`,
       });
       fixture.closeLater(() => late.kill('SIGKILL'));
-      await late.said('holding');
+      await late.waitForEvent('holding');
       late.kill('SIGSTOP');
       await locks.run(
         'order',
@@ -57,8 +57,8 @@ describeWithRedis('Fencing a request', () => {
         { wait: '50s' },
       );
       late.kill('SIGCONT');
-      late.tell('write');
-      expect(await late.said('rejected')).toMatchObject({ code: 'LOCK_FENCED' });
+      late.writeLine('write');
+      expect(await late.waitForEvent('rejected')).toMatchObject({ code: 'LOCK_FENCED' });
       expect(server.app.get(Written).tokens).toHaveLength(1);
       await late.exit();
     });

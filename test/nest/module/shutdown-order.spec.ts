@@ -11,7 +11,7 @@ import { Queue, type Job } from 'bullmq';
 import { getLockServiceToken, Locked, LockShutdownError, RedisLockModule, type LockService } from 'nestjs-redis-lock';
 import { outcomeOf } from '../../support/memory-fixture.js';
 import { recordEvents, rejection } from '../../support/outcomes.js';
-import { describeWithRedis, PATIENT, sharedRedisUrl, uniquePrefix } from '../../support/redis.js';
+import { describeWithRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl, uniquePrefix } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
 import { microservice, redisOptions } from '../entry-points/microservice.js';
 import { gateway } from '../entry-points/sockets.js';
@@ -148,7 +148,11 @@ describeWithRedis('During the shutdown', () => {
         const queue = new Queue('orders', options);
         fixture.closeLater(() => queue.close());
         const bull = [BullModule.forRoot(options), BullModule.registerQueue({ name: 'orders' })];
-        const where = { connection: sharedRedisUrl(), prefix: fixture.prefix, commandTimeout: PATIENT } as const;
+        const where = {
+          connection: sharedRedisUrl(),
+          prefix: fixture.prefix,
+          commandTimeout: LONG_COMMAND_TIMEOUT,
+        } as const;
         const ours = RedisLockModule.forRoot({ ...where, ...lock, ...extras });
         const imports = order === 'first' ? [ours, ...bull] : [...bull, ours];
         const app = await Test.createTestingModule({ imports, providers: [Orders] }).compile();

@@ -4,7 +4,7 @@ import { Cron, Interval, ScheduleModule, SchedulerRegistry } from '@nestjs/sched
 import { Test, type TestingModule } from '@nestjs/testing';
 import { CronJob } from 'cron';
 import { CronLocked, currentTask, LockService, MemoryLockStore, RedisLockModule } from 'nestjs-redis-lock';
-import { letPass } from '../../support/no-time.js';
+import { advanceUntilSettled } from '../../support/no-time.js';
 
 const TICK = Date.UTC(2026, 0, 5, 2);
 const apps: TestingModule[] = [];
@@ -25,7 +25,7 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  for (const app of apps.splice(0)) await letPass(app.close());
+  for (const app of apps.splice(0)) await advanceUntilSettled(app.close());
   await store.close();
   jest.useRealTimers();
 });

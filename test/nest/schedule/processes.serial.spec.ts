@@ -30,7 +30,7 @@ class Nodes {
   }
 
   async started(): Promise<void> {
-    await Promise.all(this.all.map(async (node) => node.said('started')));
+    await Promise.all(this.all.map(async (node) => node.waitForEvent('started')));
   }
 
   fired(task: string): Fired[] {

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { clockOffsetEnv, forgetSharedClock } from '../../../scripts/lib/clock-offset.mjs';
-import type { ChildProcess, Said } from '../../support/child-process.js';
+import type { ChildProcess, ChildEvent } from '../../support/child-process.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithFaketime } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
@@ -9,11 +9,11 @@ const NODE = new URL('./recovering-node.mjs', import.meta.url);
 const HOUR = 3_600_000;
 const TTL = 4_000;
 
-const saidBy = (nodes: ChildProcess[], name: string): Said[] =>
+const saidBy = (nodes: ChildProcess[], name: string): ChildEvent[] =>
   nodes.flatMap(({ events }) => events.filter(({ event }) => event === name));
 
 async function untilAllSay(nodes: ChildProcess[], event: string): Promise<void> {
-  await Promise.all(nodes.map(async (node) => node.said(event)));
+  await Promise.all(nodes.map(async (node) => node.waitForEvent(event)));
 }
 
 async function stop(nodes: ChildProcess[]): Promise<void> {
@@ -49,7 +49,7 @@ describeWithFaketime('A task with catchUp and attempts, in three processes', () 
   test('is finished by another node within ttl + 10 s after a SIGKILL in mid-run', async () => {
     const nodes = await start({ schedule: '* * * * * *', hangs: true });
     const victim = await waitFor(() => nodes.find((node) => saidBy([node], 'began').length > 0));
-    const { tick, token } = await victim.said('began');
+    const { tick, token } = await victim.waitForEvent('began');
     victim.kill('SIGKILL');
     const killedAt = Date.now();
 

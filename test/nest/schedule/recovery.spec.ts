@@ -13,7 +13,7 @@ import {
 } from 'nestjs-redis-lock';
 import { RecordingLockService } from 'nestjs-redis-lock/testing';
 import { EMPTY } from 'rxjs';
-import { letPass } from '../../support/no-time.js';
+import { advanceUntilSettled } from '../../support/no-time.js';
 
 const TICK = Date.UTC(2026, 0, 5, 2);
 
@@ -61,7 +61,7 @@ describe('@CronLocked with catchUp and attempts', () => {
 
   async function stopAcrossTheTick(): Promise<void> {
     await jest.advanceTimersByTimeAsync(10_000);
-    await letPass(apps.pop()!.close());
+    await advanceUntilSettled(apps.pop()!.close());
     await jest.advanceTimersByTimeAsync(600_000);
   }
 
@@ -71,7 +71,7 @@ describe('@CronLocked with catchUp and attempts', () => {
   });
 
   afterEach(async () => {
-    for (const app of apps.splice(0)) await letPass(app.close());
+    for (const app of apps.splice(0)) await advanceUntilSettled(app.close());
     await store.close();
     jest.useRealTimers();
   });
@@ -144,7 +144,7 @@ describe('@CronLocked with catchUp and attempts', () => {
     }
     await start(Delayed);
     await jest.advanceTimersByTimeAsync(40_000);
-    await letPass(apps.pop()!.close());
+    await advanceUntilSettled(apps.pop()!.close());
     await start(Delayed);
     await jest.advanceTimersByTimeAsync(40_000);
     expect(runs).toEqual([{ name: 'export', tick: TICK, attempt: 1 }]);
@@ -290,7 +290,7 @@ describe('@CronLocked with catchUp and attempts', () => {
   test.each([{}, { attempts: 2 }])('runTask from within the task finds it busy, with %j', async (options) => {
     const locks = (await start([])).get(LockService);
     const run = locks.guard('own', async () => runs.push(currentTask()) === 1 && locks.runTask('own'), options);
-    expect(await letPass(run())).toEqual({ ran: false, reason: 'busy' });
+    expect(await advanceUntilSettled(run())).toEqual({ ran: false, reason: 'busy' });
   });
 
   test('with locks disabled, the task only runs when it fires', async () => {

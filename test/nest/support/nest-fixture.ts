@@ -12,7 +12,7 @@ import {
 } from 'nestjs-redis-lock';
 import { ClientFixture } from '../../support/client-fixture.js';
 import { CommandLog } from '../../support/command-log.js';
-import { newRedis, PATIENT, sharedRedisUrl } from '../../support/redis.js';
+import { newRedis, LONG_COMMAND_TIMEOUT, sharedRedisUrl } from '../../support/redis.js';
 import { isTaskRecord } from '../../support/task-records.js';
 import { waitFor } from '../../support/wait-for.js';
 import { TestServer } from './test-server.js';
@@ -43,7 +43,7 @@ export class NestFixture extends ClientFixture {
   readonly logs = new Logs();
 
   private constructor() {
-    super(() => ({ connection: sharedRedisUrl(), commandTimeout: PATIENT }));
+    super(() => ({ connection: sharedRedisUrl(), commandTimeout: LONG_COMMAND_TIMEOUT }));
   }
 
   static use(): NestFixture {
@@ -60,7 +60,7 @@ export class NestFixture extends ClientFixture {
     return RedisLockModule.forRoot({
       connection: sharedRedisUrl(),
       prefix: this.prefix,
-      commandTimeout: PATIENT,
+      commandTimeout: LONG_COMMAND_TIMEOUT,
       shutdown: { drain: 0 },
       slowWait: Infinity,
       ...lock,

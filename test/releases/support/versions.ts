@@ -3,7 +3,7 @@ import type { Redis } from 'ioredis';
 import type * as Library from 'nestjs-redis-lock';
 import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
 import { startCluster, startNodes } from '../../../scripts/lib/topologies/index.mjs';
-import { newRedis, PATIENT } from '../../support/redis.js';
+import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { LIBRARY, today, type Checkout } from './checkout.js';
 import { describeReleases } from './describe-releases.js';
@@ -83,7 +83,7 @@ export function describeBothWays(topology: keyof typeof TOPOLOGIES, tests: (vers
           ...started?.options,
           ttl: '2m',
           wait: '30s',
-          commandTimeout: PATIENT,
+          commandTimeout: LONG_COMMAND_TIMEOUT,
           shutdown: { drain: 0 },
           logger: { warn: () => {} },
         };

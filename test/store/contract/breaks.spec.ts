@@ -16,7 +16,7 @@ import * as shares from './broken-shares.js';
 import * as successors from './broken-successors.js';
 import { WithoutJoins } from './partial-stores.js';
 import { Store } from './store.js';
-import { inNoTime } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/no-time.js';
 import { opened } from './run-contract.js';
 
 /** Which check a store fails. */
@@ -295,7 +295,7 @@ describe('The store contract', () => {
   /** The names of the checks that a store fails; they run side by side, each on a store of its own. */
   async function failedChecks(Type: new () => LockStore, which = /./): Promise<string[]> {
     const checks = checksOf(Type).filter(({ name }) => which.test(name));
-    const outcomes = await inNoTime(async () => Promise.allSettled(checks.map(async (check) => check.run())));
+    const outcomes = await withFakeTimers(async () => Promise.allSettled(checks.map(async (check) => check.run())));
     return checks.filter((_, index) => outcomes[index]?.status === 'rejected').map(({ name }) => name);
   }
 });

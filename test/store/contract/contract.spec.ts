@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import { MemoryLockStore } from 'nestjs-redis-lock';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import { describeWithRedis, sharedRedisUrl } from '../../support/redis.js';
-import { inNoTime } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/no-time.js';
 import { redisStore } from './redis-store.js';
 import { opened, testStoreContract } from './run-contract.js';
 
@@ -11,7 +11,7 @@ describe('The memory store', () => {
   test.each(storeContract(async () => opened(new MemoryLockStore()), { lacks: [] }))(
     'meets the contract: $name',
     async ({ run }) => {
-      await expect(inNoTime(run)).resolves.toBeUndefined();
+      await expect(withFakeTimers(run)).resolves.toBeUndefined();
     },
   );
 });

@@ -5,7 +5,7 @@ import { PassThroughLockStore } from '../../../libs/redis-lock/src/store/pass-th
 import { ClaimsToBeFair, PARTIAL_STORES, RefusesInboxes, SeesNobodyListen } from './partial-stores.js';
 import { GrantsToEverybody } from './broken-grants.js';
 import { Store } from './store.js';
-import { inNoTime } from '../../support/no-time.js';
+import { withFakeTimers } from '../../support/no-time.js';
 import { eachCommand, opened } from './run-contract.js';
 
 type NewStore = new () => LockStore;
@@ -32,7 +32,7 @@ function listening(store: LockStore, asked: string[]): LockStore {
 async function questionsOf(name: string, Type: NewStore, lacks: readonly StorePart[] = []): Promise<string[]> {
   const asked: string[] = [];
   const check = checksOf(Type, lacks, asked).find((each) => each.name === name);
-  await inNoTime(async () => check?.run());
+  await withFakeTimers(async () => check?.run());
   return asked;
 }
 
@@ -43,7 +43,7 @@ describe('A capability that a store lacks', () => {
     '$store lacks $lacks, and passes every applicable check in full',
     async ({ Type, lacks }) => {
       const [comparison, ...applying] = checksOf(Type, lacks).filter(({ skip }) => !skip);
-      await expect(inNoTime(async () => comparison?.run())).resolves.toBeUndefined();
+      await expect(withFakeTimers(async () => comparison?.run())).resolves.toBeUndefined();
       for (const { name } of applying) {
         expect([name, await questionsOf(name, Type, lacks)]).toEqual([name, await questionsOf(name, Store)]);
       }
@@ -74,7 +74,7 @@ describe('A capability that a store lacks', () => {
     async ({ Type, lacks }) => {
       const [first] = checksOf(Type, []);
       const right = `['${lacks.join()}']`;
-      await expect(inNoTime(async () => first?.run())).rejects.toThrow(
+      await expect(withFakeTimers(async () => first?.run())).rejects.toThrow(
         `The store lacks ${right}, but was declared to lack []: write storeContract(open, { lacks: ${right} }).`,
       );
     },
@@ -82,19 +82,23 @@ describe('A capability that a store lacks', () => {
 
   test('must make a store without a queue refuse fair callers', async () => {
     const [first] = checksOf(ClaimsToBeFair, ['queue']);
-    await expect(inNoTime(async () => first?.run())).rejects.toThrow("no fair order: give it `unsupported: ['fair']`");
+    await expect(withFakeTimers(async () => first?.run())).rejects.toThrow(
+      "no fair order: give it `unsupported: ['fair']`",
+    );
   });
 
   test('is probed by eachCommand, which sends every command of a store', async () => {
     const asked: string[] = [];
-    await inNoTime(async () => Promise.all(eachCommand(checksOf(Store, [], asked)).map(async ({ run }) => run())));
+    await withFakeTimers(async () =>
+      Promise.all(eachCommand(checksOf(Store, [], asked)).map(async ({ run }) => run())),
+    );
     const commands = Object.getOwnPropertyNames(PassThroughLockStore.prototype);
     expect(commands.filter((name) => name !== 'constructor' && !asked.includes(name))).toEqual([]);
   });
 
   test('fails the contract if the store has it after all', async () => {
     const [first] = checksOf(Store, ['shares', 'joins']);
-    await expect(inNoTime(async () => first?.run())).rejects.toThrow(
+    await expect(withFakeTimers(async () => first?.run())).rejects.toThrow(
       "The store lacks [], but was declared to lack ['joins', 'shares']: write storeContract(open, { lacks: " +
         '[] }).',
     );
@@ -104,7 +108,7 @@ describe('A capability that a store lacks', () => {
 describe('Without the option `lacks`', () => {
   async function failures(Type: NewStore, lacks?: readonly StorePart[]): Promise<string[]> {
     const checks = checksOf(Type, lacks);
-    const outcomes = await inNoTime(async () => Promise.allSettled(checks.map(async ({ run }) => run())));
+    const outcomes = await withFakeTimers(async () => Promise.allSettled(checks.map(async ({ run }) => run())));
     return checks.filter((_, index) => outcomes[index]?.status === 'rejected').map(({ name }) => name);
   }
 

@@ -21,7 +21,7 @@ describeWithRedisServer('A fenced write to Redis', () => {
     const late = fixture.process(new URL('../../support/fenced-writer.mjs', import.meta.url), {
       to: 'redis',
     });
-    const { fencingToken } = await late.said('holding');
+    const { fencingToken } = await late.waitForEvent('holding');
     late.kill('SIGSTOP');
     await fixture.client().run(
       'order',
@@ -32,8 +32,8 @@ describeWithRedisServer('A fenced write to Redis', () => {
       { wait: '50s' },
     );
     late.kill('SIGCONT');
-    late.tell('write');
-    expect(await late.said('rejected')).toMatchObject({ code: 'LOCK_FENCED' });
+    late.writeLine('write');
+    expect(await late.waitForEvent('rejected')).toMatchObject({ code: 'LOCK_FENCED' });
     expect(await redis.get(key)).toBe('in time');
     expect(await late.exit()).toEqual({ code: 0, signal: null });
   });

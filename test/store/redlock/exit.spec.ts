@@ -15,7 +15,7 @@ describeWithRedisServer('A process that has used Redlock', () => {
       prefix: servers.prefix,
     });
     try {
-      expect(await process.said('closed')).toEqual({ event: 'closed', outcomes: { done: 20 } });
+      expect(await process.waitForEvent('closed')).toEqual({ event: 'closed', outcomes: { done: 20 } });
       expect(await process.exit()).toEqual({ code: 0, signal: null });
       expect(process.errors).toBe('');
     } finally {

@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
-import { documentedRights, makeUser, refusals } from '../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../support/acl.js';
 import { RedlockServers } from './servers.js';
 
 describeWithRedisServer('Redlock as a user with the documented permissions', () => {
   const servers = RedlockServers.use(3);
 
   test('case 47: works without a single refused command', async () => {
-    await makeUser(servers.servers, 'locks', documentedRights(servers.prefix));
+    await makeUser(servers.servers, 'locks', documentedPermissions(servers.prefix));
     const nodes = servers.servers.map(({ port }) => ({
       host: '127.0.0.1',
       port,

@@ -5,7 +5,7 @@ import { Warnings } from '../../../libs/redis-lock/src/shared/warnings.js';
 import { RedlockLockStore } from '../../../libs/redis-lock/src/store/redlock/redlock.store.js';
 import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
 import { ClientFixture } from '../../support/client-fixture.js';
-import { newRedis, PATIENT } from '../../support/redis.js';
+import { newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
 /** Private Redis servers for the tests of one `describe`, with clients and stores that are closed after each test. */
@@ -15,7 +15,7 @@ export class RedlockServers extends ClientFixture {
 
   private constructor() {
     // The servers get more time to reply than by default.
-    super(() => ({ nodes: this.urls, nodeTimeout: '1s', commandTimeout: PATIENT }));
+    super(() => ({ nodes: this.urls, nodeTimeout: '1s', commandTimeout: LONG_COMMAND_TIMEOUT }));
   }
 
   static use(count = 5): RedlockServers {

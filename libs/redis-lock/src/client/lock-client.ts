@@ -222,7 +222,9 @@ export class LockClient extends LockInspector implements AsyncDisposable {
         text,
       );
     }
-    const highest = await this.ask(text, async () => store.raiseFence?.({ key: text, token: callerToken, keepMs }));
+    const highest = await this.callStore(text, async () =>
+      store.raiseFence?.({ key: text, token: callerToken, keepMs }),
+    );
     if (highest !== undefined && highest > callerToken) throw new FencedError(text, callerToken, highest);
   }
 

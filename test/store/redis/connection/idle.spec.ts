@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { Redis as Redis6 } from 'ioredis6';
 import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
-import { documentedRights, makeUser, refusals } from '../../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
 import { connected } from '../../../support/connected.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
@@ -13,7 +13,7 @@ describeWithRedisServer('Idle connections', () => {
 
   test.each([5, 6])('of ioredis %d are kept alive, with the documented permissions', async (version) => {
     const server = await fixture.ownRedis();
-    await makeUser([server], 'app', documentedRights(fixture.prefix));
+    await makeUser([server], 'app', documentedPermissions(fixture.prefix));
     const options = { host, port: server.port, username: 'app', password: 'secret', keepAlive: 1_000 };
     const connection = version === 5 ? options : (new Redis6({ ...options, lazyConnect: true }) as never);
     await fixture.client({ connection }).acquire('order', { ttl: '1h' });

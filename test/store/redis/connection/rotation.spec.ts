@@ -98,14 +98,16 @@ describeWithRedisServer('A held lock and its queue survive a rotation', () => {
     const allLoggedIn = async (): Promise<boolean> =>
       String(await ask(server, 'CLIENT', 'LIST')).match(/user=app/g)?.length === 3;
     await waitFor(allLoggedIn);
-    holder.tell('password second');
+    holder.writeLine('password second');
     await rotatePassword([server], 'second');
     await waitFor(allLoggedIn);
-    holder.tell('block 5000');
-    await holder.said('blocking');
+    holder.writeLine('block 5000');
+    await holder.waitForEvent('blocking');
     await rotatePassword([server], 'second');
-    await holder.said('awake');
-    holder.tell('release order');
-    expect(await Promise.race([holder.said('done'), holder.said('failed')])).toMatchObject({ event: 'done' });
+    await holder.waitForEvent('awake');
+    holder.writeLine('release order');
+    expect(await Promise.race([holder.waitForEvent('done'), holder.waitForEvent('failed')])).toMatchObject({
+      event: 'done',
+    });
   });
 });

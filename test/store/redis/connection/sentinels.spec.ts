@@ -54,11 +54,11 @@ describeWithRedisServer('Sentinels that do not reply', () => {
       until: (said: (event: string) => Promise<unknown>) => Promise<unknown>,
     ): Promise<unknown> {
       const process = fixture.process(new URL('./closer.mjs', import.meta.url), { connection });
-      await until(async (event) => process.said(event));
-      process.tell('close');
+      await until(async (event) => process.waitForEvent(event));
+      process.writeLine('close');
       expect(await process.exit()).toEqual({ code: 0, signal: null });
       expect(process.errors).toBe('');
-      return (await process.said('ended')).afterMs;
+      return (await process.waitForEvent('ended')).afterMs;
     }
   });
 

@@ -7,7 +7,7 @@ import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection, timed } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
-import { documentedRights, makeUser } from '../../../support/acl.js';
+import { documentedPermissions, makeUser } from '../../../support/acl.js';
 import { reasonsOf, said } from './reasons.js';
 
 describeWithRedisServer('A Cluster that grants no locks', () => {
@@ -26,7 +26,7 @@ describeWithRedisServer('A Cluster that grants no locks', () => {
 
   test('points to the list of permissions if the user may not read the slots', async () => {
     const server = await newNode();
-    await makeUser([server], 'locks', documentedRights('lock'));
+    await makeUser([server], 'locks', documentedPermissions('lock'));
     const connection = { cluster: [`redis://locks:secret@127.0.0.1:${server.port}`] };
     const remedy = /lacks a permission; see the ACL in docs\/deployment.md \(NOPERM .*cluster\|slots/;
     expect(await reasonsOf(fixture, connection, false)).toEqual(saidForGood(/NOPERM/, remedy));

@@ -2,7 +2,7 @@ import { expect, jest, test } from '@jest/globals';
 import { RESERVED_TOKENS, type AcquireCommand, type AcquireReply, type LockStore } from 'nestjs-redis-lock/store';
 import { BATCH_SIZE } from '../../../../libs/redis-lock/src/store/redis/connection/batching-sender.js';
 import { ENTERPRISE, PROFILES, Service } from '../../../../scripts/lib/service-profiles.mjs';
-import { documentedRights, makeUser } from '../../../support/acl.js';
+import { documentedPermissions, makeUser } from '../../../support/acl.js';
 import { existWhileBlocked } from '../../../support/blocking-exists.js';
 import { CommandLog } from '../../../support/command-log.js';
 import { withFrozenClock } from '../../../support/frozen-clock.js';
@@ -130,7 +130,7 @@ describeWithRedisServer('Batches', () => {
     for (const key of keys) tokens.push(await fixture.acquire('m#1', { key }));
     const [twice = 0, joined = 0, stolen = 0, resting = 0] = tokens;
     await store.join({ key: 'joined', member: 'n#1', token: joined, leaseMs: MINUTE });
-    await fixture.giveToSomebodyElse('stolen');
+    await fixture.replaceHolder('stolen');
     const replies = await batched(store, () => [
       fixture.release(twice, { key: 'twice' }),
       fixture.release(twice, { key: 'twice' }),
@@ -215,7 +215,7 @@ describeWithRedisServer('Batches', () => {
   });
 
   test('fail only the call whose key the ACL forbids', async () => {
-    const rights = documentedRights(fixture.prefix).map((right) => right.replace(/^(~.*)\*$/, '$1?[^x]*'));
+    const rights = documentedPermissions(fixture.prefix).map((right) => right.replace(/^(~.*)\*$/, '$1?[^x]*'));
     await makeUser([fixture.server], 'narrow', rights);
     const store = fixture.open(fixture.server.url.replace('//', '//narrow:secret@'));
     const replies = await batched(store, () => ['a', 'x', 'b'].map((key) => acquire(store, key)));

@@ -15,7 +15,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
 
   test('a holder that is stopped for longer than its lease loses the lock to a waiter, learns that on SIGCONT, and does no harm', async () => {
     const process = puppet({ hold: [{ key: 'order', options: { ttl: '1s' } }] });
-    const { fencingToken } = await process.said('obtained');
+    const { fencingToken } = await process.waitForEvent('obtained');
     const client = fixture.client();
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
     await untilQueued(fixture, 'order', 1);
@@ -23,9 +23,9 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     const lock = await acquiring;
     expect(lock.fencingToken).toBeGreaterThan(Number(fencingToken));
     process.kill('SIGCONT');
-    expect(await process.said('lost')).toEqual({ event: 'lost', key: 'order', reason: expect.any(String) });
-    process.tell('release order');
-    expect(await process.said('failed')).toMatchObject({ code: 'LOCK_LOST' });
+    expect(await process.waitForEvent('lost')).toEqual({ event: 'lost', key: 'order', reason: expect.any(String) });
+    process.writeLine('release order');
+    expect(await process.waitForEvent('failed')).toMatchObject({ code: 'LOCK_LOST' });
     await lock.extend();
     expect(await lock.release()).toBe('released');
     await fixture.expectNothingLeft();
@@ -33,13 +33,13 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
 
   test('a holder that is stopped for less than its lease still holds the lock when it resumes', async () => {
     const process = puppet({ hold: [{ key: 'order', options: { ttl: '6s' } }] });
-    await process.said('obtained');
+    await process.waitForEvent('obtained');
     process.kill('SIGSTOP');
     await waitFor(async () => (await fixture.lease('order')) < 3_500);
     process.kill('SIGCONT');
     await fixture.untilRenewed('order', 2);
-    process.tell('release order');
-    await process.said('done');
+    process.writeLine('release order');
+    await process.waitForEvent('done');
     expect(process.events.map(({ event }) => event)).toEqual(['asked', 'obtained', 'done']);
     await fixture.expectNothingLeft();
   });
@@ -56,11 +56,11 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await pass(2_000);
     process.kill('SIGCONT');
     await first.release();
-    await process.said('obtained');
+    await process.waitForEvent('obtained');
     expect(await queueOf(fixture, 'order')).toHaveLength(1);
-    process.tell('release order');
+    process.writeLine('release order');
     await (await behind).release();
-    await process.said('done');
+    await process.waitForEvent('done');
     await fixture.expectNothingLeft();
   });
 
@@ -94,7 +94,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     expect(await lock.release()).toBe('released');
     for (const done of [1, 2]) {
       await waitFor(() => process.events.filter(({ event }) => event === 'obtained').length === done);
-      process.tell('release order');
+      process.writeLine('release order');
       await waitFor(() => process.events.filter(({ event }) => event === 'done').length === done);
     }
     await fixture.expectNothingLeft();
@@ -109,18 +109,18 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await untilListening(fixture, 2);
     const acquiring = next.acquire('order', { ttl: '1m', wait: '1m' });
     await untilQueued(fixture, 'order', 2);
-    process.tell('block 4500');
-    await process.said('blocking');
+    process.writeLine('block 4500');
+    await process.waitForEvent('blocking');
     await first.release();
     const lock = await acquiring;
-    await process.said('awake');
+    await process.waitForEvent('awake');
     await untilQueued(fixture, 'order', 1);
     expect(process.events.some(({ event }) => event === 'obtained')).toBe(false);
     await lock.extend();
     expect(await lock.release()).toBe('released');
-    expect(await process.said('obtained')).toMatchObject({ held: true });
-    process.tell('release order');
-    await process.said('done');
+    expect(await process.waitForEvent('obtained')).toMatchObject({ held: true });
+    process.writeLine('release order');
+    await process.waitForEvent('done');
     await fixture.expectNothingLeft();
   });
 

@@ -1,7 +1,7 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { lookScript } from '../../../../libs/redis-lock/src/store/redis/scripts/key-contents.js';
-import { examine } from '../../../cli/support/cli.js';
+import { runDoctor } from '../../../cli/support/cli.js';
 import { connected } from '../../../support/connected.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
@@ -63,7 +63,7 @@ describeWithRedisServer('An error inside a script', () => {
     const outcome = await client.run('order', () => 'granted', { wait: 0 }).catch(String);
     const isWarned = warnings.some((line) => line.includes('ignores min-replicas-to-write'));
     expect(outcome).toMatch(isWarned ? /^granted$/ : /too few replicas/);
-    const { all } = await examine(['--url', url, '--timeout', '15s']);
+    const { all } = await runDoctor(['--url', url, '--timeout', '15s']);
     expect(all).toContainEqual(expect.stringContaining(`${isWarned ? 'WARN' : 'FAIL'} min-replicas`));
   });
 

@@ -5,7 +5,7 @@ import { callsOf, untilQueued } from '../../../support/queue.js';
 import { recordEvents, rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
-import { documentedRights, makeUser, refusals } from '../../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
 import { told, PLAIN, SHARED, snapshot, THINGS, type Calls } from './things.js';
 
 const LOOKING: Calls = {
@@ -61,7 +61,7 @@ describeWithRedisServer("Foreign data in a lock's key", () => {
 
   test('is also reported to the Redis user of docs/deployment.md', async () => {
     const { server } = fixture;
-    await makeUser([server], 'limited', documentedRights(fixture.prefix));
+    await makeUser([server], 'limited', documentedPermissions(fixture.prefix));
     const client = fixture.client({ connection: server.url.replace('//', '//limited:secret@') });
     const key = fixture.redisKey('k');
     await fixture.redis.set(key, 'a text');

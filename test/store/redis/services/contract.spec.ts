@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { storeContract, type StoreUnderTest } from 'nestjs-redis-lock/testing';
-import type { Support } from '../../../../libs/redis-lock/src/cli/conformance/examine.js';
+import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/examine.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { startRedis, type RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { PROFILES, Service, type Profile } from '../../../../scripts/lib/service-profiles.mjs';
-import { cliJson, examine } from '../../../cli/support/cli.js';
+import { cliJson, runDoctor } from '../../../cli/support/cli.js';
 import { describeWithRedisServer, uniquePrefix } from '../../../support/redis.js';
 import { opened, testStoreContract } from '../../contract/run-contract.js';
 
@@ -35,7 +35,7 @@ describeWithRedisServer('The Redis store under the rules of', () => {
     };
 
     test('the doctor finds no fault, lists the differences, and passes no check for which INFO lacks the data', async () => {
-      const { all } = await examine(flags());
+      const { all } = await runDoctor(flags());
       expect(all.filter((line) => line.startsWith('FAIL'))).toEqual([]);
       const relays = profile.shardsChannels ?? profile.notInScripts;
       expect(all).toContain(`PASS role: A master${profile.clusterApi ? '' : ', sharded behind one endpoint'}`);
@@ -45,7 +45,7 @@ describeWithRedisServer('The Redis store under the rules of', () => {
     });
 
     test('conformance finds the features that the store has', async () => {
-      const { json } = await cliJson<{ features: Support[] }>(['conformance', ...flags()]);
+      const { json } = await cliJson<{ features: FeatureResult[] }>(['conformance', ...flags()]);
       expect(json.features.flatMap(({ broken }) => broken)).toEqual([]);
       const skipped = json.features.filter(({ supported }) => !supported).map(({ feature }) => feature);
       expect(skipped).toEqual([

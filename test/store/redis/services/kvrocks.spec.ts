@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { storeContract } from 'nestjs-redis-lock/testing';
-import type { Support } from '../../../../libs/redis-lock/src/cli/conformance/examine.js';
+import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/examine.js';
 import { findKvrocks, startKvrocks, type KvrocksServer } from '../../../../scripts/lib/servers.mjs';
-import { cliJson, examine } from '../../../cli/support/cli.js';
+import { cliJson, runDoctor } from '../../../cli/support/cli.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
-import { describeIf, PATIENT } from '../../../support/redis.js';
+import { describeIf, LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
 import { redisStore } from '../../contract/redis-store.js';
 import { opened, testStoreContract } from '../../contract/run-contract.js';
 
@@ -19,7 +19,9 @@ describeIf(findKvrocks() !== undefined, 'kvrocks')('Kvrocks, which calls itself 
   testStoreContract(storeContract(async () => opened(redisStore(server.url)), { lacks: ['listening'] }));
 
   test('excludes the callers of several clients from each other, with growing tokens', async () => {
-    const clients = [1, 2, 3, 4].map(() => fixture.client({ connection: server.url, commandTimeout: PATIENT }));
+    const clients = [1, 2, 3, 4].map(() =>
+      fixture.client({ connection: server.url, commandTimeout: LONG_COMMAND_TIMEOUT }),
+    );
     const keys = ['a', 'b', 'c'].map((key) => ({ key, inside: 0, most: 0, tokens: [] as number[] }));
     const callers = clients.flatMap((client) =>
       keys.map(async (seen) => {
@@ -42,13 +44,19 @@ describeIf(findKvrocks() !== undefined, 'kvrocks')('Kvrocks, which calls itself 
   });
 
   test('passes the doctor under its own name', async () => {
-    const { all } = await examine(['--url', server.url, '--timeout', '15s']);
+    const { all } = await runDoctor(['--url', server.url, '--timeout', '15s']);
     expect(all.filter((line) => line.startsWith('FAIL'))).toEqual([]);
     expect(all).toContainEqual(expect.stringMatching(/^PASS version: Kvrocks 2\.14\./));
   });
 
   test('lacks only the features that the manual names', async () => {
-    const { json } = await cliJson<{ features: Support[] }>(['conformance', '--url', server.url, '--timeout', '15s']);
+    const { json } = await cliJson<{ features: FeatureResult[] }>([
+      'conformance',
+      '--url',
+      server.url,
+      '--timeout',
+      '15s',
+    ]);
     const lacking = json.features.filter(({ supported }) => !supported).map(({ feature }) => feature);
     expect(lacking).toEqual(['listener count', 'replicas', 'Cluster']);
   });

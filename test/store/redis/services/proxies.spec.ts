@@ -3,10 +3,10 @@ import { Redis } from 'ioredis';
 import { Redis as Redis6 } from 'ioredis6';
 import { findRedisServer, findTwemproxy, startTwemproxy } from '../../../../scripts/lib/servers.mjs';
 import { ENVOY, Service } from '../../../../scripts/lib/service-profiles.mjs';
-import { examine } from '../../../cli/support/cli.js';
+import { runDoctor } from '../../../cli/support/cli.js';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
-import { describeIf, describeWithRedisServer, PATIENT } from '../../../support/redis.js';
+import { describeIf, describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 
 const VERSIONS = [
@@ -21,7 +21,10 @@ describeWithRedisServer("Under the rules of Envoy's proxy", () => {
     const { network } = await Service.before(fixture.server.port, ENVOY);
     fixture.closeLater(() => network.close());
     const open = () =>
-      fixture.client({ connection: new Client(network.url, { lazyConnect: true }), commandTimeout: PATIENT });
+      fixture.client({
+        connection: new Client(network.url, { lazyConnect: true }),
+        commandTimeout: LONG_COMMAND_TIMEOUT,
+      });
     const [holder, waiter] = [open(), open()];
     const lock = await holder.acquire('order', { wait: '30s' });
     expect(await waiter.tryAcquire('order')).toBeNull();
@@ -61,7 +64,7 @@ describeIf(hasTwemproxy && findRedisServer() !== undefined, hasTwemproxy ? 'redi
     }
 
     test('by the doctor', async () => {
-      const { all } = await examine(['--url', await urlOfProxy()]);
+      const { all } = await runDoctor(['--url', await urlOfProxy()]);
       expect(all).toEqual([`FAIL connection: this proxy is not supported (${CAUSE})`]);
     });
   },

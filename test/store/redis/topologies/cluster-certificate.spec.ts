@@ -5,15 +5,15 @@ import { Cluster, Redis } from 'ioredis';
 import { clusterTls } from '../../../../libs/redis-lock/src/store/redis/ioredis/cluster-tls.js';
 import { freePort } from '../../../../scripts/lib/servers.mjs';
 import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
-import { examine } from '../../../cli/support/cli.js';
+import { runDoctor } from '../../../cli/support/cli.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
-import { PATIENT } from '../../../support/redis.js';
+import { LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { Certificate, describeWithTls } from './certificate.js';
 
 describeWithTls('A Cluster whose slots name an IP address that its certificate lacks, as on Azure', () => {
-  const fixture = ClientFixture.of(() => ({ commandTimeout: PATIENT }));
+  const fixture = ClientFixture.of(() => ({ commandTimeout: LONG_COMMAND_TIMEOUT }));
   let certificate: Certificate;
   let cluster: Awaited<ReturnType<typeof startCluster>>;
   let port: number;
@@ -41,7 +41,14 @@ describeWithTls('A Cluster whose slots name an IP address that its certificate l
   });
 
   test('passes the doctor', async () => {
-    const { all } = await examine(['--cluster', `localhost:${port}`, '--tls-ca', certificate.file, '--timeout', '15s']);
+    const { all } = await runDoctor([
+      '--cluster',
+      `localhost:${port}`,
+      '--tls-ca',
+      certificate.file,
+      '--timeout',
+      '15s',
+    ]);
     expect(all.filter((line) => line.startsWith('FAIL'))).toEqual([]);
     expect(all).toContain('PASS slots: All are served');
   });

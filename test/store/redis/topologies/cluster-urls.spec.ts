@@ -5,13 +5,13 @@ import { promisify } from 'node:util';
 import { freePort } from '../../../../scripts/lib/servers.mjs';
 import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
 import { Certificate, describeWithTls } from './certificate.js';
-import { newRedis, PATIENT } from '../../../support/redis.js';
+import { newRedis, LONG_COMMAND_TIMEOUT } from '../../../support/redis.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 
 /** A process of its own, as Node reads only at its start whom it trusts. */
 const LOCKS_ONCE = `
   import { createLockClient } from 'nestjs-redis-lock';
-  const locks = createLockClient({ connection: { cluster: [process.env.NODE_URL] }, commandTimeout: '${PATIENT}' });
+  const locks = createLockClient({ connection: { cluster: [process.env.NODE_URL] }, commandTimeout: '${LONG_COMMAND_TIMEOUT}' });
   console.log(await locks.run('order', () => 'served', { wait: '30s' }));
   await locks.close();
 `;
@@ -45,7 +45,10 @@ describeWithTls('A Cluster that is given as the URL of one server', () => {
     ['a URL', (url: string) => ({ cluster: [url] })],
     ["the user's client", (url: string) => new Cluster([url], { lazyConnect: true })],
   ])("uses the URL's password for all servers: %s", async (_, to) => {
-    const client = fixture.client({ connection: to(`redis://:secret@127.0.0.1:${port}`), commandTimeout: PATIENT });
+    const client = fixture.client({
+      connection: to(`redis://:secret@127.0.0.1:${port}`),
+      commandTimeout: LONG_COMMAND_TIMEOUT,
+    });
     expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
     expect(fixture.warnings).toEqual([]);
   });

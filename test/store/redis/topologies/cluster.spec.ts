@@ -12,7 +12,7 @@ import { deferred, waitFor } from '../../../support/wait-for.js';
 import { ClusterFixture } from '../../../support/cluster-fixture.js';
 import { describeWithRedisServer, uniquePrefix } from '../../../support/redis.js';
 import { opened, testStoreContract } from '../../contract/run-contract.js';
-import { documentedRights, makeUser, refusals } from '../../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
 
 describeWithRedisServer('A Cluster', () => {
   const fixture = ClusterFixture.use();
@@ -88,7 +88,13 @@ describeWithRedisServer('A Cluster', () => {
   });
 
   test('case 47: works for the user that docs/deployment.md describes, and needs no other permission', async () => {
-    const rights = [...documentedRights(fixture.prefix), '+cluster|slots', '+asking', '+readonly', '+client|setname'];
+    const rights = [
+      ...documentedPermissions(fixture.prefix),
+      '+cluster|slots',
+      '+asking',
+      '+readonly',
+      '+client|setname',
+    ];
     await makeUser(fixture.cluster.nodes, fixture.prefix, rights);
     const redisOptions = { username: fixture.prefix, password: 'secret' };
     const [one, other] = [1, 2].map(() =>

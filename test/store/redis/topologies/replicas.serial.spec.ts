@@ -5,7 +5,7 @@ import { startRedis, type RedisServer } from '../../../../scripts/lib/servers.mj
 import { CommandLog } from '../../../support/command-log.js';
 import { connected } from '../../../support/connected.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
-import { documentedRights, makeUser, refusals } from '../../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 
@@ -91,7 +91,7 @@ describeWithRedisServer('Acknowledgement by replicas', () => {
   });
 
   test('case 47: works for the user that docs/deployment.md describes, with WAIT', async () => {
-    await makeUser([master], fixture.prefix, [...documentedRights(fixture.prefix), '+wait']);
+    await makeUser([master], fixture.prefix, [...documentedPermissions(fixture.prefix), '+wait']);
     const client = fixture.client({ connection: { port: master.port, username: fixture.prefix, password: 'secret' } });
     for (const ack of [1, 'quorum'] as const)
       await client.run('order', () => undefined, { replicas: { ack, timeout: '5s' } });

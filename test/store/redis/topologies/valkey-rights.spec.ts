@@ -3,7 +3,7 @@ import { findValkeyServer, startRedis } from '../../../../scripts/lib/servers.mj
 import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
 import { describeWithValkey } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
-import { documentedRights, makeUser, refusals } from '../../../support/acl.js';
+import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 
 /** Like Redis from 7.2 on, Valkey knows commands that clients send of their own accord, and notes whom it refuses them. */
@@ -13,7 +13,7 @@ describeWithValkey('The user that docs/deployment.md describes, on Valkey', () =
 
   test('needs no other permission on a single server', async () => {
     await using server = await startRedis({ program });
-    await makeUser([server], 'locks', documentedRights(fixture.prefix));
+    await makeUser([server], 'locks', documentedPermissions(fixture.prefix));
     const client = fixture.client({ connection: `redis://locks:secret@127.0.0.1:${server.port}` });
     await client.run('order', () => undefined, { wait: '30s' });
     await fixture.clear();
@@ -23,7 +23,7 @@ describeWithValkey('The user that docs/deployment.md describes, on Valkey', () =
   test('needs no other permission in a Cluster', async () => {
     await using cluster = await startCluster({ program, replicasPerMaster: 0 });
     const ofClusters = ['+cluster|slots', '+asking', '+readonly', '+client|setname'];
-    await makeUser(cluster.nodes, 'locks', [...documentedRights(fixture.prefix), ...ofClusters]);
+    await makeUser(cluster.nodes, 'locks', [...documentedPermissions(fixture.prefix), ...ofClusters]);
     const redisOptions = { username: 'locks', password: 'secret' };
     const client = fixture.client({ connection: { cluster: cluster.seeds, options: { redisOptions } } });
     const keys = Array.from({ length: 20 }, (_, n) => `order:${n}`);

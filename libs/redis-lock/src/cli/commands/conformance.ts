@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { Support } from '../conformance/examine.js';
+import type { FeatureResult } from '../conformance/examine.js';
 import { EXIT } from '../errors.js';
 import { findingText } from '../output/finding-text.js';
 import { addCommand } from './command.js';
@@ -29,7 +29,7 @@ export function addConformance(program: Command): void {
       const { readProtocol } = await import('../conformance/published-scripts.js');
       const { version, scripts } = readProtocol();
       const { all, close } = await openServers(target);
-      const results: (Support & { readonly server: string })[] = [];
+      const results: (FeatureResult & { readonly server: string })[] = [];
       const print = (text: string): void => void (output.isJson || process.stdout.write(text));
       try {
         for (const { name, about, masters } of all) {

@@ -16,7 +16,7 @@ export interface BrokenRule {
 }
 
 /** Whether a server supports a feature. */
-export interface Support {
+export interface FeatureResult {
   readonly feature: string;
   /** Undefined if the feature doesn't apply to this kind of server. */
   readonly supported: boolean | undefined;
@@ -35,7 +35,7 @@ export async function checkFeature(
   masters: Masters,
   prefix: string,
   scripts: Protocol['scripts'],
-): Promise<Support> {
+): Promise<FeatureResult> {
   const result = { feature: name, only, rules: Object.keys(rules).length, without };
   const applies = { cluster: masters[0].slot !== undefined, alone: !masters[0].capabilities.perSlot };
   if (only !== undefined && !applies[only]) return { ...result, supported: undefined, broken: [] };
@@ -56,11 +56,11 @@ export async function checkFeature(
 }
 
 /** Converts a result to a line of the printed report. */
-export function toFinding(result: Support): Finding {
+export function toFinding(result: FeatureResult): Finding {
   return { check: result.feature, servers: [], ...toOutcome(result) };
 }
 
-function toOutcome({ supported, only, rules, broken, without }: Support): Outcome {
+function toOutcome({ supported, only, rules, broken, without }: FeatureResult): Outcome {
   if (supported === undefined) return skip(`Only for ${only === 'cluster' ? 'a Cluster' : 'a standalone server'}`);
   const [first] = broken;
   if (!first) return pass(count(rules, 'rule'));

@@ -61,7 +61,7 @@ export interface LockWaiter extends LockMember {
   readonly listening: boolean | undefined;
 }
 
-export function detailsOf({ queued, ...lock }: LockDescription): LockDetails {
+export function toLockDetails({ queued, ...lock }: LockDescription): LockDetails {
   // Holders of version 0.1 don't store their limit, but waiters do.
   const limit = lock.limit ?? lock.waiters[0]?.share?.limit;
   const { key, restMs, handedOff } = lock;

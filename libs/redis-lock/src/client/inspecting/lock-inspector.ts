@@ -8,9 +8,9 @@ import {
 } from '../options/admin-options.js';
 import { resolveHealthOptions, type HealthOptions } from '../options/health-options.js';
 import { LockRunner } from '../running/lock-runner.js';
-import { adminOf } from './admin-of.js';
+import { requireAdmin } from './admin-of.js';
 import { reportForcedRelease, type ForcedRelease } from './forced-release.js';
-import { detailsOf, type LockDetails } from './lock-details.js';
+import { toLockDetails, type LockDetails } from './lock-details.js';
 import { listLocks, type LockPage } from './lock-page.js';
 import { toLockStats, type LockStats } from './lock-stats.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
@@ -29,7 +29,7 @@ export abstract class LockInspector extends LockRunner {
    */
   async isLocked(key: string | LockKey): Promise<boolean> {
     const { text } = LockKey.of(key);
-    return (await this.ask(text, () => this.deps.store.inspect(text))).status === 'held';
+    return (await this.callStore(text, () => this.deps.store.inspect(text))).status === 'held';
   }
 
   /**
@@ -39,8 +39,8 @@ export abstract class LockInspector extends LockRunner {
    */
   async inspect(key: string | LockKey): Promise<LockDetails> {
     const { text } = LockKey.of(key);
-    const admin = adminOf(this.deps.store, text);
-    return detailsOf(await this.ask(text, async () => admin.describe(text), true));
+    const admin = requireAdmin(this.deps.store, text);
+    return toLockDetails(await this.callStore(text, async () => admin.describe(text), true));
   }
 
   /**
@@ -53,9 +53,9 @@ export abstract class LockInspector extends LockRunner {
    */
   async list(options: ListOptions = {}): Promise<LockPage> {
     const listOptions = resolveListOptions(options);
-    const admin = adminOf(this.deps.store, listOptions.match);
+    const admin = requireAdmin(this.deps.store, listOptions.match);
     return listLocks(listOptions, async (command) =>
-      this.ask(listOptions.match, async () => admin.list(command), true),
+      this.callStore(listOptions.match, async () => admin.list(command), true),
     );
   }
 
@@ -70,9 +70,9 @@ export abstract class LockInspector extends LockRunner {
   async forceRelease(key: string | LockKey, options: ForceReleaseOptions = {}): Promise<ForcedRelease> {
     const name = LockKey.of(key);
     const { by, member } = resolveForceOptions(options, name.text);
-    const admin = adminOf(this.deps.store, name.text);
+    const admin = requireAdmin(this.deps.store, name.text);
     // Never retried: a second command could take the lock from the next holder.
-    const reply = await this.ask(name.text, async () => admin.force({ key: name.text, member, by }), true);
+    const reply = await this.callStore(name.text, async () => admin.force({ key: name.text, member, by }), true);
     return reportForcedRelease(this, name, by, reply);
   }
 

@@ -1,5 +1,5 @@
 import type { ListCommand, ListReply, LockDescription } from '../../store/lock-store.js';
-import { detailsOf, type LockDetails } from './lock-details.js';
+import { toLockDetails, type LockDetails } from './lock-details.js';
 
 /** One page of the result of `list`. */
 export interface LockPage {
@@ -20,5 +20,5 @@ export async function listLocks(
     locks.push(...page.locks);
     next = page.cursor;
   } while (next !== undefined && locks.length < limit);
-  return { locks: locks.map(detailsOf), cursor: next };
+  return { locks: locks.map(toLockDetails), cursor: next };
 }

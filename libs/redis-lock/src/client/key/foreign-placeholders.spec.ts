@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { inOurSyntax, type ResolvePath } from './foreign-placeholders.js';
+import { toTemplateSyntax, type ResolvePath } from './foreign-placeholders.js';
 
 /** For a method `(id, dto)`. */
 const resolve: ResolvePath = (path) => (['id', 'dto', '0', '1'].includes(path[0]!) ? path.join('.') : undefined);
@@ -25,7 +25,7 @@ test.each([
   '{$id}',
   '{id:int}',
 ])('rewrites order:%s as order:<id>', (written) => {
-  expect(inOurSyntax(`order:${written}`, resolve)).toBe('order:<id>');
+  expect(toTemplateSyntax(`order:${written}`, resolve)).toBe('order:<id>');
 });
 
 test.each([
@@ -44,7 +44,7 @@ test.each([
   ['order:{order.id}:{shop_id}', 'order:<order.id>:<shop_id>'],
   ['{shop}:order:{id}', '{shop}:order:<id>'],
 ])('rewrites %s as %s', (written, ours) => {
-  expect(inOurSyntax(written, resolve)).toBe(ours);
+  expect(toTemplateSyntax(written, resolve)).toBe(ours);
 });
 
 test.each([
@@ -65,5 +65,5 @@ test.each([
   'mail:info@example.com',
   'a<<b',
 ])('leaves %s unchanged', (template) => {
-  expect(inOurSyntax(template, resolve)).toBe(template);
+  expect(toTemplateSyntax(template, resolve)).toBe(template);
 });

@@ -38,7 +38,7 @@ const ANY = new RegExp(['<<|<[^>]*>', ...Object.values(SYNTAXES).flat()].join('|
  * Rewrites placeholders in another library's syntax, such as `order:{id}`, in our own syntax, and leaves the rest
  * unchanged.
  */
-export function inOurSyntax(template: string, resolve: ResolvePath): string {
+export function toTemplateSyntax(template: string, resolve: ResolvePath): string {
   const matches = [...template.matchAll(ANY)].map(([text]) => text);
   const own = matches
     .filter((text) => /^<[^<]/.test(text))

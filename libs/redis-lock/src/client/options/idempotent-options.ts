@@ -46,7 +46,7 @@ export function splitIdempotentOptions(
   options: IdempotentOptions = {},
 ): ResultSettings & { readonly lockOptions: LockOptions } {
   const lock = String(key);
-  refuseSeveral(key, `Idempotent call "${lock}"`);
+  assertSingleKey(key, `Idempotent call "${lock}"`);
   assertOptionsObject(options, `Lock "${lock}"`);
   const { keep = DEFAULT_KEEP_MS, maxBytes = DEFAULT_MAX_BYTES, ...lockOptions } = options;
   assertAllowedAt(lockOptions, 'idempotent', `Lock "${lock}"`, lock);
@@ -57,7 +57,7 @@ export function splitIdempotentOptions(
 }
 
 /** @throws LockArgumentError for several keys. */
-export function refuseSeveral(key: unknown, where: string): void {
+export function assertSingleKey(key: unknown, where: string): void {
   if (!Array.isArray(key)) return;
   throw new LockArgumentError(
     `${where}: only one key is allowed, because the result is stored under it. Lock other keys inside the call, ` +

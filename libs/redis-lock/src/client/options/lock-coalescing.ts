@@ -16,7 +16,7 @@ export function checkCoalesce({ coalesce, permits, mode }: RunOptions, lock: str
 }
 
 /** @throws LockArgumentError */
-export function refuseSeveralToCoalesce(lock: string): never {
+export function throwCoalesceNeedsOneKey(lock: string): never {
   throw new LockArgumentError(
     `${subjectOf(lock)}: option "coalesce" needs a single key, which names the shared run. Lock other keys inside ` +
       'the call, with "run" or @Locked.',

@@ -29,7 +29,7 @@ export function resolveClientSettings(
   assertAllowedAt(options, 'client', owner);
   assertNoCoalesce(options, owner);
   assertKnownOptions(
-    givenIn(options),
+    withoutUnsetLockOptions(options),
     [...optionsAllowedAt('client'), ...Object.keys(CLIENT_OPTIONS), ...extra],
     owner,
   );
@@ -74,7 +74,7 @@ export function resolveLockSettings(
   const names = optionsAllowedAt(at);
   if (!Object.keys(options).every((name) => names.has(name) || extra.includes(name))) {
     if (!extra.includes('coalesce')) assertNoCoalesce(options, where, lock);
-    assertKnownOptions(givenIn(options), [...names, ...extra], where);
+    assertKnownOptions(withoutUnsetLockOptions(options), [...names, ...extra], where);
   }
   return toLockSettings(options, defaults, lock);
 }
@@ -82,7 +82,7 @@ export function resolveLockSettings(
 const NONE: readonly string[] = [];
 
 /** Drops the lock options that are undefined. They count as not set, even where they aren't allowed. */
-export function givenIn<Options extends object>(options: Options): Options {
+export function withoutUnsetLockOptions<Options extends object>(options: Options): Options {
   const isLockOption = (name: string): boolean => name === 'coalesce' || Object.hasOwn(LOCK_OPTIONS, name);
   return Object.fromEntries(
     Object.entries(options).filter(([name, value]) => value !== undefined || !isLockOption(name)),

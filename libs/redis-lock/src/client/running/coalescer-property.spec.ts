@@ -3,7 +3,7 @@ import { describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
 import { isLockError, type LockClient } from 'nestjs-redis-lock';
 import { MemoryFixture } from '../../../../../test/support/memory-fixture.js';
-import { letPass } from '../../../../../test/support/no-time.js';
+import { advanceUntilSettled } from '../../../../../test/support/no-time.js';
 import { recordEvents } from '../../../../../test/support/outcomes.js';
 import { SEED } from '../../../../../test/support/seed.js';
 
@@ -135,7 +135,7 @@ describe('coalesce, with random arrivals, errors and aborts on two nodes', () =>
         expect(calls.flatMap(({ signal }) => getEventListeners(signal, 'abort'))).toEqual([]);
         expect(clients.flatMap(runsKeptBy)).toEqual([]);
       } finally {
-        await letPass(Promise.all(clients.map(async (client) => client.close())));
+        await advanceUntilSettled(Promise.all(clients.map(async (client) => client.close())));
       }
       expect(jest.getTimerCount()).toBe(0);
     });

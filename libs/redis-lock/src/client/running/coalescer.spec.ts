@@ -11,7 +11,7 @@ import {
   type RunOptions,
 } from 'nestjs-redis-lock';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
-import { letPass } from '../../../../../test/support/no-time.js';
+import { advanceUntilSettled } from '../../../../../test/support/no-time.js';
 import { recordEvents, rejection } from '../../../../../test/support/outcomes.js';
 import { deferred } from '../../../../../test/support/wait-for.js';
 
@@ -84,7 +84,7 @@ describe('coalesce', () => {
         await client.run('order', () => ++runs, RUNNING),
         await client.run('order', () => ++runs, RUNNING),
       ];
-      const results = await letPass(Promise.all([twice(), twice()]));
+      const results = await advanceUntilSettled(Promise.all([twice(), twice()]));
       expect(results.flat()).toEqual([1, 2, 1, 2]);
     });
 
@@ -266,7 +266,7 @@ describe('coalesce', () => {
       const { client } = fixture.client();
       const nested = async (): Promise<string[]> =>
         Promise.all(['a', 'b'].map(async (name) => client.run('order', () => name, options)));
-      expect(await letPass(client.run('order', nested, options))).toEqual(['a', 'b']);
+      expect(await advanceUntilSettled(client.run('order', nested, options))).toEqual(['a', 'b']);
     });
 
     test("doesn't let a call that may not re-enter join the run that it's part of", async () => {
@@ -320,7 +320,7 @@ describe('coalesce', () => {
       const calls = [run('a', RUNNING), run('b', RUNNING)];
       await fixture.pass(10);
       calls.push(run('c', NEXT), run('d', NEXT));
-      await letPass(client.drain());
+      await advanceUntilSettled(client.drain());
       calls.push(run('e', RUNNING));
       await fixture.pass(10);
       expect(calls).toEqual([{ value: 'a' }, { value: 'a' }, ...['c', 'd', 'e'].map(() => failed('LOCK_SHUTDOWN'))]);
@@ -333,7 +333,7 @@ describe('coalesce', () => {
     const gate = deferred();
     const calls = [1, 2].map(async (value) => client.run('order', async () => gate.promise.then(() => value), RUNNING));
     gate.resolve();
-    expect(await letPass(Promise.all(calls))).toEqual([1, 2]);
+    expect(await advanceUntilSettled(Promise.all(calls))).toEqual([1, 2]);
   });
 
   describe('is rejected before anything is sent', () => {
@@ -358,7 +358,7 @@ describe('coalesce', () => {
 
     test('but not as undefined', async () => {
       const { client } = fixture.client();
-      expect(await letPass(client.run('a', () => 1, { coalesce: undefined }))).toBe(1);
+      expect(await advanceUntilSettled(client.run('a', () => 1, { coalesce: undefined }))).toBe(1);
     });
   });
 });

@@ -10,7 +10,7 @@ import type { Holders, LockStore } from '../../store/lock-store.js';
 import { LockKey, type LockKeys } from '../key/lock-key.js';
 import { SeveralKeys } from './several-keys.js';
 import { Coalescer, canCoalesce, type StartedRun } from './coalescer.js';
-import { checkCoalesce, refuseSeveralToCoalesce } from '../options/lock-coalescing.js';
+import { checkCoalesce, throwCoalesceNeedsOneKey } from '../options/lock-coalescing.js';
 import type { LockOptions, RunOptions } from '../options/lock-options.js';
 import { assertSupported, resolveLockSettings, type OptionsOrigin } from '../options/lock-settings.js';
 import { assertSupportsPermits } from '../options/permit-options.js';
@@ -141,7 +141,7 @@ export class LockRunner {
   async holdersOf(name: LockKey): Promise<Holders> {
     const { store } = this.deps;
     assertSupportsPermits(store, name.text);
-    return this.ask(name.text, async () => (await store.holders?.(name.text)) ?? NO_HOLDERS);
+    return this.callStore(name.text, async () => (await store.holders?.(name.text)) ?? NO_HOLDERS);
   }
 
   /**
@@ -158,7 +158,7 @@ export class LockRunner {
    * @throws LockLostError, which carries the result, if the lock was lost and `onLost` isn't `'warn'`.
    * LockWarningError for a misuse that was found during the work.
    */
-  async settle(
+  async releaseAfterSuccess(
     lock: LockHandle,
     result?: unknown,
     onLost: LockOptions['onLost'] = this.deps.settings.lock.onLost,
@@ -202,7 +202,7 @@ export class LockRunner {
    * Sends the store a command that isn't part of an acquisition.
    * @internal
    */
-  async ask<T>(key: string, command: (store: LockStore) => Promise<T>, once = false): Promise<T> {
+  async callStore<T>(key: string, command: (store: LockStore) => Promise<T>, once = false): Promise<T> {
     if (this.closing) throw new LockShutdownError(key);
     return this.engine.send(key, command, once);
   }
@@ -220,7 +220,7 @@ export class LockRunner {
     defaults: LockSettings,
   ): Promise<StartedRun<T>> {
     const { key, settings } = this.validateCall(keys, options, defaults, work, { extra: ['coalesce'] });
-    if (!(key instanceof LockKey)) refuseSeveralToCoalesce(key.join(', '));
+    if (!(key instanceof LockKey)) throwCoalesceNeedsOneKey(key.join(', '));
     const mode = checkCoalesce(options, key.text);
     const complete = async (lock: LockHandle, onWorkEnd?: () => void): Promise<T> =>
       this.complete(lock, async () => (async () => work(lock))().finally(onWorkEnd), settings.onLost);
@@ -256,7 +256,7 @@ export class LockRunner {
    * Acquires a lock for the library's own use, such as the lock of a tick.
    * @internal
    */
-  async takeTick(key: LockKey, overrides: Partial<LockSettings>): Promise<ScopeHandle> {
+  async acquireInternal(key: LockKey, overrides: Partial<LockSettings>): Promise<ScopeHandle> {
     return this.engine.acquire(key, { ...this.deps.settings.lock, ...overrides }, true);
   }
 
@@ -272,7 +272,7 @@ export class LockRunner {
       await lock.release();
       throw error;
     }
-    await this.settle(lock, result, onLost);
+    await this.releaseAfterSuccess(lock, result, onLost);
     return result;
   }
 }

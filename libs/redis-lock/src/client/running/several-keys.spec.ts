@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { LockBusyError, LockTimeoutError } from 'nestjs-redis-lock';
 import { sleep } from '../../../../../test/support/link.js';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
-import { letPass } from '../../../../../test/support/no-time.js';
+import { advanceUntilSettled } from '../../../../../test/support/no-time.js';
 
 describe('Several keys', () => {
   const fixture = MemoryFixture.use();
@@ -94,12 +94,12 @@ describe('Several keys', () => {
     );
     const { client } = fixture.client();
     for (let time = 0; time < 5; time++) {
-      const lock = await letPass(client.acquire(keys, { wait: '10s' }));
+      const lock = await advanceUntilSettled(client.acquire(keys, { wait: '10s' }));
       expect(lock.held).toBe(true);
       await lock.release();
     }
     isOver = true;
-    await letPass(Promise.all(others));
+    await advanceUntilSettled(Promise.all(others));
   });
 
   test('are acquired by two callers that list them in opposite order', async () => {

@@ -9,7 +9,7 @@ import type { LockRunner } from '../running/lock-runner.js';
 import { isCronTime, Schedule } from './schedule.js';
 import { TaskDefinition } from './task-definition.js';
 import { warnOfUnreadableJob, type CronJobLike } from './task-job.js';
-import { needsCron, type TaskOptions } from './task-options.js';
+import { needsCronMessage, type TaskOptions } from './task-options.js';
 import { TaskRunner } from './task-runner.js';
 
 /** Options of `guard`, for a scheduled task that you create at runtime. */
@@ -53,7 +53,7 @@ export function guardTask<Args extends unknown[], Result>(
   const { every, job, ...options } = guardOptions;
   const task = new TaskDefinition(name, options, where);
   const intervalMs = every === undefined ? undefined : parseDuration(every, 'every', where, { min: 1 });
-  if (task.recovery && every !== undefined) throw new LockArgumentError(needsCron(where), where);
+  if (task.recovery && every !== undefined) throw new LockArgumentError(needsCronMessage(where), where);
   if (job !== undefined && typeof job !== 'function') {
     throw new LockArgumentError(`${where}: option "job" must be a function that returns the CronJob.`, where);
   }

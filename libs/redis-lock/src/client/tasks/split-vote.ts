@@ -17,7 +17,7 @@ export function retryOnSplitVote<T>(locks: LockRunner, { text }: LockKey, acquir
     async nextDelayMs(error, retries) {
       const mayBeSplit = error instanceof LockBusyError && locks.deps.store.canSplitVote === true;
       if (!mayBeSplit || retries === MAX_RETRIES) return undefined;
-      const { status } = await locks.ask(text, async (store) => store.inspect(text));
+      const { status } = await locks.callStore(text, async (store) => store.inspect(text));
       return status === 'held' ? undefined : backoffDelay(retries, BACKOFF);
     },
   });

@@ -13,7 +13,7 @@ import {
   type RunTaskOptions,
 } from './control-options.js';
 import { parseTaskNames, TASK_KEYS, TASK_PREFIX, taskKey } from './task-keys.js';
-import { BRIEF_LOCK, TaskLedger } from './task-ledger.js';
+import { BRIEF_LOCK, TaskRecordStore } from './task-ledger.js';
 import { TaskPeers, type StartedTask } from './task-peers.js';
 import { withPause, withResume, type TaskSettings } from './task-settings.js';
 import { readStatus, type TaskStatus } from './task-status.js';
@@ -49,7 +49,7 @@ export class TaskControl {
     let cursor: string | undefined;
     do {
       const command = { match: TASK_KEYS, limit: LIST_PAGE_SIZE, cursor };
-      const page = await locks.ask(TASK_KEYS, async () => listStored(command));
+      const page = await locks.callStore(TASK_KEYS, async () => listStored(command));
       for (const name of page.keys.flatMap(parseTaskNames)) names.add(name);
       ({ cursor } = page);
     } while (cursor !== undefined);
@@ -108,7 +108,7 @@ export class TaskControl {
     this.assertKeepsRecords(call);
     await this.requireTask(call, name);
     // The wait outlasts the lease of a node that died while holding the settings' lock.
-    await new TaskLedger(this.locks, name).changeSettings(edit, 2 * BRIEF_LOCK.ttlMs);
+    await new TaskRecordStore(this.locks, name).changeSettings(edit, 2 * BRIEF_LOCK.ttlMs);
     await this.peers.announceChange(name);
     return this.requireTask(call, name);
   }

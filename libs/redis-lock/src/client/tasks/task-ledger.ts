@@ -44,7 +44,7 @@ export const NO_STATE: TaskState = { record: NO_RECORD, settings: NO_SETTINGS };
  * Reads and writes the stored state of one task. Like the result of an idempotent call, the state is written under a
  * lock.
  */
-export class TaskLedger {
+export class TaskRecordStore {
   /** Replaces the record on stores that can't keep one. */
   private local: TaskRecord | undefined;
 
@@ -95,7 +95,7 @@ export class TaskLedger {
   async changeSettings(change: (settings: TaskSettings) => TaskSettings, waitMs: number): Promise<void> {
     const { locks } = this;
     const key = settingsKey(this.name);
-    const lock = await locks.takeTick(LockKey.of(key), { ...BRIEF_LOCK, waitMs });
+    const lock = await locks.acquireInternal(LockKey.of(key), { ...BRIEF_LOCK, waitMs });
     try {
       const before = (await this.readSettings()) ?? NO_SETTINGS;
       const settings = change(before);

@@ -43,7 +43,9 @@ export class TaskLocks {
     const { locks } = this;
     const key = LockKey.of(tickKey(this.task.name, tick));
     const lease = this.recovers ? BRIEF_LOCK : { ...BRIEF_LOCK, ttlMs: TICK_WINDOW_MS };
-    return retryOnSplitVote(locks, key, async () => locks.takeTick(key, { ...lease, retryMs: remainingRetryMs(due) }));
+    return retryOnSplitVote(locks, key, async () =>
+      locks.acquireInternal(key, { ...lease, retryMs: remainingRetryMs(due) }),
+    );
   }
 
   /**
@@ -61,7 +63,7 @@ export class TaskLocks {
    */
   async isTickInCooldown(tick: number): Promise<boolean> {
     const key = tickKey(this.task.name, tick);
-    const state = await this.locks.ask(key, async (store) => store.inspect(key));
+    const state = await this.locks.callStore(key, async (store) => store.inspect(key));
     return state.status === 'held' && state.token === 0;
   }
 
@@ -84,7 +86,7 @@ export class TaskLocks {
 
   async isTaskLocked(): Promise<boolean> {
     const { text } = this.task.key;
-    return (await this.locks.ask(text, async (store) => store.inspect(text))).status === 'held';
+    return (await this.locks.callStore(text, async (store) => store.inspect(text))).status === 'held';
   }
 }
 

@@ -55,6 +55,6 @@ export function resolveRecovery(
 }
 
 /** The message for a task that has `catchUp` or `attempts`, but no ticks. */
-export function needsCron(where: string): string {
+export function needsCronMessage(where: string): string {
   return `${where}: "catchUp" and "attempts" need a cron schedule. Use @Cron on the same method, or locks.guard with a CronJob, or remove these options.`;
 }

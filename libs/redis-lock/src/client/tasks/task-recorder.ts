@@ -3,7 +3,7 @@ import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import type { ScheduleDeclaration } from './task-declaration.js';
-import { latestDeclared, NO_STATE, TaskLedger, type TaskState } from './task-ledger.js';
+import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from './task-ledger.js';
 import { canRetry, type DueRun } from './task-locks.js';
 import type { Recovery } from './task-options.js';
 import type { TaskRecord } from './task-record.js';
@@ -24,14 +24,14 @@ interface RecorderDeps {
  * without these options runs even if the store can't keep a record.
  */
 export class TaskRecorder {
-  private readonly recordStore: TaskLedger;
+  private readonly recordStore: TaskRecordStore;
 
   constructor(
     private readonly locks: LockRunner,
     name: string,
     private readonly deps: RecorderDeps,
   ) {
-    this.recordStore = new TaskLedger(locks, name);
+    this.recordStore = new TaskRecordStore(locks, name);
   }
 
   /** @throws LockUnavailableError */

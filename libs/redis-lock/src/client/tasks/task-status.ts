@@ -2,7 +2,7 @@ import type { RecordedRun } from '../../shared/telemetry.js';
 import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { taskKey } from './task-keys.js';
-import { latestDeclared, NO_STATE, TaskLedger, type TaskState } from './task-ledger.js';
+import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from './task-ledger.js';
 import { isRunning, isTime, KEPT_RUNS, markAbandoned, type TaskRecord } from './task-record.js';
 import { currentPause } from './task-settings.js';
 
@@ -34,7 +34,7 @@ export interface TaskStatus {
  * @throws LockUnavailableError
  */
 export async function readStatus(locks: LockRunner, name: string): Promise<TaskStatus | undefined> {
-  const recordStore = new TaskLedger(locks, name);
+  const recordStore = new TaskRecordStore(locks, name);
   const local = locks.tasks.find(taskKey(name));
   const [stored, history] = await Promise.all([
     readMarkingAbandoned(locks, recordStore, name),
@@ -63,14 +63,14 @@ export async function readStatus(locks: LockRunner, name: string): Promise<TaskS
 /** A run whose node has died stays in the record as running until another node takes the task's lock. */
 async function readMarkingAbandoned(
   locks: LockRunner,
-  recordStore: TaskLedger,
+  recordStore: TaskRecordStore,
   name: string,
 ): Promise<TaskState | undefined> {
   const state = await recordStore.read();
   const running = state?.record.runs.find(isRunning);
   if (!running) return state;
   const key = taskKey(name);
-  const lock = await locks.ask(key, async (store) => store.inspect(key));
+  const lock = await locks.callStore(key, async (store) => store.inspect(key));
   if (lock.status === 'held' && lock.token !== 0) return state;
   // The run may just have ended.
   const later = await recordStore.read();

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
-import { adminOf } from '../../client/inspecting/admin-of.js';
-import { detailsOf, type LockDetails } from '../../client/inspecting/lock-details.js';
+import { requireAdmin } from '../../client/inspecting/admin-of.js';
+import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
 import { isTaskBookkeeping } from '../../client/tasks/task-keys.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ListReply } from '../../store/lock-store.js';
@@ -82,7 +82,7 @@ export class LockPoller {
         if (isTaskBookkeeping(lock.key)) continue;
         if (found.size >= MAX_LOCKS && !this.rows.has(lock.key)) continue;
         found.add(lock.key);
-        this.rows.set(lock.key, this.rowOf(detailsOf(lock)));
+        this.rows.set(lock.key, this.rowOf(toLockDetails(lock)));
       }
       ({ cursor } = page);
       this.hasScanned = true;
@@ -108,7 +108,7 @@ export class LockPoller {
 
   private async listPage(cursor: string | undefined): Promise<ListReply> {
     const { client } = this.deps;
-    return client.ask('*', async (store) => adminOf(store, '*').list({ limit: PAGE_SIZE, cursor }), true);
+    return client.callStore('*', async (store) => requireAdmin(store, '*').list({ limit: PAGE_SIZE, cursor }), true);
   }
 
   private rowOf(lock: LockDetails): LockRow {

@@ -46,7 +46,7 @@ describe('A contender that receives a grant', () => {
 
   test('ignores the grant if its token is not above the highest token so far', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
-    link.inform({ key, member: link.member, token: theirs.fencingToken });
+    link.deliverGrant({ key, member: link.member, token: theirs.fencingToken });
     await fixture.pass(100);
     expect([caller.value, link.renewals]).toEqual([undefined, []]);
     await theirs.release();
@@ -63,7 +63,7 @@ describe('A contender that receives a grant', () => {
     await fixture.pass(2_000);
     const { fencingToken: token } = theirs;
     expect(await link.lastAcquire).toMatchObject({ holder: 'minHold', token: 0, lastToken: token });
-    link.inform({ key, member: link.member, token });
+    link.deliverGrant({ key, member: link.member, token });
     await fixture.pass(100);
     expect([caller.value, link.renewals]).toEqual([undefined, []]);
   });
@@ -90,7 +90,7 @@ describe('A contender that receives a grant', () => {
     const state = await fixture.store.inspect(key);
     const { holder: member, token } = state as Extract<typeof state, { holder: string }>;
     link.reconnect();
-    link.inform({ key, member, token });
+    link.deliverGrant({ key, member, token });
     expect(link.renewals).toMatchObject([{ member, token }]);
     await fixture.pass(1);
     expect(caller.value?.fencingToken).toBe(token);
@@ -114,7 +114,7 @@ describe('A contender that receives a grant', () => {
     await theirs.release();
     link.reconnect();
     link.next('renew', async () => Promise.reject(new LockUnavailableError(key, 'the reply was lost')));
-    link.inform({ key, member, token: Number.MAX_SAFE_INTEGER });
+    link.deliverGrant({ key, member, token: Number.MAX_SAFE_INTEGER });
     await fixture.pass(100);
     expect(link.releases).toMatchObject([{ member }]);
     expect(link.releases[0]?.token).toBeUndefined();
@@ -125,7 +125,7 @@ describe('A contender that receives a grant', () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     await theirs.release();
     await fixture.pass(1);
-    link.inform({ key, member: link.member, token: Number.MAX_SAFE_INTEGER });
+    link.deliverGrant({ key, member: link.member, token: Number.MAX_SAFE_INTEGER });
     expect(caller.value?.lost).toMatchObject({ reason: 'taken' });
   });
 
@@ -134,7 +134,7 @@ describe('A contender that receives a grant', () => {
     const { member } = link;
     const arrival = link.acquires.at(-1)?.queue?.arrival;
     link.reconnect();
-    link.inform({ key, member, token: theirs.fencingToken + 1 });
+    link.deliverGrant({ key, member, token: theirs.fencingToken + 1 });
     await fixture.pass(1);
     const again = link.acquires.at(-1);
     expect(again?.member).not.toBe(member);

@@ -29,7 +29,7 @@ describe('The inbox of a client', () => {
     const { client, link } = fixture.client();
     await wait(client, key);
     const grant = { key, member: `${link.member}0`, token: Number.MAX_SAFE_INTEGER };
-    link.inform(grant);
+    link.deliverGrant(grant);
     expect(link.releases).toMatchObject([grant]);
   });
 

@@ -49,7 +49,7 @@ export function lockedHandlerInterceptor(
           { name },
         );
       const settle = async (lock: LockHandle, result: unknown): Promise<void> =>
-        this.locks.settle(lock, result, lockOptions.onLost);
+        this.locks.releaseAfterSuccess(lock, result, lockOptions.onLost);
       const hold = (
         source: Observable<unknown>,
         onComplete: (lock: LockHandle, result: unknown) => Promise<void>,

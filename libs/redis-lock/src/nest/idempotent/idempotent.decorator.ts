@@ -1,7 +1,7 @@
 import 'reflect-metadata';
 import {
   RESULT_OPTION_NAMES,
-  refuseSeveral,
+  assertSingleKey,
   splitIdempotentOptions,
   type IdempotentOptions,
 } from '../../client/options/idempotent-options.js';
@@ -48,7 +48,7 @@ export function Idempotent<Args extends unknown[] = never>(
   return (target, name, descriptor) => {
     const method = decoratedMethod('@Idempotent', target, name, descriptor);
     const { original, qualifiedName, where } = method;
-    refuseSeveral(key, where);
+    assertSingleKey(key, where);
     // The decorator of the same name in `@nestjs/idempotency` takes no key, or only options.
     if (key === undefined || isPlain(key)) {
       throw new LockArgumentError(

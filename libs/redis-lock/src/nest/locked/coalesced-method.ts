@@ -1,4 +1,4 @@
-import { checkCoalesce, refuseSeveralToCoalesce } from '../../client/options/lock-coalescing.js';
+import { checkCoalesce, throwCoalesceNeedsOneKey } from '../../client/options/lock-coalescing.js';
 import type { RunOptions } from '../../client/options/lock-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { ReturnKind } from './invoke-locked.js';
@@ -6,7 +6,7 @@ import type { ReturnKind } from './invoke-locked.js';
 /** @throws LockArgumentError if the calls of a method can't share a run. */
 export function checkCoalescedMethod(key: unknown, options: RunOptions, kind: ReturnKind, where: string): void {
   checkCoalesce(options, where);
-  if (Array.isArray(key)) refuseSeveralToCoalesce(where);
+  if (Array.isArray(key)) throwCoalesceNeedsOneKey(where);
   if (kind === 'promise') return;
   throw new LockArgumentError(
     `${where}: option "coalesce" needs a method that returns a promise, because a caller that joins a stream would ` +

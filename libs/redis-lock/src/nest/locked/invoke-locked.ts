@@ -75,7 +75,7 @@ function lockedObservable({ locks, acquire, onLost, call, method }: LockedInvoca
   return holdWhileSubscribed({
     acquire,
     source: () => observableFrom(call, method),
-    onComplete: async (lock, last) => locks.settle(lock, last, onLost),
+    onComplete: async (lock, last) => locks.releaseAfterSuccess(lock, last, onLost),
     onUnsubscribe: (lock) => void lock.release(),
   });
 }
@@ -175,7 +175,7 @@ async function* lockedIterable({ locks, acquire, onLost, call, method }: LockedI
   } finally {
     if (!done) await lock.release();
   }
-  await locks.settle(lock, undefined, onLost);
+  await locks.releaseAfterSuccess(lock, undefined, onLost);
 }
 
 /** Converts the fallback for a stream, which may be undefined (no items), a single item or another stream. */

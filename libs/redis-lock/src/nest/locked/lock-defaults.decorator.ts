@@ -2,7 +2,7 @@ import 'reflect-metadata';
 import { inspect } from 'node:util';
 import type { AccessOptions, LockOptions } from '../../client/options/lock-options.js';
 import { LockKey, type LockKeys } from '../../client/key/lock-key.js';
-import { DEFAULT_SETTINGS, givenIn, resolveLockSettings } from '../../client/options/lock-settings.js';
+import { DEFAULT_SETTINGS, withoutUnsetLockOptions, resolveLockSettings } from '../../client/options/lock-settings.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { ownMethodLocks } from './method-lock-registry.js';
 
@@ -86,5 +86,5 @@ function check(options: LockDefaultsOptions, where: string): LockDefaultsOptions
     throw new LockArgumentError(`${where}: option "namespace" must be a non-empty string (got ${what}).`, where);
   }
   if (namespace !== undefined) LockKey.of(namespace);
-  return givenIn(options);
+  return withoutUnsetLockOptions(options);
 }

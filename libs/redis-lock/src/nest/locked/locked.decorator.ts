@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import 'reflect-metadata';
 import type { RunOptions } from '../../client/options/lock-options.js';
 import { MAX_PERMITS } from '../../engine/model/shares.js';
-import { DEFAULT_SETTINGS, givenIn, resolveLockSettings } from '../../client/options/lock-settings.js';
+import { DEFAULT_SETTINGS, withoutUnsetLockOptions, resolveLockSettings } from '../../client/options/lock-settings.js';
 import type { Place } from '../../client/options/option-table.js';
 import { LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
@@ -234,7 +234,7 @@ export function checkOptions(
     throw new LockArgumentError(`${where}: ${what}.`, where);
   }
   checkChoice(options.returns, 'returns', ['promise', 'observable', 'iterable'], where);
-  return givenIn(options);
+  return withoutUnsetLockOptions(options);
 }
 
 function checkChoice(value: unknown, option: string, choices: readonly string[], where: string): void {

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import type { Type } from '@nestjs/common';
-import { inOurSyntax, type ResolvePath } from '../../client/key/foreign-placeholders.js';
+import { toTemplateSyntax, type ResolvePath } from '../../client/key/foreign-placeholders.js';
 import type { Warnings } from '../../shared/warnings.js';
 import { HANDLER_ROOTS } from '../handlers/request-key.js';
 import type { DecoratedMethod } from '../locked/decorated-method.js';
@@ -38,7 +38,7 @@ export function warnOfForeignPlaceholders(warnings: Warnings, classes: Iterable<
     )) {
       const resolverOf = RESOLVERS[method.decorator];
       if (!resolverOf || instance !== name) continue;
-      const corrected = inOurSyntax(template, (path) => resolverOf(method, type)(path));
+      const corrected = toTemplateSyntax(template, (path) => resolverOf(method, type)(path));
       if (corrected === template) continue;
       const message =
         `${method.where}: "${template}" has a placeholder in another syntax, which is plain text here, so calls ` +

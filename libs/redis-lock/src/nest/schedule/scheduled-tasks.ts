@@ -2,7 +2,7 @@ import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { isCronTime, Schedule } from '../../client/tasks/schedule.js';
 import type { CronJobLike } from '../../client/tasks/task-job.js';
-import { needsCron } from '../../client/tasks/task-options.js';
+import { needsCronMessage } from '../../client/tasks/task-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import { injectedService } from '../locked/wrap-method.js';
@@ -74,7 +74,7 @@ export class ScheduledTasks {
     const { task, called, schedule } = method;
     const { warnings } = this.locks;
     const cron = method.job()?.cronTime;
-    if (task.recovery && !schedule.cron && !cron) throw new LockArgumentError(needsCron(called), task.key.text);
+    if (task.recovery && !schedule.cron && !cron) throw new LockArgumentError(needsCronMessage(called), task.key.text);
     const shortestPeriod = (): number | undefined =>
       isCronTime(cron) ? Schedule.of(cron).shortestPeriod(time.wallNow()) : schedule.intervalMs;
     const tooLong = task.warnOfSkippedTicks(warnings, called, shortestPeriod);

@@ -5,7 +5,7 @@ import {
   type OnApplicationBootstrap,
   type OnApplicationShutdown,
 } from '@nestjs/common';
-import { resolveParts } from '../../create-lock-client.js';
+import { resolveClientDeps } from '../../create-lock-client.js';
 import { LockClient } from '../../client/lock-client.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
 import { time } from '../../shared/time.js';
@@ -38,7 +38,7 @@ export class LockService
       );
     }
     const defaultLogger = new Logger(name === undefined ? 'RedisLock' : `RedisLock ${name}`);
-    super(resolveParts(options, owner, { name, defaultLogger, extra: ['http'], own }));
+    super(resolveClientDeps(options, owner, { name, defaultLogger, extra: ['http'], own }));
   }
 
   /**

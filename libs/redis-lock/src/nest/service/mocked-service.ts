@@ -9,7 +9,7 @@ const REQUIRED_METHODS: readonly unknown[] = [
   'acquire',
   'acquireOptional',
   'acquireTask',
-  'takeTick',
+  'acquireInternal',
   'startCoalesced',
   'complete',
   'idempotent',

@@ -46,7 +46,7 @@ export class CatchUp {
     if (run) {
       await deps.startRun({ ...run, periodMs: view?.schedule.periodAfter(run.tick) }, view);
     } else {
-      const lock = await locks.takeTick(key, BRIEF_LOCK);
+      const lock = await locks.acquireInternal(key, BRIEF_LOCK);
       try {
         await deps.updateRecord(lock, view);
       } finally {
