@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { ServerConnection } from '../../libs/redis-lock/src/cli/conformance/test-lock.js';
-import { checkFeature, type Masters } from '../../libs/redis-lock/src/cli/conformance/examine.js';
+import { checkFeature, type Masters } from '../../libs/redis-lock/src/cli/conformance/check-feature.js';
 import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
 import { readProtocol } from '../../libs/redis-lock/src/cli/conformance/published-scripts.js';
 import { Server } from '../../libs/redis-lock/src/cli/doctor/server.js';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { FeatureResult } from '../../libs/redis-lock/src/cli/conformance/examine.js';
+import type { FeatureResult } from '../../libs/redis-lock/src/cli/conformance/check-feature.js';
 import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
 import { findValkeyServer, startRedis, type RedisServer } from '../../scripts/lib/servers.mjs';
 import { startCluster } from '../../scripts/lib/topologies/index.mjs';

@@ -1,7 +1,7 @@
 import { Violation } from '../ledger.mjs';
 
 /**
- * @typedef {import('../../../libs/redis-lock/src/client/tasks/task-record.js').TaskRecord} TaskRecord
+ * @typedef {import('../../../libs/redis-lock/src/client/tasks/record/task-record.js').TaskRecord} TaskRecord
  *
  * @typedef {object} Fate what became of a tick
  * @property {number} attempt the highest that began with a valid lease
@@ -18,7 +18,7 @@ export class TickLedger {
   firedAt = 0;
   /** @type {TaskRecord | undefined} */
   record;
-  /** @type {readonly import('../../../libs/redis-lock/src/client/tasks/task-settings.js').Pause[]} */
+  /** @type {readonly import('../../../libs/redis-lock/src/client/tasks/record/task-settings.js').Pause[]} */
   pauses = [];
   /** @type {Map<number, Fate>} */
   #fates = new Map();

@@ -17,10 +17,10 @@ import { splitIdempotentOptions, type IdempotentOptions } from './options/idempo
 import { resolveJoinSettings, type JoinOptions } from './options/join-options.js';
 import { runOutsideContext } from '../shared/async-context.js';
 import type { TryRunResult } from './running/try-run.js';
-import type { PauseTaskOptions, ResumeTaskOptions, RunTaskOptions } from './tasks/control-options.js';
-import { TaskControl } from './tasks/task-control.js';
-import type { StartedTask } from './tasks/task-peers.js';
-import type { TaskStatus } from './tasks/task-status.js';
+import type { PauseTaskOptions, ResumeTaskOptions, RunTaskOptions } from './tasks/control/control-options.js';
+import { TaskControl } from './tasks/control/task-control.js';
+import type { StartedTask } from './tasks/control/task-peers.js';
+import type { TaskStatus } from './tasks/control/task-status.js';
 import { warnIfMeantAsSeconds } from '../shared/duration-unit-warning.js';
 
 /**

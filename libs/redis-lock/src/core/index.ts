@@ -12,7 +12,7 @@ export {
 export { FENCING_TOKEN_HEADER, fencingHeaders } from '../client/fencing-headers.js';
 export type { ForcedHolder, ForcedRelease } from '../client/inspecting/forced-release.js';
 export type { LockDetails, LockHolding, LockWaiter } from '../client/inspecting/lock-details.js';
-export type { LockPage } from '../client/inspecting/lock-page.js';
+export type { LockPage } from '../client/inspecting/list-locks.js';
 export type { ForceReleaseOptions, ListOptions } from '../client/options/admin-options.js';
 export { currentLock } from '../client/current-lock.js';
 export { holdLocks } from '../client/transactions/hold-locks.js';
@@ -79,9 +79,14 @@ export type { LockHolder } from '../shared/holder-messages.js';
 export { ReadWriteLock, type ReadWriteState } from '../client/permits/read-write-lock.js';
 export { Semaphore, type PermitOptions, type SemaphoreState } from '../client/permits/semaphore.js';
 export type { TaskOptions } from '../client/tasks/task-options.js';
-export type { CronJobLike } from '../client/tasks/task-job.js';
-export type { PauseTaskOptions, ResumeTaskOptions, RunTaskOptions, TaskTime } from '../client/tasks/control-options.js';
-export type { TaskStatus } from '../client/tasks/task-status.js';
+export type { CronJobLike } from '../client/tasks/ticks/job-tracker.js';
+export type {
+  PauseTaskOptions,
+  ResumeTaskOptions,
+  RunTaskOptions,
+  TaskTime,
+} from '../client/tasks/control/control-options.js';
+export type { TaskStatus } from '../client/tasks/control/task-status.js';
 export { currentTask, type CurrentTask } from '../client/tasks/current-task.js';
 export type { ElectionCallbacks, RevocationReason } from '../client/election/leader-term.js';
 export type { TryRunResult } from '../client/running/try-run.js';

@@ -8,7 +8,7 @@ import type { LockService } from '../nest/service/lock.service.js';
 import type { LockHealth, LockProblem } from '../shared/health.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
 import { assertKnownOptions } from '../shared/invalid-option.js';
-import { ResultCache } from './shared-answers.js';
+import { ResultCache } from './result-cache.js';
 import { sessionOfTerminus10 } from './terminus-10.js';
 
 /** Options of {@link LockHealthIndicator.isHealthy}. */

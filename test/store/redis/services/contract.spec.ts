@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { storeContract, type StoreUnderTest } from 'nestjs-redis-lock/testing';
-import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/examine.js';
+import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/check-feature.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { startRedis, type RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { PROFILES, Service, type Profile } from '../../../../scripts/lib/service-profiles.mjs';

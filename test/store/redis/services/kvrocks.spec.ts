@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { storeContract } from 'nestjs-redis-lock/testing';
-import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/examine.js';
+import type { FeatureResult } from '../../../../libs/redis-lock/src/cli/conformance/check-feature.js';
 import { findKvrocks, startKvrocks, type KvrocksServer } from '../../../../scripts/lib/servers.mjs';
 import { cliJson, runDoctor } from '../../../cli/support/cli.js';
 import { ClientFixture } from '../../../support/client-fixture.js';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { FeatureResult } from '../conformance/examine.js';
+import type { FeatureResult } from '../conformance/check-feature.js';
 import { EXIT } from '../errors.js';
 import { findingText } from '../output/finding-text.js';
 import { addCommand } from './command.js';
@@ -24,7 +24,7 @@ export function addConformance(program: Command): void {
     },
     async ({ target, output }) => {
       const { openServers } = await import('../conformance/servers.js');
-      const { checkFeature, toFinding } = await import('../conformance/examine.js');
+      const { checkFeature, toFinding } = await import('../conformance/check-feature.js');
       const { FEATURES } = await import('../conformance/features/index.js');
       const { readProtocol } = await import('../conformance/published-scripts.js');
       const { version, scripts } = readProtocol();

@@ -2,7 +2,7 @@ import { notConnectedError } from '../../store/redis/errors/redis-errors.js';
 import type { Target } from '../connection/target.js';
 import type { Server } from '../doctor/server.js';
 import { closeSetup, openSetup } from '../doctor/setup.js';
-import type { Masters } from './examine.js';
+import type { Masters } from './check-feature.js';
 
 /** A unit that is checked on its own: one server, or a whole Cluster. */
 export interface ServerGroup {

@@ -1,4 +1,4 @@
-import type { TaskStatus } from '../../client/tasks/task-status.js';
+import type { TaskStatus } from '../../client/tasks/control/task-status.js';
 import { currentFailure, hasFailed, isBehind, hasEnded } from '../../dashboard/task-state.js';
 import type { RecordedRun } from '../../shared/telemetry.js';
 import { processText } from '../locks/lock-columns.js';

@@ -8,10 +8,10 @@ import {
 } from '../options/admin-options.js';
 import { resolveHealthOptions, type HealthOptions } from '../options/health-options.js';
 import { LockRunner } from '../running/lock-runner.js';
-import { requireAdmin } from './admin-of.js';
+import { requireAdmin } from './require-admin.js';
 import { reportForcedRelease, type ForcedRelease } from './forced-release.js';
 import { toLockDetails, type LockDetails } from './lock-details.js';
-import { listLocks, type LockPage } from './lock-page.js';
+import { listLocks, type LockPage } from './list-locks.js';
 import { toLockStats, type LockStats } from './lock-stats.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 

@@ -1,7 +1,7 @@
 import type { ClientSettings, LockSettings } from '../../engine/model/settings.js';
 import { throwInvalidOption, assertOptionsObject, assertKnownOptions } from '../../shared/invalid-option.js';
 import type { LockStore } from '../../store/lock-store.js';
-import { assertNoCoalesce } from './lock-coalescing.js';
+import { assertNoCoalesce } from './coalesce-options.js';
 import type { LockClientDefaults, LockOptions } from './lock-options.js';
 import {
   CLIENT_OPTIONS,

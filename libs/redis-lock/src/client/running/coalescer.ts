@@ -6,7 +6,7 @@ import { elapsedSince, now } from '../../shared/clock.js';
 import { isLockError, LockAbortedError } from '../../shared/lock.errors.js';
 import { onAbort } from '../../shared/on-abort.js';
 import type { LockKey } from '../key/lock-key.js';
-import type { CoalesceMode } from '../options/lock-coalescing.js';
+import type { CoalesceMode } from '../options/coalesce-options.js';
 import { RunCaller, SharedRun } from './shared-run.js';
 
 /** A call with the option `coalesce`, validated. */

@@ -10,11 +10,11 @@ import type { Holders, LockStore } from '../../store/lock-store.js';
 import { LockKey, type LockKeys } from '../key/lock-key.js';
 import { SeveralKeys } from './several-keys.js';
 import { Coalescer, canCoalesce, type StartedRun } from './coalescer.js';
-import { checkCoalesce, throwCoalesceNeedsOneKey } from '../options/lock-coalescing.js';
+import { checkCoalesce, throwCoalesceNeedsOneKey } from '../options/coalesce-options.js';
 import type { LockOptions, RunOptions } from '../options/lock-options.js';
 import { assertSupported, resolveLockSettings, type OptionsOrigin } from '../options/lock-settings.js';
 import { assertSupportsPermits } from '../options/permit-options.js';
-import { TaskRegistry } from './task-names.js';
+import { TaskRegistry } from './task-registry.js';
 import { catchNotAcquired, type TryRunResult } from './try-run.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 

@@ -1,6 +1,6 @@
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import type { CoalesceMode } from '../options/lock-coalescing.js';
+import type { CoalesceMode } from '../options/coalesce-options.js';
 
 /** The runs in progress, by the scope of their lock. */
 const runsByScope = new WeakMap<LockScope, SharedRun>();

@@ -6,9 +6,9 @@ import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 import { assertOptionsObject } from '../../shared/invalid-option.js';
 import { time } from '../../shared/time.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import { isCronTime, Schedule } from './schedule.js';
+import { isCronTime, Schedule } from './ticks/schedule.js';
 import { TaskDefinition } from './task-definition.js';
-import { warnOfUnreadableJob, type CronJobLike } from './task-job.js';
+import { warnOfUnreadableJob, type CronJobLike } from './ticks/job-tracker.js';
 import { needsCronMessage, type TaskOptions } from './task-options.js';
 import { TaskRunner } from './task-runner.js';
 

@@ -4,7 +4,7 @@ import type { LockOptions } from '../options/lock-options.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../options/lock-settings.js';
 import { taskKey, tickKey } from './task-keys.js';
 import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } from './task-options.js';
-import { RETRY_MS } from './task-timing.js';
+import { RETRY_MS } from './ticks/tick-timing.js';
 
 /** The name and the validated options of a scheduled task. It belongs to no client. */
 export class TaskDefinition {

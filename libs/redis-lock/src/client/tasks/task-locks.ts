@@ -3,12 +3,12 @@ import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { time } from '../../shared/time.js';
 import { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import { TICK_WINDOW_MS } from './schedule.js';
+import { TICK_WINDOW_MS } from './ticks/schedule.js';
 import { retryOnSplitVote } from './split-vote.js';
 import type { TaskDefinition } from './task-definition.js';
 import { tickKey } from './task-keys.js';
-import { BRIEF_LOCK } from './task-ledger.js';
-import { cooldownFor, type Timing } from './task-timing.js';
+import { BRIEF_LOCK } from './record/record-store.js';
+import { cooldownFor, type Timing } from './ticks/tick-timing.js';
 
 /** A run that this node tries to start. */
 export interface DueRun extends Timing {

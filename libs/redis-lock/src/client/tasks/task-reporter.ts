@@ -3,9 +3,9 @@ import { isLockError, type LockError, type LockErrorCode } from '../../shared/lo
 import { time } from '../../shared/time.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import type { TickRange } from './schedule.js';
-import type { Attempt, TaskRecord } from './task-record.js';
-import { currentPause, type TaskSettings } from './task-settings.js';
+import type { TickRange } from './ticks/schedule.js';
+import type { Attempt, TaskRecord } from './record/task-record.js';
+import { currentPause, type TaskSettings } from './record/task-settings.js';
 
 /** A tick that didn't run as planned. */
 export type TaskProblem =

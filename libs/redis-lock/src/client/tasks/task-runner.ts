@@ -8,19 +8,19 @@ import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { CatchUp } from './catch-up/catch-up.js';
 import { findTask, runsByLock } from './current-task.js';
-import { ScheduleDeclaration } from './task-declaration.js';
+import { ScheduleDeclaration } from './ticks/schedule-declaration.js';
 import type { TaskDefinition } from './task-definition.js';
-import { JobTracker, type CronJobLike, type ScheduleView, type TaskCall } from './task-job.js';
-import { BRIEF_LOCK } from './task-ledger.js';
+import { JobTracker, type CronJobLike, type ScheduleView, type TaskCall } from './ticks/job-tracker.js';
+import { BRIEF_LOCK } from './record/record-store.js';
 import { isScheduled, TaskLocks, type DueRun } from './task-locks.js';
 import type { Recovery } from './task-options.js';
-import { chooseRun, planTask } from './task-plan.js';
-import { TaskRecorder } from './task-recorder.js';
-import { hasStarted, withEnd, withStart } from './task-runs.js';
+import { chooseRun, planTask } from './catch-up/missed-ticks.js';
+import { TaskRecorder } from './record/task-recorder.js';
+import { hasStarted, withEnd, withStart } from './record/recorded-runs.js';
 import { isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
-import { formatError, isSameRecord, type Declared, type TaskRecord } from './task-record.js';
-import { LONGEST_PERIOD_MS, retryDeadline } from './task-timing.js';
-import { CheckTimer } from './task-watch.js';
+import { formatError, isSameRecord, type Declared, type TaskRecord } from './record/task-record.js';
+import { LONGEST_PERIOD_MS, retryDeadline } from './ticks/tick-timing.js';
+import { CheckTimer } from './catch-up/check-timer.js';
 
 /** How a client reaches a task without a call from the scheduler. */
 export interface TaskSource {

@@ -1,7 +1,7 @@
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { holdLocksInAdapter, type ClsAdapterLike } from './cls-adapter.js';
-import { holdLocksInDataSource } from './data-source.js';
-import type { DataSourceLike } from './typeorm-shapes.js';
+import { holdLocksInDataSource } from './typeorm/watch-data-source.js';
+import type { DataSourceLike } from './typeorm/typeorm-types.js';
 
 /**
  * Makes transactions hold every lock that's acquired inside them until they commit or roll back. If such a lock is lost

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
-import { requireAdmin } from '../../client/inspecting/admin-of.js';
+import { requireAdmin } from '../../client/inspecting/require-admin.js';
 import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
 import { isTaskBookkeeping } from '../../client/tasks/task-keys.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';

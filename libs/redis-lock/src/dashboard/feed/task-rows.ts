@@ -1,5 +1,5 @@
 import { taskKey } from '../../client/tasks/task-keys.js';
-import type { TaskStatus } from '../../client/tasks/task-status.js';
+import type { TaskStatus } from '../../client/tasks/control/task-status.js';
 import type { TaskRow, TaskRun, TaskSkip } from '../frames.js';
 import type { Report } from '../reporting/messages.js';
 import { hasEnded } from '../task-state.js';

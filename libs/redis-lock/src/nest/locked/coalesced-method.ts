@@ -1,4 +1,4 @@
-import { checkCoalesce, throwCoalesceNeedsOneKey } from '../../client/options/lock-coalescing.js';
+import { checkCoalesce, throwCoalesceNeedsOneKey } from '../../client/options/coalesce-options.js';
 import type { RunOptions } from '../../client/options/lock-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { ReturnKind } from './invoke-locked.js';

@@ -1,6 +1,6 @@
 import type { ModulesContainer } from '@nestjs/core';
-import { isCronTime } from '../../client/tasks/schedule.js';
-import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/task-job.js';
+import { isCronTime } from '../../client/tasks/ticks/schedule.js';
+import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import { time } from '../../shared/time.js';
 import type { Notices } from '../../shared/warnings.js';

@@ -1,7 +1,7 @@
 import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { isCronTime, Schedule } from '../../client/tasks/schedule.js';
-import type { CronJobLike } from '../../client/tasks/task-job.js';
+import { isCronTime, Schedule } from '../../client/tasks/ticks/schedule.js';
+import type { CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { needsCronMessage } from '../../client/tasks/task-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';

@@ -1,6 +1,6 @@
 import { currentTask, findTask, runsByLock, type CurrentTask } from '../../client/tasks/current-task.js';
 import type { TaskDefinition } from '../../client/tasks/task-definition.js';
-import type { CronJobLike } from '../../client/tasks/task-job.js';
+import type { CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { TaskRunner } from '../../client/tasks/task-runner.js';
 import { markWorkReturned } from '../../engine/holding/after-commit.js';
 import { findScope } from '../../engine/holding/scope-context.js';

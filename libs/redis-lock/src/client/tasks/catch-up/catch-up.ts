@@ -3,13 +3,13 @@ import { LockShutdownError } from '../../../shared/lock.errors.js';
 import { time } from '../../../shared/time.js';
 import type { LockKey } from '../../key/lock-key.js';
 import type { LockRunner } from '../../running/lock-runner.js';
-import { TICK_WINDOW_MS } from '../schedule.js';
-import type { ScheduleView } from '../task-job.js';
-import { BRIEF_LOCK, type TaskState } from '../task-ledger.js';
+import { TICK_WINDOW_MS } from '../ticks/schedule.js';
+import type { ScheduleView } from '../ticks/job-tracker.js';
+import { BRIEF_LOCK, type TaskState } from '../record/record-store.js';
 import type { DueRun, TaskLocks } from '../task-locks.js';
 import type { Recovery } from '../task-options.js';
-import { planTask } from '../task-plan.js';
-import { isSameRecord, type TaskRecord } from '../task-record.js';
+import { planTask } from './missed-ticks.js';
+import { isSameRecord, type TaskRecord } from '../record/task-record.js';
 
 interface CatchUpDeps {
   readonly recovery: Recovery;

@@ -1,14 +1,14 @@
-import { isRetryable } from '../../engine/commands/retries.js';
-import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import { time } from '../../shared/time.js';
-import type { LockRunner } from '../running/lock-runner.js';
-import type { ScheduleDeclaration } from './task-declaration.js';
-import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from './task-ledger.js';
-import { canRetry, type DueRun } from './task-locks.js';
-import type { Recovery } from './task-options.js';
+import { isRetryable } from '../../../engine/commands/retries.js';
+import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
+import { time } from '../../../shared/time.js';
+import type { LockRunner } from '../../running/lock-runner.js';
+import type { ScheduleDeclaration } from '../ticks/schedule-declaration.js';
+import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from './record-store.js';
+import { canRetry, type DueRun } from '../task-locks.js';
+import type { Recovery } from '../task-options.js';
 import type { TaskRecord } from './task-record.js';
-import type { TaskReporter } from './task-reporter.js';
-import { LONGEST_PERIOD_MS } from './task-timing.js';
+import type { TaskReporter } from '../task-reporter.js';
+import { LONGEST_PERIOD_MS } from '../ticks/tick-timing.js';
 
 /** The pause before a record is read again, in ms. */
 const READ_RETRY_MS = 50;

@@ -1,13 +1,13 @@
-import { TICK_WINDOW_MS } from './schedule.js';
-import type { ScheduleView } from './task-job.js';
-import type { TaskState } from './task-ledger.js';
-import type { DueRun } from './task-locks.js';
-import type { Recovery } from './task-options.js';
-import type { Skipped, TaskProblem } from './task-reporter.js';
-import { isRunning, markAbandoned, type Attempt, type TaskRecord } from './task-record.js';
-import { hasStarted, isAttempt, type NewRun } from './task-runs.js';
-import { currentPause, isPausedTick, unpausedSpans, type TaskSettings } from './task-settings.js';
-import { RETRY_MS } from './task-timing.js';
+import { TICK_WINDOW_MS } from '../ticks/schedule.js';
+import type { ScheduleView } from '../ticks/job-tracker.js';
+import type { TaskState } from '../record/record-store.js';
+import type { DueRun } from '../task-locks.js';
+import type { Recovery } from '../task-options.js';
+import type { Skipped, TaskProblem } from '../task-reporter.js';
+import { isRunning, markAbandoned, type Attempt, type TaskRecord } from '../record/task-record.js';
+import { hasStarted, isAttempt, type NewRun } from '../record/recorded-runs.js';
+import { currentPause, isPausedTick, unpausedSpans, type TaskSettings } from '../record/task-settings.js';
+import { RETRY_MS } from '../ticks/tick-timing.js';
 
 /** A record this far ahead, in ms, comes from a wrong clock. Trusting it would stop the task until that time. */
 const WRONG_CLOCK_MS = 3_600_000;

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
-import { LockArgumentError } from '../../shared/lock.errors.js';
-import { time } from '../../shared/time.js';
-import { LockKey } from '../key/lock-key.js';
-import type { LockRunner } from '../running/lock-runner.js';
-import { catchNotAcquired } from '../running/try-run.js';
+import { LockArgumentError } from '../../../shared/lock.errors.js';
+import { time } from '../../../shared/time.js';
+import { LockKey } from '../../key/lock-key.js';
+import type { LockRunner } from '../../running/lock-runner.js';
+import { catchNotAcquired } from '../../running/try-run.js';
 import {
   resolveBy,
   resolvePauseOptions,
@@ -12,10 +12,10 @@ import {
   type ResumeTaskOptions,
   type RunTaskOptions,
 } from './control-options.js';
-import { parseTaskNames, TASK_KEYS, TASK_PREFIX, taskKey } from './task-keys.js';
-import { BRIEF_LOCK, TaskRecordStore } from './task-ledger.js';
+import { parseTaskNames, TASK_KEYS, TASK_PREFIX, taskKey } from '../task-keys.js';
+import { BRIEF_LOCK, TaskRecordStore } from '../record/record-store.js';
 import { TaskPeers, type StartedTask } from './task-peers.js';
-import { withPause, withResume, type TaskSettings } from './task-settings.js';
+import { withPause, withResume, type TaskSettings } from '../record/task-settings.js';
 import { readStatus, type TaskStatus } from './task-status.js';
 
 /** How many keys are listed, and how many tasks are read, at a time. */

@@ -1,6 +1,6 @@
-import type { Database } from '../../engine/holding/transaction.js';
-import { comparedColumns, isPlainRead, normalizeLevel, readTables } from './sql.js';
-import type { DataSourceLike, QueryRunnerLike } from './typeorm-shapes.js';
+import type { Database } from '../../../engine/holding/transaction.js';
+import { comparedColumns, isPlainRead, normalizeLevel, readTables } from './sql-parsing.js';
+import type { DataSourceLike, QueryRunnerLike } from './typeorm-types.js';
 
 /** A database whose plain reads come from a snapshot under `REPEATABLE READ`. */
 interface Dialect {

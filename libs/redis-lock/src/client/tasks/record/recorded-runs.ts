@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import { backoffDelay } from '../../shared/backoff.js';
-import type { RecordedRun } from '../../shared/telemetry.js';
+import { backoffDelay } from '../../../shared/backoff.js';
+import type { RecordedRun } from '../../../shared/telemetry.js';
 import { KEPT_RUNS, type Attempt, type TaskRecord } from './task-record.js';
 
 /** The backoff between the attempts at a tick. */

@@ -1,6 +1,6 @@
 import type { Warnings } from '../../shared/warnings.js';
 import type { LockKey } from '../key/lock-key.js';
-import { StartThrottle } from './turns.js';
+import { StartThrottle } from './start-throttle.js';
 
 /** The part of TaskRunner that the registry exposes. */
 interface RegisteredTask {

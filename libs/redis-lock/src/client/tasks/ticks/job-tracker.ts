@@ -1,9 +1,9 @@
-import { runOutsideContext } from '../../shared/async-context.js';
-import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
-import { time } from '../../shared/time.js';
-import type { Notices } from '../../shared/warnings.js';
+import { runOutsideContext } from '../../../shared/async-context.js';
+import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
+import { time } from '../../../shared/time.js';
+import type { Notices } from '../../../shared/warnings.js';
 import { isCronTime, Schedule, TICK_WINDOW_MS } from './schedule.js';
-import type { Timing } from './task-timing.js';
+import type { Timing } from './tick-timing.js';
 
 /** The part of a `CronJob` that the library reads. */
 export interface CronJobLike {

@@ -1,13 +1,13 @@
-import type { LockSettings } from '../../engine/model/settings.js';
-import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import { RETENTION } from '../../shared/duration.js';
-import { LockLostError, LockUnavailableError } from '../../shared/lock.errors.js';
-import { time } from '../../shared/time.js';
-import { withTimeout } from '../../shared/timeout.js';
-import { LockKey } from '../key/lock-key.js';
-import { StoredResults } from '../idempotency/stored-results.js';
-import type { LockRunner } from '../running/lock-runner.js';
-import { historyKey, settingsKey, taskKey } from './task-keys.js';
+import type { LockSettings } from '../../../engine/model/settings.js';
+import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
+import { RETENTION } from '../../../shared/duration.js';
+import { LockLostError, LockUnavailableError } from '../../../shared/lock.errors.js';
+import { time } from '../../../shared/time.js';
+import { withTimeout } from '../../../shared/timeout.js';
+import { LockKey } from '../../key/lock-key.js';
+import { StoredResults } from '../../idempotency/stored-results.js';
+import type { LockRunner } from '../../running/lock-runner.js';
+import { historyKey, settingsKey, taskKey } from '../task-keys.js';
 import {
   isRunning,
   KEPT_MS,

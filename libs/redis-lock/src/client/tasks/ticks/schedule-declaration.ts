@@ -1,7 +1,7 @@
-import { time } from '../../shared/time.js';
-import type { Warnings } from '../../shared/warnings.js';
-import { isStopped, type CronJobLike, type JobTracker } from './task-job.js';
-import type { Declared } from './task-record.js';
+import { time } from '../../../shared/time.js';
+import type { Warnings } from '../../../shared/warnings.js';
+import { isStopped, type CronJobLike, type JobTracker } from './job-tracker.js';
+import type { Declared } from '../record/task-record.js';
 
 /** At how many of its own ticks a node must find a different schedule in the store before it warns. */
 const DISAGREEMENTS_BEFORE_WARNING = 3;

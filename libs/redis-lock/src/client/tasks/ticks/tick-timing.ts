@@ -1,4 +1,4 @@
-import { time } from '../../shared/time.js';
+import { time } from '../../../shared/time.js';
 import { TICK_WINDOW_MS } from './schedule.js';
 
 /** Where a run stands in its schedule. */

@@ -1,10 +1,10 @@
-import type { RecordedRun } from '../../shared/telemetry.js';
-import { time } from '../../shared/time.js';
-import type { LockRunner } from '../running/lock-runner.js';
-import { taskKey } from './task-keys.js';
-import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from './task-ledger.js';
-import { isRunning, isTime, KEPT_RUNS, markAbandoned, type TaskRecord } from './task-record.js';
-import { currentPause } from './task-settings.js';
+import type { RecordedRun } from '../../../shared/telemetry.js';
+import { time } from '../../../shared/time.js';
+import type { LockRunner } from '../../running/lock-runner.js';
+import { taskKey } from '../task-keys.js';
+import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from '../record/record-store.js';
+import { isRunning, isTime, KEPT_RUNS, markAbandoned, type TaskRecord } from '../record/task-record.js';
+import { currentPause } from '../record/task-settings.js';
 
 /** A scheduled task as all nodes know it. Times are in ms since 1970. */
 export interface TaskStatus {

@@ -1,8 +1,8 @@
-import { runOutsideContext } from '../../shared/async-context.js';
-import { backoffDelay } from '../../shared/backoff.js';
-import { time } from '../../shared/time.js';
-import type { LockRunner } from '../running/lock-runner.js';
-import type { CronJobLike, ScheduleView, JobTracker } from './task-job.js';
+import { runOutsideContext } from '../../../shared/async-context.js';
+import { backoffDelay } from '../../../shared/backoff.js';
+import { time } from '../../../shared/time.js';
+import type { LockRunner } from '../../running/lock-runner.js';
+import type { CronJobLike, ScheduleView, JobTracker } from '../ticks/job-tracker.js';
 
 /** The backoff between checks while a tick isn't settled. Its maximum bounds the time to recover. */
 const CHECK_BACKOFF = { initialMs: 500, maxMs: 5_000 };

@@ -1,6 +1,6 @@
-import type { Mark } from '../../engine/holding/transaction-marks.js';
-import type { Transaction } from '../../engine/holding/transaction.js';
-import type { QueryRunnerLike } from './typeorm-shapes.js';
+import type { Mark } from '../../../engine/holding/transaction-marks.js';
+import type { Transaction } from '../../../engine/holding/transaction.js';
+import type { QueryRunnerLike } from './typeorm-types.js';
 import type { WatchedTransaction } from './watched-transaction.js';
 
 /** The mark of a query runner, or of one transaction that is starting on it. */

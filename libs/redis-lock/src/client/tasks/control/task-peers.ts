@@ -1,13 +1,13 @@
 import { hostname } from 'node:os';
-import { runOutsideContext } from '../../shared/async-context.js';
-import { LockArgumentError, LockShutdownError, LockUnavailableError } from '../../shared/lock.errors.js';
-import { time } from '../../shared/time.js';
-import { setTimeoutAfterIo } from '../../shared/timeout.js';
-import type { PeerSubscription } from '../../store/lock-store.js';
-import type { LockRunner } from '../running/lock-runner.js';
-import { catchNotAcquired } from '../running/try-run.js';
-import { taskKey } from './task-keys.js';
-import { formatError, isTime, parseJson } from './task-record.js';
+import { runOutsideContext } from '../../../shared/async-context.js';
+import { LockArgumentError, LockShutdownError, LockUnavailableError } from '../../../shared/lock.errors.js';
+import { time } from '../../../shared/time.js';
+import { setTimeoutAfterIo } from '../../../shared/timeout.js';
+import type { PeerSubscription } from '../../../store/lock-store.js';
+import type { LockRunner } from '../../running/lock-runner.js';
+import { catchNotAcquired } from '../../running/try-run.js';
+import { taskKey } from '../task-keys.js';
+import { formatError, isTime, parseJson } from '../record/task-record.js';
 
 /** A run by hand that has begun. */
 export interface StartedTask {

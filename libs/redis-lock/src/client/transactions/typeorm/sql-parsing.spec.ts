@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { classify, comparedColumns, isPlainRead, readTables, writtenTable } from './sql.js';
+import { classify, comparedColumns, isPlainRead, readTables, writtenTable } from './sql-parsing.js';
 
 test.each([
   ['START TRANSACTION', { kind: 'begin', level: undefined, takesSnapshot: false }],

@@ -1,6 +1,6 @@
-import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
-import { Warnings, type Notices } from '../../shared/warnings.js';
-import type { EntityManagerLike } from './typeorm-shapes.js';
+import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
+import { Warnings, type Notices } from '../../../shared/warnings.js';
+import type { EntityManagerLike } from './typeorm-types.js';
 
 /**
  * TypeORM doesn't promise that it calls the members that we replace on a data source. The first transaction

@@ -1,11 +1,11 @@
-import type { Enlistment } from '../../engine/holding/enlistment.js';
-import { nextStep } from '../../engine/holding/logical-clock.js';
-import type { Transaction } from '../../engine/holding/transaction.js';
-import { warnOfEarlyRelease, warnOfStaleSnapshot } from '../../engine/holding/transaction-warnings.js';
-import type { SqlDatabase } from './database.js';
-import { enlistStatement } from './guards.js';
-import { isPlainRead, readTables, writtenTable, type Statement } from './sql.js';
-import type { QueryRunnerLike } from './typeorm-shapes.js';
+import type { Enlistment } from '../../../engine/holding/enlistment.js';
+import { nextStep } from '../../../engine/holding/logical-clock.js';
+import type { Transaction } from '../../../engine/holding/transaction.js';
+import { warnOfEarlyRelease, warnOfStaleSnapshot } from '../../../engine/holding/transaction-warnings.js';
+import type { SqlDatabase } from './sql-database.js';
+import { enlistStatement } from './enlist-statement.js';
+import { isPlainRead, readTables, writtenTable, type Statement } from './sql-parsing.js';
+import type { QueryRunnerLike } from './typeorm-types.js';
 
 /** Follows the statements of one transaction: its savepoints, its snapshot, and the locks that guard them. */
 export class WatchedTransaction {

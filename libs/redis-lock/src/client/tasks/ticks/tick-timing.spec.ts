@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { cooldownFor } from './task-timing.js';
+import { cooldownFor } from './tick-timing.js';
 
 const TICK = Date.UTC(2026, 0, 1);
 

@@ -1,8 +1,8 @@
-import { Enlistment, guardsRows } from '../../engine/holding/enlistment.js';
-import type { LockScope } from '../../engine/holding/lock-scope.js';
-import { openMarks, runningScopes } from '../../engine/holding/scope-context.js';
-import type { Database, Transaction } from '../../engine/holding/transaction.js';
-import { isPlainRead } from './sql.js';
+import { Enlistment, guardsRows } from '../../../engine/holding/enlistment.js';
+import type { LockScope } from '../../../engine/holding/lock-scope.js';
+import { openMarks, runningScopes } from '../../../engine/holding/scope-context.js';
+import type { Database, Transaction } from '../../../engine/holding/transaction.js';
+import { isPlainRead } from './sql-parsing.js';
 
 const NONE: readonly Enlistment[] = [];
 

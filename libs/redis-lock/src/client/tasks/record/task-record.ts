@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
-import { printable } from '../../shared/printable.js';
-import type { RecordedRun } from '../../shared/telemetry.js';
+import { printable } from '../../../shared/printable.js';
+import type { RecordedRun } from '../../../shared/telemetry.js';
 
 /** How many runs of a task are remembered. */
 export const KEPT_RUNS = 20;

@@ -1,12 +1,12 @@
-import { addMark, openTransactions } from '../../engine/holding/scope-context.js';
-import { Transaction } from '../../engine/holding/transaction.js';
-import type { SqlDatabase } from './database.js';
-import { enlistStatement } from './guards.js';
-import { runTransaction } from './hold-locks.js';
+import { addMark, openTransactions } from '../../../engine/holding/scope-context.js';
+import { Transaction } from '../../../engine/holding/transaction.js';
+import type { SqlDatabase } from './sql-database.js';
+import { enlistStatement } from './enlist-statement.js';
+import { runTransaction } from '../hold-locks.js';
 import { HookCheck } from './hook-check.js';
 import { RunnerMark } from './runner-mark.js';
-import { classify } from './sql.js';
-import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-shapes.js';
+import { classify } from './sql-parsing.js';
+import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-types.js';
 import { WatchedTransaction } from './watched-transaction.js';
 
 /** MySQL has rolled the whole transaction back, although the application may continue and commit. */

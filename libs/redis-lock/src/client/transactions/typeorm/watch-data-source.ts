@@ -1,6 +1,6 @@
-import { SqlDatabase } from './database.js';
+import { SqlDatabase } from './sql-database.js';
 import { TransactionSubscriber } from './transaction-subscriber.js';
-import type { DataSourceLike, EntityManagerLike, QueryRunnerLike } from './typeorm-shapes.js';
+import type { DataSourceLike, EntityManagerLike, QueryRunnerLike } from './typeorm-types.js';
 
 const subscribers = new WeakMap<DataSourceLike, TransactionSubscriber>();
 /** The managers that `watchDataSource` has wrapped. */
