@@ -27,6 +27,8 @@ export interface Placeholder {
    * lock.
    */
   readonly isOptional: boolean;
+  /** How to write it as an optional placeholder, for error messages: `<id?:int>`. */
+  readonly optionalForm: string;
 }
 
 const SEGMENT = /^[\p{ID_Continue}$-]+$/u;
@@ -118,9 +120,9 @@ export class KeyTemplate {
       value = value === undefined || value === null ? undefined : (value as Record<string, unknown>)[property];
     }
     value = fromObjectId(value);
-    const { source, type, isOptional } = placeholder;
+    const { source, type, isOptional, optionalForm } = placeholder;
     if (isOptional && isMissing(value)) return '';
-    let problem = describeInvalidValue(value, `<${source.replace(/(?=:|$)/, '?')}>`);
+    let problem = describeInvalidValue(value, optionalForm);
     if (problem === undefined) {
       // The key as a whole is rejected below if a value is too long.
       if (type === 'plain' || isTooLong(value)) return value as KeyValue;
@@ -160,5 +162,6 @@ function parsePlaceholder(source: string, template: string, where: string): Plac
       template,
     );
   }
-  return { source, root, path: properties, type: (type ?? 'plain') as Placeholder['type'], isOptional };
+  const optionalForm = `<${source.replace(/(?=:|$)/, '?')}>`;
+  return { source, root, path: properties, type: (type ?? 'plain') as Placeholder['type'], isOptional, optionalForm };
 }

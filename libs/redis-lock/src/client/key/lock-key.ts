@@ -88,10 +88,10 @@ export class LockKey {
    * are escaped, so two different tuples of values never make the same key.
    */
   static compose(literals: readonly string[], values: readonly KeyValue[]): LockKey {
-    const escape = valueEscape(literals);
+    const { template, escape } = compileLiterals(literals);
     let text = literals[0] ?? '';
     values.forEach((value, index) => (text += escape(String(value)) + (literals[index + 1] ?? '')));
-    return new LockKey(checkKey(text), literals.join(PLACEHOLDER));
+    return new LockKey(checkKey(text), template);
   }
 
   /**
@@ -209,12 +209,17 @@ export function checkSeparators(literals: readonly string[], name: string): void
   }
 }
 
-/** A template or call site always passes the same array of literals, so each array needs only one escape function. */
-const escapes = new WeakMap<readonly string[], (value: string) => string>();
+interface CompiledLiterals {
+  readonly template: string;
+  /** Escapes `%`, `:`, braces and every separator between two placeholders of this template. */
+  readonly escape: (value: string) => string;
+}
 
-/** Escapes `%`, `:`, braces and every separator between two placeholders of this template. */
-function valueEscape(literals: readonly string[]): (value: string) => string {
-  const cached = escapes.get(literals);
+/** A template or call site always passes the same array of literals, so each array is compiled only once. */
+const compiledLiterals = new WeakMap<readonly string[], CompiledLiterals>();
+
+function compileLiterals(literals: readonly string[]): CompiledLiterals {
+  const cached = compiledLiterals.get(literals);
   if (cached) return cached;
   const escaped = new Set(['%', ':', '{', '}']);
   for (const between of literals.slice(1, -1)) {
@@ -225,9 +230,11 @@ function valueEscape(literals: readonly string[]): (value: string) => string {
     'gu',
   );
   // Escaping never shortens a value, so a value that is already too long is rejected without being escaped.
-  const escape = (value: string): string => (isTooLong(value) ? value : value.replace(pattern, percentEncode));
-  escapes.set(literals, escape);
-  return escape;
+  const escape = (value: string): string =>
+    isTooLong(value) || value.search(pattern) === -1 ? value : value.replace(pattern, percentEncode);
+  const compiled = { template: literals.join(PLACEHOLDER), escape };
+  compiledLiterals.set(literals, compiled);
+  return compiled;
 }
 
 function percentEncode(char: string): string {
