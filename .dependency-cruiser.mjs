@@ -1,10 +1,10 @@
 /**
- * The rooms of libs/redis-lock/src, from the outside in, and the folders in them. A room uses only rooms that come after
+ * The layers of libs/redis-lock/src, from the outside in, and the folders in them. A layer uses only layers that come after
  * it, and a folder only folders that come after it; types too. CONTRIBUTING.md has the drawing.
  *
  * @type {Record<string, readonly string[]>}
  */
-export const ROOMS = {
+export const LAYERS = {
   nest: ['module', 'leader', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'service', 'http'],
   client: ['transactions', 'tasks', 'election', 'idempotency', 'permits', 'inspecting', 'running', 'options', 'key'],
   thread: [],
@@ -29,24 +29,24 @@ const inwardsOnly = (names, path) =>
 export default {
   forbidden: [
     { name: 'no-circular', severity: error, from: {}, to: { circular: true } },
-    ...inwardsOnly(Object.keys(ROOMS), src),
-    ...Object.entries(ROOMS).flatMap(([room, folders]) => inwardsOnly(folders, `${src}${room}/`)),
+    ...inwardsOnly(Object.keys(LAYERS), src),
+    ...Object.entries(LAYERS).flatMap(([layer, folders]) => inwardsOnly(folders, `${src}${layer}/`)),
     {
       name: 'only-nest-uses-what-makes-clients',
       severity: error,
-      from: { path: `${src}(${Object.keys(ROOMS).slice(1).join('|')})/` },
+      from: { path: `${src}(${Object.keys(LAYERS).slice(1).join('|')})/` },
       to: { path: `${src}[^/]+$` },
     },
     {
       name: 'deprecated-forms-stay-at-the-edge',
       severity: error,
-      from: { path: `${src}(${Object.keys(ROOMS).slice(1).join('|')})/` },
+      from: { path: `${src}(${Object.keys(LAYERS).slice(1).join('|')})/` },
       to: { path: `${src}compat/` },
     },
     {
-      name: 'no-room-uses-another-entry',
+      name: 'no-layer-uses-another-entry',
       severity: error,
-      from: { path: `${src}(${Object.keys(ROOMS).join('|')})/` },
+      from: { path: `${src}(${Object.keys(LAYERS).join('|')})/` },
       to: { path: `${src}(cli|core|dashboard|otel|terminus|testing|typeorm)/` },
     },
     {

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
-import { ROOMS } from '../.dependency-cruiser.mjs';
+import { LAYERS } from '../.dependency-cruiser.mjs';
 import { tableRows } from './docs/markdown.js';
 import { readPage } from './docs/pages.js';
 
@@ -10,13 +10,13 @@ const source = (path: string): string => join(root, 'libs/redis-lock/src', path)
 
 describe('The layer rules that lint checks', () => {
   it('list every source folder, and no others', () => {
-    const foldersOf = (room: string): string[] =>
-      readdirSync(source(room), { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []));
+    const foldersOf = (layer: string): string[] =>
+      readdirSync(source(layer), { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []));
     // Entries of the package, which nothing imports.
     expect(
-      [...Object.keys(ROOMS), 'cli', 'compat', 'core', 'dashboard', 'otel', 'terminus', 'testing', 'typeorm'].sort(),
+      [...Object.keys(LAYERS), 'cli', 'compat', 'core', 'dashboard', 'otel', 'terminus', 'testing', 'typeorm'].sort(),
     ).toEqual(foldersOf('.').sort());
-    for (const [room, folders] of Object.entries(ROOMS)) expect([...folders].sort()).toEqual(foldersOf(room).sort());
+    for (const [layer, folders] of Object.entries(LAYERS)) expect([...folders].sort()).toEqual(foldersOf(layer).sort());
   });
 });
 
