@@ -159,7 +159,8 @@ async function routerPassesEmptyLists(): Promise<boolean> {
     return [];
   };
   const stub = new Proxy({}, { get: (_, method) => () => record(method) });
-  const router = Reflect.construct(RouterExecutionContext, Array(RouterExecutionContext.length).fill(stub));
+  const stubs = Array.from({ length: RouterExecutionContext.length }, () => stub);
+  const router = Reflect.construct(RouterExecutionContext, stubs) as RouterExecutionContext;
   const controller = { handle: (): void => undefined };
   await router.create(controller, controller.handle, 'handle', '', RequestMethod.GET)({}, {}, controller.handle);
   return called.has('intercept');
