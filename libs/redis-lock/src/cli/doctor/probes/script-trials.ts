@@ -18,12 +18,12 @@ import { shareReduceScript, shareReleaseScript } from '../../../store/redis/scri
 import { shareRenewScript } from '../../../store/redis/scripts/shares/renew.js';
 import { storeResultScript } from '../../../store/redis/scripts/store-result.js';
 import { keepTraceScript, readTraceScript } from '../../../store/redis/scripts/trace.js';
-import { acquireScript as nodeAcquireScript } from '../../../store/redlock/scripts/acquire.js';
-import { batchScript as nodeBatchScript } from '../../../store/redlock/scripts/batch.js';
-import { forceScript as nodeForceScript } from '../../../store/redlock/scripts/force.js';
-import { inspectScript as nodeInspectScript } from '../../../store/redlock/scripts/inspect.js';
-import { releaseScript as nodeReleaseScript } from '../../../store/redlock/scripts/release.js';
-import { renewScript as nodeRenewScript } from '../../../store/redlock/scripts/renew.js';
+import { acquireScript as redlockAcquireScript } from '../../../store/redlock/scripts/acquire.js';
+import { batchScript as redlockBatchScript } from '../../../store/redlock/scripts/batch.js';
+import { forceScript as redlockForceScript } from '../../../store/redlock/scripts/force.js';
+import { inspectScript as redlockInspectScript } from '../../../store/redlock/scripts/inspect.js';
+import { releaseScript as redlockReleaseScript } from '../../../store/redlock/scripts/release.js';
+import { renewScript as redlockRenewScript } from '../../../store/redlock/scripts/renew.js';
 import { tokenScript } from '../../../store/redlock/scripts/token.js';
 import { undoScript } from '../../../store/redlock/scripts/undo.js';
 
@@ -92,16 +92,16 @@ export async function tryShareScripts(attempt: TryScript, member: string): Promi
 export async function tryRedlockScripts(attempt: TryScript, member: string): Promise<void> {
   const [first, second] = [`${member}1`, `${member}2`];
   const owner = `${first}/${TOKEN}`;
-  await attempt('acquire', nodeAcquireScript, first, String(TOKEN), String(LEASE_MS), AT_ANY_TIME);
-  await attempt('acquire', nodeAcquireScript, second, String(TOKEN + 1), String(LEASE_MS), AT_ANY_TIME, '1');
-  await attempt('renew', nodeRenewScript, owner, LEASE_MS);
-  await attempt('batch', nodeBatchScript, 'renew', 1, 2, LEASE_MS, owner);
-  await attempt('inspect', nodeInspectScript);
+  await attempt('acquire', redlockAcquireScript, first, String(TOKEN), String(LEASE_MS), AT_ANY_TIME);
+  await attempt('acquire', redlockAcquireScript, second, String(TOKEN + 1), String(LEASE_MS), AT_ANY_TIME, '1');
+  await attempt('renew', redlockRenewScript, owner, LEASE_MS);
+  await attempt('batch', redlockBatchScript, 'renew', 1, 2, LEASE_MS, owner);
+  await attempt('inspect', redlockInspectScript);
   await attempt('token', tokenScript, first, TOKEN + 100);
-  await attempt('release', nodeReleaseScript, first, '', '0');
+  await attempt('release', redlockReleaseScript, first, '', '0');
   await attempt('undo', undoScript, owner);
   await attempt('describe', describeScript);
-  await attempt('force', nodeForceScript, '');
+  await attempt('force', redlockForceScript, '');
   await attempt('ping', pingScript);
   await attempt('look', lookScript);
 }
