@@ -205,7 +205,7 @@ describeWithRedisServer('The claims of the articles', () => {
     test('a fixed retry interval polls constantly; ours is notified, and sends only one or two attempts', async () => {
       const holder = await fixture.client().acquire('order', { ttl: MINUTE });
       const client = fixture.client();
-      // From now on the client can be told.
+      // Open the client's inbox, so that it can receive grants.
       const leaving = new AbortController();
       const gone = rejection(client.acquire('order', { signal: leaving.signal, wait: '50s' }));
       await waitFor(async () => ((await redis.pubsub('CHANNELS', `${fixture.prefix}:*`)) as string[]).length === 1);

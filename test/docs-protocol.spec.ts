@@ -99,7 +99,7 @@ test('The page on other servers lists every feature', () => {
 describeWithRedisServer('The example session on the protocol page', () => {
   const fixture = LockFixture.use();
 
-  /** An answer as redis-cli shows it. */
+  /** A reply as redis-cli shows it. */
   function shown(answer: unknown): string {
     if (Array.isArray(answer)) return answer.map((each, index) => `${index + 1}) ${shown(each)}`).join('\n');
     return typeof answer === 'number' ? `(integer) ${answer}` : `"${String(answer)}"`;

@@ -11,7 +11,7 @@ interface Receipt {
   readonly charge: number;
 }
 
-/** A payment provider: it charges as often as it is asked to, unless it is given a key of its own. */
+/** A payment provider: it charges on every call, unless it gets an idempotency key of its own. */
 class Provider {
   /** What every charge waits for. */
   gate: Promise<void> = Promise.resolve();

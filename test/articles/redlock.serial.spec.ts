@@ -73,7 +73,7 @@ describeWithRedisServer('Redlock, as the articles describe it', () => {
         nodeTimeout: '5s',
         commandTimeout: '10s',
       });
-      // Two answer at once; the third one makes the majority.
+      // Two servers reply at once; the third one makes the majority.
       for (const proxy of proxies.slice(2)) proxy.delay('answers', () => ms);
       const before = performance.now();
       const lock = await client.acquire('order', { ttl: TTL, renew: false, wait: 0 });
@@ -81,7 +81,7 @@ describeWithRedisServer('Redlock, as the articles describe it', () => {
       const { remaining } = lock;
       const looked = performance.now() - before;
       expect(elapsed).toBeGreaterThanOrEqual(ms - 1);
-      // It counts from before the first command: the time of the answers is not left out.
+      // The lease counts from before the first command, so it includes the wait for the replies.
       expect(remaining).toBeLessThanOrEqual(TTL - ms - DRIFT + 1);
       expect(remaining).toBeGreaterThanOrEqual(TTL - looked - DRIFT - 1);
       for (const proxy of proxies) proxy.delay('answers', () => 0);

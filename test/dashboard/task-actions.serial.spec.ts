@@ -80,7 +80,7 @@ describeWithRedis('An operator on call', () => {
       expect(await pause()).toBeUndefined();
     });
 
-    test('is told if the task is busy', async () => {
+    test('sees an error if the task is busy', async () => {
       const { url, fine } = await start();
       await fixture.lockElsewhere('scheduler:cleanup');
       const page = await openLocks(browser, `${url}#/tasks`);

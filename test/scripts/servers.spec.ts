@@ -10,7 +10,7 @@ import { waitFor } from '../support/wait-for.js';
 
 const run = promisify(execFile);
 
-/** Rejects when there is no answer in time. */
+/** Rejects when there is no reply in time. */
 async function ping(url: string, commandTimeout: number): Promise<string> {
   const redis = newRedis(url, { commandTimeout, enableReadyCheck: false });
   try {

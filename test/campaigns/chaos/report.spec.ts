@@ -3,7 +3,7 @@ import { figuresOf, type Run } from '../../../scripts/chaos/report.mjs';
 import { isGood, textOf, type Figure } from '../../../scripts/lib/campaign/figures.mjs';
 import type { HoldRecord } from '../../../scripts/lib/history/critical-section.mjs';
 
-/** Holds of one key that follow one another; each caller has asked before the one before it had left. */
+/** Holds of one key that follow one another; each caller requested the lock before the previous one left. */
 function holds(count: number, more: Partial<HoldRecord> = {}): HoldRecord[] {
   return Array.from({ length: count }, (_, index) => ({
     key: 'order',

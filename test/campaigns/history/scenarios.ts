@@ -7,7 +7,7 @@ const LONG = { ttl: '1m', wait: '1m' } as const;
 /** What is played on a stage; whoever is in a critical section at its end is in it until then. */
 export type Scenario = (stage: Stage) => Promise<void>;
 
-/** A release that comes after its lease has ended, when somebody else has the lock. */
+/** A release that comes after its lease has ended, when another caller has the lock. */
 export const lateRelease: Scenario = async (stage) => {
   const release = await keepRelease(stage);
   await release();
@@ -52,7 +52,7 @@ export const cutOffHolder: Scenario = async (stage) => {
   await stage.enter('next', waiting);
 };
 
-/** The answer that gives a lock comes when half of the lease is over. */
+/** The `acquired` reply arrives when half of the lease is over. */
 export const lateAnswer: Scenario = async (stage) => {
   const [late, next] = [await stage.actor(), await stage.actor()];
   late.network.hold('answers');
@@ -90,7 +90,7 @@ export const repeatedLeave: Scenario = async (stage) => {
   await stage.enter('next', next.client.tryAcquire(KEY, { ttl: LONG.ttl }));
 };
 
-/** A grant is told when it is void and somebody else has the lock. */
+/** A grant arrives after it has expired, when another caller has the lock. */
 export const lateGrant: Scenario = async (stage) => {
   const late = await missTheGrant(stage);
   late.network.release('messages');
@@ -99,11 +99,11 @@ export const lateGrant: Scenario = async (stage) => {
   await stage.untilQuiet(late);
 };
 
-/** The same, to a waiter that has asked since then and was answered that somebody else has the lock. */
+/** The same, for a waiter that has polled since then and got a `held` reply. */
 export const lateGrantAfterAnswer: Scenario = async (stage) => {
   const late = await missTheGrant(stage);
   await stage.untilSent(late, () => late.network.release('commands'));
-  // The question that was held was asked long ago. So one more.
+  // The delayed poll was sent long ago, so wait for another one.
   await stage.untilSent(late);
   late.network.release('messages');
   await stage.untilReceived();
@@ -163,8 +163,8 @@ export const handOver: Scenario = async (stage) => {
 };
 
 /**
- * The answer to the question that queued a waiter comes when the waiter has been told of its grant and makes sure of
- * that.
+ * The reply to the attempt that queued a waiter arrives after the waiter has received its grant, while it confirms
+ * that grant.
  */
 export const answerBehindGrant: Scenario = async (stage) => {
   const [first, late, next] = [await stage.actor(), await stage.actor(), await stage.actor()];

@@ -41,7 +41,7 @@ export class Stage {
     return this.fixture.redis;
   }
 
-  /** A client behind a network of its own, with so much patience that only a scenario breaks its connections. */
+  /** A client behind a network of its own, with a timeout so long that only a scenario breaks its connections. */
   async actor(options: Partial<LockClientOptions> = {}): Promise<Actor> {
     const network = await Network.to(this.fixture.server.port);
     const library = await this.copy.load();
@@ -75,7 +75,7 @@ export class Stage {
     return lock;
   }
 
-  /** The same for somebody of whom the scenario does not know whether it gets the lock. */
+  /** The same for a caller that may or may not get the lock. */
   waits(who: string, acquiring: Promise<LockHandle>): void {
     this.enter(who, acquiring).catch(() => undefined);
   }
@@ -97,7 +97,7 @@ export class Stage {
     await waitFor(async () => (await this.redis.zcard(`${this.lock}:queue`)) === members);
   }
 
-  /** Waits until these can be told about grants. Others may listen too: a holder does after a while. */
+  /** Waits until these actors can receive grants. Others may listen too: a holder does after a while. */
   async untilListening(...actors: Actor[]): Promise<void> {
     const wanted = actors.map(
       ({ client }) => `${this.prefix}:inbox:${String(Reflect.get(engineOf(client), 'instance'))}`,
@@ -108,7 +108,7 @@ export class Stage {
     });
   }
 
-  /** Lets somebody listen from now on, so that nothing but the scenario makes it send a command. */
+  /** Opens an actor's inbox now, so that nothing but the scenario makes it send a command. */
   async listen(actor: Actor): Promise<void> {
     (Reflect.get(engineOf(actor.client), 'deps') as ContenderDeps).inbox.open();
     await this.untilListening(actor);
@@ -120,7 +120,7 @@ export class Stage {
     for (let trips = 0; trips < 5; trips++) await client.isLocked('nothing on its way');
   }
 
-  /** Does something, and waits until an actor has sent Redis a command after it, and has its answer. */
+  /** Does something, and waits until an actor has sent Redis a command after it, and has its reply. */
   async untilSent(actor: Actor, after: () => unknown = () => undefined): Promise<void> {
     const before = actor.network.passed('commands');
     await after();

@@ -17,7 +17,7 @@ type Broken = [Type: new () => LockStore, rule: RegExp];
 const sharedStores: Broken[] = [
   [LetsEverybodyShare, /has too many holders/],
   [broken.OnePermitMore, /has too many holders/],
-  // A reader that comes in beside a writer may be told sooner than the writer, whose grant is a message.
+  // A reader that comes in beside a writer may get the lock sooner than the writer, whose grant is a message.
   [broken.ReadersBesideWriters, /doc has too many holders|got token \d+, not above/],
   // Whoever comes next comes too early, whatever is noticed first.
   [broken.ShortensOtherLeases, /has too many holders|overtook/],

@@ -5,7 +5,7 @@ import type { MemoryQueues } from '../../../libs/redis-lock/src/store/memory/mem
 import type { SharedLock } from '../../../libs/redis-lock/src/store/memory/memory-shares.js';
 import { Store } from '../../store/contract/store.js';
 
-/** Says to everybody that the lock is his although somebody else works under it, with a token that may be good. */
+/** Replies `acquired` although another member holds the lock, with a token that may look valid. */
 export class GivesTheLockToTwo extends Store {
   private token = 0;
 
@@ -31,7 +31,7 @@ export class MintsASmallerToken extends Store {
   }
 }
 
-/** Forgets who waits, grants nothing, and does not answer who asks again. */
+/** Forgets its waiters, grants nothing, and never replies to a poll. */
 export class ForgetsWhoWaits extends Store {
   private readonly known = new Set<string>();
 
@@ -45,7 +45,7 @@ export class ForgetsWhoWaits extends Store {
   }
 }
 
-/** Puts somebody into the queue again who has left it. */
+/** Adds a member to the queue for each one that leaves it. */
 export class LeavesItsQueue extends Store {
   private left = 0;
 

@@ -32,7 +32,7 @@ export class Caller {
   state: 'waiting' | 'obtained' | 'refused' = 'waiting';
   readonly since = performance.now();
   readonly beganAt: number;
-  /** When the store had told it that it waits in the queue and that its inbox is open. */
+  /** When the store replied that the caller is queued and that its inbox is open. */
   queuedAt: number | undefined;
   abortedAt: number | undefined;
   closedAt: number | undefined;

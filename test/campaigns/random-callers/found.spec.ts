@@ -35,7 +35,7 @@ describe('Bugs that random callers found', () => {
       const gone = client.acquire('k', { fair: true, wait: '8s', signal: first.signal }).catch(() => 'gone');
       const next = client.run('k', () => 'ran', { fair: true, wait: '8s' });
       await sleep(1_000);
-      // They ask again after 1.5 s; the first one goes before it is answered.
+      // They poll after 1.5 s; the first caller aborts before the reply arrives.
       Object.assign(link.faults, { lateAnswers: 1, byMs: 200 });
       await sleep(600);
       first.abort();
@@ -59,7 +59,7 @@ describe('Bugs that random callers found', () => {
       Object.assign(link.faults, { lateAnswers: 2, byMs: 50 });
       const waiting = client.acquire('k');
       await sleep(10);
-      // The grant is told at once, before the waiting caller has heard that it waits.
+      // The grant arrives at once, before the reply that says that the caller is queued.
       await held.release();
       await using lock = await waiting;
       await sleep(20);
@@ -83,7 +83,7 @@ describeWithRedis('Bugs that random callers found in Redis', () => {
   });
 });
 
-/** Who gets a lock after a grant that nobody has confirmed yet, if somebody asks once when it ends. */
+/** Returns the member that gets a lock if a single attempt arrives after an unconfirmed grant has expired. */
 async function nextAfterEndedGrant(world: World, key: Key): Promise<string> {
   await world.open();
   try {

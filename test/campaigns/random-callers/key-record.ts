@@ -6,11 +6,11 @@ export class KeyRecord {
   /** That of the last one who was alone. */
   lastAloneToken = 0;
   readonly tokens = new Set<number>();
-  /** When somebody meddled with it last. */
+  /** When the test last meddled with the key. */
   meddledAt = -1;
   /** How many do so now. */
   meddling = 0;
-  /** What looked broken while somebody meddled; each says what is broken in the light of what is known now. */
+  /** What looked broken while the test meddled; each says what is broken in the light of what is known now. */
   readonly suspicions: ((record: KeyRecord) => string | false)[] = [];
   /** Nobody may get it before, in ms by the clock of the store; `token`: who released it. */
   rest: { readonly token: number; readonly until: number } | undefined;

@@ -1,7 +1,7 @@
 import type { LockOptions } from 'nestjs-redis-lock';
 import { RESERVED_SHARE_TOKENS, RESERVED_TOKENS } from 'nestjs-redis-lock/store';
 
-/** Plain locks, of which the first is asked for most. */
+/** Plain locks, of which the first is requested most often. */
 export const PLAIN_KEYS = ['a', 'a', 'a', 'b'] as const;
 
 /** A semaphore and a read/write lock. */

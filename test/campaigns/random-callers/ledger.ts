@@ -26,12 +26,12 @@ export class Ledger {
   disturbed = false;
   /** Commands of one client may have overtaken each other, because the server did not know the script of the first. */
   reordered = false;
-  /** Somebody meddled with the store, or it was disturbed: what was promised to be told may not be told. */
+  /** The test meddled with the store, or it was disturbed, so a message may never arrive. */
   meddled = false;
-  /** A lease or a minHold ended by itself, of which nobody is told: whoever waits asks again after a while. */
+  /** A lease or a minHold ended by itself, which sends no message, so waiters find out by polling. */
   ended = false;
   private readonly keys = new Map<Key, KeyRecord>();
-  /** Who got a lock while somebody waited at a better place. */
+  /** The callers that got a lock while another one was ahead of them in the queue. */
   private readonly passed = new Map<Caller, { readonly name: string; readonly token: number }[]>();
   private readonly violations: string[] = [];
   private readonly lines: string[] = [];
@@ -150,7 +150,7 @@ export class Ledger {
     this.checkOrder(caller, token, meddledAt);
   }
 
-  /** Who comes in together may hear of it in any order; their tokens tell who was first. */
+  /** Callers that are admitted together may be notified in any order; their tokens show which was first. */
   private checkOrder(caller: Caller, token: number, meddledAt: number): void {
     const { name, key, options } = caller;
     const isCalm = (waited: Caller): boolean => !this.disturbed && meddledAt < waited.beganAt;
@@ -173,7 +173,7 @@ export class Ledger {
     else this.violated(broken);
   }
 
-  /** Whoever may wait no longer has been told so. */
+  /** Checks that each caller that may no longer wait has been rejected. */
   private checkOverdue(): void {
     for (const caller of this.waiting) {
       const { options, abortedAt, since } = caller;

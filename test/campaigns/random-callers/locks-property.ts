@@ -7,8 +7,8 @@ import type { KindsOfRuns } from './steps.js';
 import type { World } from './world.js';
 
 /**
- * How long nobody may get on although nobody holds a lock, in ms. `told`: less than until anybody asks again by himself.
- * `asking`: until somebody has asked. `trouble`: until a grant that was lost is void as well.
+ * How long all callers may stall although no lock is held, in ms. `told`: grants arrive, so less than a poll interval.
+ * `asking`: until a waiter has polled. `trouble`: until a lost grant has expired as well.
  */
 const STILL_MS = { told: POLL_CAP_MS - 100, asking: 2 * POLL_CAP_MS, trouble: GRANT_CONFIRM_MS + 3 * POLL_CAP_MS };
 

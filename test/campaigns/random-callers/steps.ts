@@ -141,7 +141,7 @@ const downgrade = pick.map(
       (ledger) => {
         const holding = at(ledger.holdings, index);
         if (holding?.caller.key !== 'doc' || !holding.handle.held) return;
-        // Readers may be in before the answer is.
+        // Readers may get the lock before the reply arrives.
         holding.permits = 1;
         const done = holding.handle.downgrade().catch((error: unknown) => String(error));
         void done.then((what) => ledger.note(`${holding.caller.name} was downgraded: ${what ?? 'done'}`));

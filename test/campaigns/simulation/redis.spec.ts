@@ -35,7 +35,7 @@ class Steps {
 
   constructor(private readonly random: () => number) {}
 
-  /** Keeps the tokens that an answer names. */
+  /** Keeps the tokens that a reply names. */
   learn(answer: unknown): void {
     const found = JSON.stringify(answer).match(/\b19\d{14}\b/g) ?? [];
     this.tokens.push(...found);

@@ -32,7 +32,7 @@ describe('A caller that waits for one lock while it holds another', () => {
 
   const TOGETHER = (keys: string): string => `. Take ${keys}: two callers that take them in opposite order deadlock`;
 
-  test('is told what it holds, and to take both keys at once, if two callers take them in opposite order', async () => {
+  test('gets an error that names its lock and suggests taking both at once, if the orders are opposite', async () => {
     await using client = createLockClient({ store: 'memory' });
     const both = [deferred(), deferred()];
     const take = async (one: string, other: string, index: 0 | 1): Promise<unknown> =>
@@ -62,7 +62,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     expect(message).toContain(`while holding "a" and "x"${TOGETHER("all at once with run(['a', 'x', 'b'], …)")}`);
   });
 
-  test('is told to take all keys at once if it waits for several', async () => {
+  test('gets a hint to take all keys at once if it waits for several', async () => {
     const { key, holding, message, waitedMs } = await timeoutErrorOf(async (client) =>
       client.run('a', async () => client.run(['d', 'b'], () => 1, BRIEFLY)),
     );
@@ -78,7 +78,7 @@ describe('A caller that waits for one lock while it holds another', () => {
     ],
     ['an idempotent call', async (client) => client.idempotent('a', async () => client.run('b', () => 1, BRIEFLY))],
     ['a scheduled task', async (client) => client.guard('a', async () => client.run('b', () => 1, BRIEFLY))()],
-  ])('is told to keep one order if the locks cannot be taken together: %s', async (_, work) => {
+  ])('gets a hint to keep one order if the locks cannot be taken together: %s', async (_, work) => {
     expect((await timeoutErrorOf(work)).message).toMatch(
       /while holding "(scheduler:)?a"\. Always take them in the same order: two/,
     );
@@ -130,7 +130,7 @@ describe('A caller that wants the lock that it is inside of, with reentrant: fal
     ['does not wait', 'a', {}, { wait: 0 }],
     ['does not wait, and its own lock is fair', 'a', { fair: true }, { wait: 0 }],
     ['may not queue', 'a', {}, { maxWaiters: 0 }],
-  ])('is told that it already holds the lock if it %s', async (_, key, outer, inner) => {
+  ])('gets an error that says it already holds the lock if it %s', async (_, key, outer, inner) => {
     await using client = createLockClient({ store: 'memory' });
     const within = async (): Promise<unknown> => client.run(key, () => 'never', { ...inner, reentrant: false });
     const error = await rejection(client.run('a', within, outer));

@@ -89,7 +89,7 @@ describeWithRedis('The option http', () => {
   });
 
   test.each(PLATFORMS)(
-    'a number that has lost digits → the answer says to send it as text, on %s',
+    'responds to a number that has lost precision with a 400 that suggests a string, on %s',
     async (platform) => {
       const server = await fixture.server({ platform, controllers: [Vouchers] });
       const init = { method: 'POST', headers: { 'content-type': 'application/json' } };

@@ -8,7 +8,7 @@ export class DescribesNobody extends Store {
   }
 }
 
-/** Shows a key that rests as a free one. */
+/** Reports a key in its cooldown as free. */
 export class HidesThatKeysRest extends Store {
   protected override async describe(key: string): Promise<LockDescription> {
     return { ...(await super.describe(key)), restMs: undefined };
@@ -81,7 +81,7 @@ export class ForcesWhoeverItIs extends Store {
   }
 }
 
-/** Opens no key that rests or was handed off. */
+/** Doesn't free a key that is in its cooldown or was handed off. */
 export class LeavesKeysClosed extends Store {
   protected override async force(command: ForceCommand): Promise<ForceReply> {
     const { holders, limit } = await this.describe(command.key);

@@ -9,7 +9,7 @@ import type {
 } from 'nestjs-redis-lock/store';
 import { Store } from './store.js';
 
-/** Keeps answers in another way. */
+/** A base for stores that change how results are stored. */
 abstract class OtherAnswers extends Store {
   override readonly answers: LockAnswers = {
     read: async (key) => this.readAnswer(key),
@@ -31,7 +31,7 @@ export class KeepsNoAnswers extends OtherAnswers {
   }
 }
 
-/** An answer is forgotten with its lock. */
+/** Forgets a result when its lock is released. */
 export class ForgetsAnswersAtTheRelease extends OtherAnswers {
   private readonly released = new Set<string>();
 
@@ -97,7 +97,7 @@ class KeepsAnything extends OtherAnswers {
   }
 }
 
-/** Looks whether somebody holds the lock, and not who. */
+/** Checks that the lock is held, but not by which member. */
 export class KeepsAnswersOfOthers extends KeepsAnything {
   protected override async keepAnswer(command: KeepCommand): Promise<boolean> {
     return !(await this.isFree(command.key)) && this.keepAnyway(command);
@@ -111,7 +111,7 @@ export class KeepsAnswersUnderOldTokens extends KeepsAnything {
   }
 }
 
-/** Looks whether somebody else holds the lock. */
+/** Stores a result after the lease has expired, as long as no other member holds the lock. */
 export class KeepsAnswersWithoutALease extends KeepsAnything {
   private readonly released = new Set<string>();
 
@@ -146,7 +146,7 @@ export class KeepsAnswersForEver extends OtherAnswers {
   }
 }
 
-/** The time of the first answer counts for the next ones. */
+/** Applies the first result's expiry to later results. */
 export class CountsFromTheFirstAnswer extends OtherAnswers {
   private readonly ends = new Map<string, number>();
 

@@ -89,7 +89,7 @@ export class TellsTheLeaseOfAGrant extends Store {
   }
 }
 
-/** Changes what a member is told that asks for its grant again. */
+/** Changes the reply to a member that finds its grant by polling. */
 abstract class OtherAdoptions extends Store {
   protected abstract adopt(reply: AcquiredReply, command: AcquireCommand): Promise<AcquireReply>;
 

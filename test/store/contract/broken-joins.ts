@@ -44,7 +44,7 @@ export class KeepsWhoLeaves extends Store {
   }
 }
 
-/** Whoever joins gets the longest lease that anybody has asked for. */
+/** Gives each joining member the longest lease that any join has requested. */
 export class OneLeaseForAll extends Store {
   private readonly longest = new Map<string, number>();
 

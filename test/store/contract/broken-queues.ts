@@ -11,7 +11,7 @@ import type {
 } from 'nestjs-redis-lock/store';
 import { instanceOf, Store, TrackingStore } from './store.js';
 
-/** Answers those who do not own a lock otherwise. */
+/** A base for stores that change the `held` reply. */
 abstract class OtherAnswers extends Store {
   protected abstract change(reply: HeldReply, command: AcquireCommand): HeldReply;
 
@@ -184,7 +184,7 @@ export class LetsCallersJumpTheQueue extends TrackingStore {
   }
 }
 
-/** Lets nobody in who does not wait, as long as somebody is in the queue. */
+/** Refuses a single attempt at a free lock while any member is in the queue. */
 export class RefusesCallersWhileTheDeadWait extends TrackingStore {
   override async acquire(command: AcquireCommand): Promise<AcquireReply> {
     const [first] = this.queue(command.key).keys();
@@ -208,7 +208,7 @@ export class GivesTheHeadTheLeaseOfAGrant extends TrackingStore {
   }
 }
 
-/** Tells the head what its answer says already. */
+/** Also sends a grant to a waiter whose reply already says `acquired`. */
 export class TellsTheHeadTwice extends TrackingStore {
   override async acquire(command: AcquireCommand): Promise<AcquireReply> {
     const { key, member } = command;

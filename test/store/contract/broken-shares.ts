@@ -13,7 +13,7 @@ import type {
 } from 'nestjs-redis-lock/store';
 import { Store, TrackingStore } from './store.js';
 
-/** Asks for another share than it was told to. */
+/** A base for stores that acquire a different share than the requested one. */
 abstract class OtherShares extends Store {
   protected abstract change(command: AcquireCommand): AcquireCommand;
 
@@ -61,7 +61,7 @@ export class SaysFreeOfShares extends Store {
   }
 }
 
-/** Who asks again is taken for somebody else. */
+/** Treats a repeated attempt as that of another member. */
 export class SharesAgainWithWhoAsksAgain extends OtherShares {
   private asked = 0;
   private readonly known = new Set<string>();
@@ -148,7 +148,7 @@ export class ReducesEverybody extends Store {
   }
 }
 
-/** The first limit that it is told of a key counts for all. */
+/** Applies the first limit that it receives to all later commands. */
 export class OneLimitForAll extends OtherShares {
   private limit: number | undefined;
 

@@ -50,7 +50,7 @@ export class GivesSuccessorsTheLeaseOfAGrant extends Store {
   }
 }
 
-/** Tells the successor what its answer says already. */
+/** Also sends a grant to a successor whose reply already says `acquired`. */
 export class TellsSuccessorsTwice extends OtherSuccessors {
   override release(command: ReleaseCommand): Promise<ReleaseReply> {
     const { key, successor } = command;

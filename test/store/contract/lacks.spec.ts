@@ -14,7 +14,7 @@ function checksOf(Type: NewStore, lacks?: readonly StorePart[], asked: string[] 
   return storeContract(async () => opened(listening(new Type(), asked)), { lacks });
 }
 
-/** The store, which writes down what it is asked; what is asked again and again counts once. */
+/** Wraps a store to record its calls. Consecutive calls of one method count once. */
 function listening(store: LockStore, asked: string[]): LockStore {
   return new Proxy(store, {
     get: (_, name) => {

@@ -57,7 +57,7 @@ export class ClaimsToBeFair extends WithoutInbox {
   override readonly unsupported = [];
 }
 
-/** Finds out that it cannot tell anybody anything when somebody wants to be told. */
+/** Discovers that it can't deliver messages only when an inbox is opened. */
 export class RefusesInboxes extends Store {
   readonly unsupported: readonly LockFeature[] = ['fair'];
 

@@ -9,7 +9,7 @@ const SIDE_BY_SIDE = 12;
 /** What the store of Redlock lacks. */
 export const REDLOCK_WITHOUT: readonly StorePart[] = ['answers', 'fences', 'joins', 'queue', 'shares'];
 
-/** Together they send each command of a store, and receive each kind of answer and message. */
+/** Together they send each command of a store, and receive each kind of reply and message. */
 const EACH_COMMAND = [
   'has every capability not listed in "lacks"',
   'gives a free key to the first member, and reports the holder to the second',
@@ -30,7 +30,7 @@ const EACH_COMMAND = [
 ];
 
 /**
- * The checks for another way to the same servers. That changes how commands and answers travel; what the scripts do with
+ * The checks for another way to the same servers. That changes how commands and replies travel; what the scripts do with
  * them is known from the whole contract on one of these servers.
  */
 export function eachCommand(checks: readonly StoreCheck[]): StoreCheck[] {

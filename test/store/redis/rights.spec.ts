@@ -12,7 +12,7 @@ import { waitFor } from '../../support/wait-for.js';
 describeWithRedisServer('The Redis store', () => {
   const fixture = StoreFixture.use();
 
-  /** What the server is told meanwhile, and what its scripts do. Nothing may be under way when it begins. */
+  /** The commands that the server runs during `work`, including those of scripts. None may be in flight before. */
   async function monitored(work: () => Promise<unknown>): Promise<{ command: string[]; source: string }[]> {
     const monitor = await fixture.redis.monitor();
     const seen: { command: string[]; source: string }[] = [];
@@ -32,7 +32,7 @@ describeWithRedisServer('The Redis store', () => {
       'evalsha eval time hkeys hget hmget hset hdel set del pttl pexpire ' +
       'exists zadd zscore zrem zcard zrange zpopmin'
     ).split(' ');
-    /** Without them nobody can be told, and waiting callers come back by themselves. */
+    /** Without these, no grant can be delivered, and waiters poll. */
     const forGrants = ['publish', 'subscribe', 'pubsub|numsub'];
     let user: string;
 

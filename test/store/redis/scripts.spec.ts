@@ -85,7 +85,7 @@ describeWithRedisServer('The Redis store', () => {
     async function warningsAt(...args: string[]): Promise<string[]> {
       await using full = await startRedis({ args });
       const asked = fixture.open(full.url);
-      // These answers come behind the one that tells the policy.
+      // These replies arrive after the one that reports the policy.
       await asked.inspect('k');
       await asked.inspect('k');
       const seen = [...fixture.warnings];

@@ -5,7 +5,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 
 export const MINUTE = 60_000;
 
-/** Stores on a private Redis, asked without a client, which would renew and give back what it has. */
+/** Stores on a private Redis, used without a client, which would renew and release its locks. */
 export class StoreFixture extends LockFixture {
   private own: RedisLockStore | undefined;
 
@@ -13,7 +13,7 @@ export class StoreFixture extends LockFixture {
     return new StoreFixture();
   }
 
-  /** The one that is asked unless a call names another. */
+  /** The store that is used unless a call names another. */
   get store(): RedisLockStore {
     return (this.own ??= this.open());
   }

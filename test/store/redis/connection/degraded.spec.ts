@@ -133,7 +133,7 @@ describeWithRedisServer('A Redis that cannot serve', () => {
     expect(ms).toBeLessThan(5_000);
     expect(await log.scripts()).toEqual([]);
     expect(await fixture.redisKeys()).toEqual([]);
-    // Somebody has updated it.
+    // The server has been upgraded.
     service.profile = {};
     await fixture.redis.client('KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
     const lock = await waitFor(async () => client.acquire('order').catch(() => undefined));
@@ -149,14 +149,14 @@ describeWithRedisServer('A Redis that cannot serve', () => {
   });
 });
 
-/** Each key takes a ms or so, and clients are answered meanwhile. */
+/** Each key takes a ms or so, and clients get replies meanwhile. */
 const SLOW_LOADING = [
   '--key-load-delay',
   '2000',
   ...(IS_REDIS_6 ? ['--rdbcompression', 'no'] : ['--loading-process-events-interval-bytes', '1024']),
 ];
 
-/** Redis 6.2 answers only after each 2 MB that it has loaded. */
+/** Redis 6.2 replies only after each 2 MB that it has loaded. */
 const VALUE_BYTES = IS_REDIS_6 ? 50_000 : 200;
 
 describeWithRedisServer('A Cluster server that is configured as a single Redis', () => {
@@ -236,7 +236,7 @@ describeWithRedisServer('A Cluster server that is configured as a single Redis',
     await redis.hset(name, 'gone-1-a#1/1000000000000000', '1');
     await cluster.beginMove(slot, other);
     expect(await rejection(client.isLocked('order'))).toMatchObject(
-      // Redis 6.2 answers ASK, even if it still has some of the keys.
+      // Redis 6.2 replies with ASK, even if it still has some of the keys.
       IS_REDIS_6 ? askForCluster : passing(/is moving to another Cluster node.*TRYAGAIN/),
     );
   });

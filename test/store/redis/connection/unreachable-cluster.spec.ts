@@ -81,7 +81,7 @@ describeWithRedisServer('A Cluster that grants no locks', () => {
     ['a list', (nodes: { host: string }[]) => ({ cluster: nodes })],
     ["the user's client", (nodes: { host: string }[]) => new Cluster(nodes, { lazyConnect: true })],
   ])("reports a host name that doesn't resolve, given in %s", async (_, to) => {
-    // Too long to be asked for anywhere.
+    // The label is too long for DNS, so no query is sent.
     const host = `${'x'.repeat(64)}.invalid`;
     expect(await reasonsOf(fixture, to([{ host }]))).toEqual(said(new RegExp(`getaddrinfo \\w+ ${host}`)));
   });

@@ -17,7 +17,7 @@ describeWithRedisServer('When the event loop is blocked while replies wait in th
     while (performance.now() < until);
   }
 
-  /** Until what has just been asked for is on its way: answered by Redis, and not read yet. */
+  /** Waits until the last command has been sent, but its reply hasn't been read yet. */
   const sent = async (): Promise<void> => {
     await new Promise((resolve) => setImmediate(resolve));
   };

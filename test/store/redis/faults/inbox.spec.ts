@@ -129,7 +129,7 @@ describeWithRedisServer("A waiter's inbox", () => {
       expect(await lock.release()).toBe('released');
       held = await other.acquire('order', { ttl: '1m' });
     }
-    // It doubts its inbox, which does not answer, and makes another one.
+    // The client suspects its silent inbox, and opens a new one.
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
     const [member] = await untilQueued(fixture, 'order', 1);
     const listening = async (): Promise<number> =>
@@ -170,7 +170,7 @@ describeWithRedisServer("A waiter's inbox", () => {
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' }).finally(() => (obtained = true));
     const [member = ''] = await untilQueued(fixture, 'order', 1);
     const log = await fixture.commandLog();
-    // What it asks from now on is not answered.
+    // From now on, the client's commands get no reply.
     proxy.hold('answers');
     proxy.cut('messages');
     const listening = async (): Promise<boolean> => (await inboxes(fixture)).includes(inboxOf(fixture, member));
@@ -219,7 +219,7 @@ describeWithRedisServer("A waiter's inbox", () => {
     for (const token of [1_000, first.fencingToken - 1, first.fencingToken]) {
       expect(await fixture.redis.publish(inboxOf(fixture, member), `${token} ${member} ${name}`)).toBe(1);
     }
-    // Neither taken, nor given back, nor asked for before its time.
+    // The stale grants are neither accepted nor released, and don't cause an early poll.
     await waitFor(async () => (await log.count('acquire')) > 0);
     expect(new Set(await log.scripts())).toEqual(new Set(['acquire']));
     expect(await queueOf(fixture, 'order')).toEqual([member]);

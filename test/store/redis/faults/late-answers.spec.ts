@@ -21,7 +21,7 @@ describeWithRedisServer('A grant that arrives while an earlier attempt is in fli
     proxy.hold('answers');
     proxy.hold('messages');
     await first.release();
-    // It asks, and Redis answers that it has been granted the lock.
+    // The waiter polls, and Redis replies that it has been granted the lock.
     await waitFor(async () => (await log.count('acquire')) === 1);
     proxy.release('messages');
     await waitFor(async () => (await log.count('renew')) === 1);
@@ -46,7 +46,7 @@ describeWithRedisServer('A grant that arrives while an earlier attempt is in fli
 
     const log = await fixture.commandLog();
     proxy.hold('answers');
-    // It asks, and Redis answers that the lock is held.
+    // The waiter polls, and Redis replies that the lock is held.
     await waitFor(async () => (await log.count('acquire')) === 1);
     await first.release();
     await waitFor(async () => (await log.count('renew')) === 1);

@@ -44,7 +44,7 @@ describeWithRedisServer('A server that lacks a command outside the scripts', () 
     return { username, password: 'secret' };
   }
 
-  /** Whoever holds, waits, is told or comes back is served as ever, also over a new connection; returns the warnings. */
+  /** Checks that holding, waiting, grants and polling work as usual, also after a reconnect. Returns the warnings. */
   async function serves(port: number, redis: Redis, user: object = {}): Promise<string[]> {
     const proxy = await fixture.proxy(port);
     const warnings: string[] = [];

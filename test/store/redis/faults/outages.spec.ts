@@ -78,7 +78,7 @@ describeWithRedisServer('When all connections between a process and Redis break,
     const first = await holder.acquire('order', { ttl: '1m' });
     const mine = rejection(client.acquire('order', { ttl: '1m', wait: '2s' }));
     const [member] = await untilQueued(fixture, 'order', 1);
-    // Somebody else keeps the queue alive.
+    // Another waiter keeps the queue alive.
     const behind = other.acquire('order', { ttl: '1m', wait: '1m' });
     await untilQueued(fixture, 'order', 2);
     proxy.refuse();

@@ -40,7 +40,7 @@ describeWithRedisServer('When the server forbids pub/sub', () => {
       const served = Array.from({ length: 10 }, async () => client.run('order', () => true, { wait: '1m' }));
       await waitFor(() => told().length > 0);
       const log = await fixture.commandLog();
-      // Again and again, and not in the rhythm of those who are told.
+      // The client polls repeatedly, not at the slow rate of waiters that receive grants.
       await waitFor(async () => (await log.count('acquire')) >= 5);
       expect((await log.calls()).every(({ args }) => args[3] === undefined)).toBe(true);
       await first.release();
@@ -80,7 +80,7 @@ describeWithRedisServer('When the server forbids pub/sub', () => {
     });
     await connected(client);
     const locks = await Promise.all(['order', 'other'].map(async (key) => holder.acquire(key, { ttl: '1m' })));
-    // The first one opens the inbox; the answer to the second one comes when that has failed.
+    // The first one opens the inbox; the reply to the second one arrives after that has failed.
     proxy.hold('messages');
     const first = client.acquire('other', { wait: '1m' });
     await untilQueued(fixture, 'other', 1);

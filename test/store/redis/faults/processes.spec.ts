@@ -84,7 +84,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     const lock = await acquiring;
     const waited = performance.now() - released;
     expect(waited).toBeGreaterThan(2_900);
-    // One grant was published, and it was void; who found that out got the lock with its answer.
+    // One grant was published, and it expired. The waiter whose poll found that out got the lock in its reply.
     expect(await callsOf(fixture, 'publish')).toBe(1);
     expect(await queueOf(fixture, 'order')).toEqual([]);
 

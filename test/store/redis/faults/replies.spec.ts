@@ -31,7 +31,7 @@ describeWithRedisServer('Replies that are lost or late', () => {
     const [place] = await untilQueued(fixture, 'order', 1);
     const behind = other.acquire('order', { wait: '1m' });
     await untilQueued(fixture, 'order', 2);
-    // It is back, and has asked again.
+    // The client has reconnected, and has polled again.
     await untilListening(fixture, 2);
     const log = await fixture.commandLog();
     await waitFor(async () => (await log.calls()).some(({ args }) => args[0] === place));

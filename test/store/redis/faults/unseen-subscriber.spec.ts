@@ -35,7 +35,7 @@ describeWithRedisServer("A waiter whose inbox is on a replica, where the master'
     await first.release();
     const lock = await mine;
     await lock.extend();
-    // Told, and not found by asking.
+    // The grant arrived as a message, not through a poll.
     expect((await log.scripts()).filter((name) => name !== 'acquire')).toEqual(['release', 'renew']);
     expect((await queueOf(fixture, 'order')).length).toBe(1);
     expect(await lock.release()).toBe('released');

@@ -5,7 +5,7 @@ import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { SEED } from '../../../support/seed.js';
 
-/** Names and values that somebody may use, and what looks most like ours of it. */
+/** Names and values that another application may use, including those that look most like ours. */
 const TEXTS = [
   ['', 'name', 'page/12', 'GET/200', 'user#17', 'user#17/3', 'user#17!', 'a#1/17000000000000000', 'a/1700000000000000'],
   ['@until', '@holds', '@used', '@rest/1', '@handed/1', '/', '#', '*2', 'a#1/12*2', '{"a":1}', '!tooLarge', '\n'],

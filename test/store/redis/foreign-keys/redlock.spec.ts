@@ -10,8 +10,8 @@ describeWithRedisServer("Foreign data in Redlock's keys", () => {
   const servers = RedlockServers.use(3);
 
   /**
-   * What is told of something on a majority of the nodes, each description once; on a minority the lock works. Whatever
-   * changes there stands among them.
+   * Returns the distinct descriptions that errors give of foreign data on a majority of the servers; on a minority the
+   * lock works. A failed release or a change to the data adds an entry.
    */
   async function told(put: (redis: Redis) => Promise<unknown>, key: string): Promise<string[]> {
     const client = await servers.connectedClient({ nodeTimeout: '5s' });

@@ -6,7 +6,7 @@ import { type LockFixture } from '../../../support/lock-fixture.js';
 import { rejection, timed } from '../../../support/outcomes.js';
 import { waitFor } from '../../../support/wait-for.js';
 
-/** What somebody else may store where this library expects a key of its own, by how an error describes it. */
+/** What another application may store where this library expects a key of its own, by how an error describes it. */
 export const THINGS: readonly (readonly [what: string, put: (redis: Redis, key: string) => Promise<unknown>])[] = [
   ['a string without an expiry', async (redis, key) => redis.set(key, 'a text')],
   ['a string', async (redis, key) => redis.set(key, 'a text', 'EX', 3_600)],
@@ -44,14 +44,14 @@ export async function withStore<T>(
 
 export type Calls = Readonly<Record<string, (client: LockClient) => Promise<unknown>>>;
 
-/** What a plain lock `k` is asked for; who waits would do so for a minute. */
+/** The calls on a plain lock `k`. Those that wait would do so for a minute. */
 export const PLAIN: Calls = {
   acquire: async (client) => client.acquire('k', { wait: '1m' }),
   tryAcquire: async (client) => client.tryAcquire('k'),
   'several keys': async (client) => client.run(['a', 'k'], () => 'never', { wait: '1m' }),
 };
 
-/** What locks with shares are asked for. */
+/** The calls on locks with shares. */
 export const SHARED: Calls = {
   semaphore: async (client) => client.semaphore('k', { permits: 2 }).acquire({ wait: '1m' }),
   'tryAcquire of a semaphore': async (client) => client.semaphore('k', { permits: 2 }).tryAcquire(),
@@ -75,8 +75,8 @@ export function describedBy(error: unknown, key: string): string {
 }
 
 /**
- * What the calls are told that is stored under a key, each description once. Whatever else becomes of one stands among
- * them: another answer, a wait, a change of the key, a key that is left.
+ * Returns the distinct descriptions that the calls' errors give of the data under a key. Anything unexpected adds an
+ * entry: another outcome, a wait, a change to the key, or a leftover key.
  */
 export async function told(
   fixture: LockFixture,

@@ -4,7 +4,7 @@ import { LockFixture } from '../../../support/lock-fixture.js';
 import { rejection } from '../../../support/outcomes.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 
-// Whatever this library stores beside the fence has an expiry. What has none is somebody else's, however it is called.
+// Whatever this library stores beside the fence has an expiry. A key without one is foreign, whatever its name.
 describeWithRedisServer('Foreign data that looks like ours but has no expiry', () => {
   const fixture = LockFixture.use();
   const semaphore = async (client: LockClient): Promise<unknown> =>

@@ -17,7 +17,7 @@ function frozen(name: string): string {
   return readFileSync(new URL(`./scripts-0.1/${name}.lua`, import.meta.url), 'utf8');
 }
 
-/** What another process of version 0.1 says to Redis and hears from it. It uses nothing of this library. */
+/** Speaks to Redis as another process of version 0.1 does. It uses nothing of this library. */
 export class FrozenClient {
   readonly instance = `old-host-1-${randomBytes(16).toString('hex')}`;
   /** `<token> <member> <name of the lock>`, as they came. */
@@ -81,7 +81,7 @@ export class FrozenClient {
     return (await this.redis.eval(this.scripts.inspect, 2, name, `${name}:queue`)) as unknown[] | null;
   }
 
-  /** Waits as 0.1 does: told by a message, asks again now and then, confirms what it was granted. Returns the token. */
+  /** Waits as 0.1 does: listens for a grant, polls now and then, and confirms the grant. Returns the token. */
   async wait(key: string, member: string, leaseMs: number): Promise<string> {
     let arrival = '0';
     let asked = -Infinity;
@@ -104,7 +104,7 @@ export class FrozenClient {
     );
   }
 
-  /** The token of a grant that this member was told of. */
+  /** The token of a grant that was delivered to this member. */
   grantTo(member: string): string | undefined {
     const message = this.messages.findLast((each) => each.split(' ')[1] === member);
     return message?.split(' ')[0];

@@ -65,7 +65,7 @@ describeWithRedisServer('Version 0.1 and this version side by side', () => {
     await lock.release();
     const granted = tokenOf((await fixture.holds('order'))[0]);
     const got = await acquiring;
-    // Tokens are the time in µs: 3 s, and at most two polls; the other one of that process was not asked.
+    // Tokens are the time in µs: 3 s, and at most two polls; that process's second member got no grant.
     expect(got.fencingToken - granted).toBeGreaterThanOrEqual(2_990_000);
     expect(got.fencingToken - granted).toBeLessThan(6_000_000);
     expect(frozen.messages).toHaveLength(1);

@@ -30,7 +30,7 @@ describeWithRedisServer('The scripts of this version beside those of 0.1', () =>
     expect(before.map(({ what }) => what)).toEqual(steps);
   });
 
-  /** What stands in Redis after each step of a lock's life, and what was answered, without what differs each time. */
+  /** The data in Redis and the reply after each step of a lock's life, without the values that vary between runs. */
   async function everythingOf(scripts: ScriptTexts, name: string): Promise<{ what: string; state: string[] }[]> {
     const prefix = `${fixture.prefix}-${name}`;
     const [a, b] = [await fixture.old(scripts, prefix), await fixture.old(scripts, prefix)];

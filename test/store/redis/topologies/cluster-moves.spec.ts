@@ -114,7 +114,7 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
       const topology = Reflect.get(servers, 'cluster') as Cluster;
       const lock = physicalKey(fixture.prefix, 'first');
       for (let round = 0; round < 3; round++) {
-        // The answers say ASK; the table does not name the node that they send to.
+        // The replies are ASK redirections to a server that isn't in the slot table.
         const asked = Array.from({ length: 5 }, async () =>
           servers.run(renewScript, 'first', [lock], ['nobody#1/1', 1_000]),
         );

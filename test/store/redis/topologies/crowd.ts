@@ -13,7 +13,7 @@ export class Crowd {
   /** By key, in the order in which the work under them ended. */
   readonly stays = new Map<string, Stay[]>();
   readonly errors: LockError[] = [];
-  /** How often somebody worked while another one who had not lost the lock did. */
+  /** How often a caller's work overlapped with that of another caller that hadn't lost the lock. */
   overlaps = 0;
   private readonly inside = new Map<string, number>();
   private stopped = false;

@@ -6,7 +6,7 @@ import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../suppor
 import { waitFor } from '../../../support/wait-for.js';
 
 const PROCESSES = 10;
-/** Shorter than a failover takes: a lock that the new master has not heard of is over before it gives out another one. */
+/** Shorter than a failover, so a lock that wasn't replicated expires before the new master grants another. */
 const LEASES = [500, 900];
 
 describeWithRedisServer('Ten processes, and a master with replicas and Sentinels', () => {

@@ -27,7 +27,7 @@ describeWithRedisServer('A failover that is announced while a client looks up th
     const held = await holder.acquire('order', { ttl: '2s' });
     const waiting = waiter.acquire('order', { wait: '5s' }).catch(() => undefined);
     const failed = await group.currentMaster();
-    // The Sentinels' answers are late, their messages are not.
+    // The Sentinels' replies are late, their messages are not.
     for (const proxy of proxies) proxy.delay('answers', () => 3_000);
     await failed.kill();
     await waitFor(async () => !(await group.namedMasters()).has(failed.port), { timeoutMs: 60_000 });

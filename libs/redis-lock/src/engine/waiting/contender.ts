@@ -87,7 +87,7 @@ export interface ContenderOwner {
 export class Contender implements GrantReceiver {
   /** The last `held` reply, or the error of the last failed attempt. */
   lastOutcome: HeldReply | LockUnavailableError | undefined;
-  /** The entry in the owner's list of contenders. */
+  /** The entry in the owner's list of contenders. Unrelated to a reply's `place` in the store's queue. */
   place: Link<Contender> | undefined;
   private state: 'waiting' | 'confirming' | 'holding' | 'ended' = 'waiting';
   private member: Member;
@@ -95,7 +95,7 @@ export class Contender implements GrantReceiver {
   private lease: Lease | undefined;
   /** The arrival number in the store's queue. With it, a new member gets the place of the old one. */
   private arrival: number | undefined;
-  /** Whether the store can't see our inbox. It's then told not to skip this member as dead. */
+  /** Whether the store can't see our inbox. Attempts then set `unseen`, so that it doesn't skip the member. */
   private isInboxUnseen = false;
   /** The newest attempt whose reply was `held`. A grant can't have begun before that attempt was sent. */
   private lastHeldAttempt: Attempt | undefined;

@@ -46,7 +46,7 @@ describe('The inbox of a client', () => {
     expect(link.acquires.map((each) => each.key)).toEqual(keys);
   });
 
-  test('is reopened if the store does not see it, and if that fails, the store is told not to skip the member', async () => {
+  test('is reopened if the store does not see it, and if that fails, attempts set "unseen" to keep their place', async () => {
     const { client, link } = fixture.client();
     const unseen = async (carryOut: () => Promise<AcquireReply>): Promise<AcquireReply> => {
       const reply = await carryOut();

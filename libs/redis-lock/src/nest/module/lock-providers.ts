@@ -24,7 +24,7 @@ export function withLockProviders(
   const providers: Provider[] = [
     {
       provide: token,
-      // Injecting HTTP_ANSWERS validates it first: if it's invalid, the app must fail before anything connects.
+      // Injecting HTTP_RESPONSES validates it first: if it's invalid, the app must fail before anything connects.
       inject: [optionsToken, ModulesContainer, LockInstances, ...(name === undefined ? [HTTP_RESPONSES] : [])],
       useFactory: async (options: RedisLockModuleOptions, modules: ModulesContainer, instances: LockInstances) =>
         instances.start(() => new LockService(options, name, decoratedLockOptions(modules, name))),

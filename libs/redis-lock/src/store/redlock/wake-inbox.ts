@@ -8,7 +8,7 @@ import { time } from '../../shared/time.js';
 /** How long to wait for the other servers after the first one reports that a lock is free, in ms. */
 const COLLECT_MS = 10;
 
-/** How many servers have told a member that a lock is free. */
+/** How many servers have notified a member that a lock is free. */
 interface Hint {
   votes: number;
   readonly timer: NodeJS.Timeout;

@@ -1,6 +1,6 @@
 import type { Notices } from '../../../shared/warnings.js';
 
-/** Logs each message once: all nodes of a service report the same cause, and again at each connection. */
+/** Logs each message once: all servers of a service report the same cause, and again at each connection. */
 export function dedupeWarnings(warnings: Notices): Notices {
   const logged = new Set<string>();
   return {
