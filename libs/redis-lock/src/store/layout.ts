@@ -4,7 +4,7 @@
  * are in `redis/physical-key.ts`; docs/protocol.md has everything in one table.
  */
 
-export { COOLDOWN_HOLDER as RESTING } from '../shared/holder-messages.js';
+export { COOLDOWN_HOLDER } from '../shared/holder-messages.js';
 
 /**
  * The version of the protocol in docs/protocol.md: the names of keys, the fields and numbers that the scripts write,

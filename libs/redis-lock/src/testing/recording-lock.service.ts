@@ -84,11 +84,11 @@ export class RecordingLockService extends LockService {
   override async acquireTask(
     key: LockKey,
     options: LockOptions,
-    rest: (minHoldMs: number) => number,
+    cooldown: (minHoldMs: number) => number,
     retryMs?: number,
   ): Promise<ScopeHandle> {
     this.record('acquire', key, options);
-    return super.acquireTask(key, options, rest, retryMs);
+    return super.acquireTask(key, options, cooldown, retryMs);
   }
 
   /** @internal */

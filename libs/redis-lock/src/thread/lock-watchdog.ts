@@ -5,7 +5,7 @@ import type { LockStore, RenewCommand, RenewReply } from '../store/lock-store.js
 import { Login, type Secret } from '../store/redis/ioredis/login.js';
 import { RedisLockStore } from '../store/redis/redis.store.js';
 import { RedlockLockStore } from '../store/redlock/redlock.store.js';
-import { PULSE, type ClientNode, type ClientSource, type Pulse, type ThreadMessage } from './messages.js';
+import { PULSE, type ServerRef, type ClientSource, type Pulse, type ThreadMessage } from './messages.js';
 import { FIELD, slotsIn, type Slot } from './slots.js';
 
 /** How long the thread waits before it checks the slots again, in ms. */
@@ -50,7 +50,7 @@ function open(client: number, source: ClientSource, secrets: (Secret | undefined
   };
   // The owner may be blocked, so wait only for the first secret. A later secret is used for the next attempt.
   const secretOf = async (node: number): Promise<Secret | undefined> => {
-    parentPort?.postMessage({ client, node } satisfies ClientNode);
+    parentPort?.postMessage({ client, node } satisfies ServerRef);
     if (secrets[node] || !hasCredentials) return secrets[node];
     return new Promise((resolve) => (awaited[node] = resolve));
   };

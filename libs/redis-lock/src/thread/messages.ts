@@ -16,7 +16,7 @@ export interface ClientSource {
 }
 
 /** One server of a client. The standby thread sends this to request the server's newest secret. */
-export interface ClientNode {
+export interface ServerRef {
   readonly client: number;
   readonly node: number;
 }
@@ -24,7 +24,7 @@ export interface ClientNode {
 /** The messages to the standby thread. Everything else is in shared memory. */
 export type ThreadMessage =
   | { readonly opened: number; readonly source: ClientSource; readonly secrets: (Secret | undefined)[] }
-  | (ClientNode & { readonly secret: Secret })
+  | (ServerRef & { readonly secret: Secret })
   | { readonly closed: number }
   | { readonly page: Page }
   | { readonly lookAt: number };

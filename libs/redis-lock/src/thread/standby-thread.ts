@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 import { time } from '../shared/time.js';
 import type { Login } from '../store/redis/ioredis/login.js';
 import { moduleUrl } from './module-url.js';
-import { PULSE, type ClientNode, type ClientSource, type Pulse, type ThreadMessage } from './messages.js';
+import { PULSE, type ServerRef, type ClientSource, type Pulse, type ThreadMessage } from './messages.js';
 import { newPage, slotsIn, type Slot } from './slots.js';
 
 /**
@@ -40,7 +40,7 @@ export class StandbyThread {
       name: 'lock-watchdog',
       resourceLimits: { maxYoungGenerationSizeMb: 2 },
     });
-    this.worker.on('message', ({ client, node }: ClientNode) => {
+    this.worker.on('message', ({ client, node }: ServerRef) => {
       this.users
         .get(client)
         ?.logins[node]?.fresh()

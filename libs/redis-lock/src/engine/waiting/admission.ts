@@ -142,7 +142,7 @@ export function admitReaders(
   for (let next = requests.first; next && canShareLease(lease, first, next.settings); next = requests.first) {
     const joined = group.add(at);
     admission.onAcquired(joined.lease, false, false);
-    next.place?.remove();
+    next.listEntry?.remove();
     next.outcome?.onGranted(joined.lease, joined.token, at);
   }
 }

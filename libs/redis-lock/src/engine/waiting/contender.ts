@@ -88,7 +88,7 @@ export class Contender implements GrantReceiver {
   /** The last `held` reply, or the error of the last failed attempt. */
   lastOutcome: HeldReply | LockUnavailableError | undefined;
   /** The entry in the owner's list of contenders. Unrelated to a reply's `place` in the store's queue. */
-  place: Link<Contender> | undefined;
+  listEntry: Link<Contender> | undefined;
   private state: 'waiting' | 'confirming' | 'holding' | 'ended' = 'waiting';
   private member: Member;
   /** The lease that is being confirmed or held. */
@@ -170,7 +170,7 @@ export class Contender implements GrantReceiver {
       queue: canQueue ? { arrival: this.arrival, unseen: this.isInboxUnseen } : undefined,
       stillWanted: () => this.markSentIfWanted(attempt),
     });
-    attempt.isNew = false;
+    attempt.isInsideAcquireCall = false;
     const timeout = deadlines.schedule(timeoutMs, () => this.onTimeout(attempt), at.monotonic);
     pendingReply.then(
       (reply) => {

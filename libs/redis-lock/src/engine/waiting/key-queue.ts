@@ -91,11 +91,11 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   add(request: LockRequest): void {
     if (needsDedicatedContender(request.settings)) {
       const contender = new DedicatedContender(this.deps, this, request);
-      contender.place = this.dedicated.add(contender);
+      contender.listEntry = this.dedicated.add(contender);
       request.contender = contender;
       runOutsideContext(() => contender.sendAttempt(request.started));
     } else {
-      request.place = this.requests.add(request);
+      request.listEntry = this.requests.add(request);
       this.adjustContenders(request.started);
       const { exclusive } = this.admission;
       // Only requests beyond the number of contenders are sure to wait. The others have an attempt in flight.
@@ -106,8 +106,8 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
 
   /** Removes a caller that has given up. */
   remove(request: LockRequest): void {
-    if (!request.place?.remove()) {
-      if (request.contender?.place?.remove()) request.contender.cancel();
+    if (!request.listEntry?.remove()) {
+      if (request.contender?.listEntry?.remove()) request.contender.cancel();
     } else if (dedicatedRequestOf(this.contenders.first) === request) this.cancel(this.contenders.first);
     this.adjustContenders();
     this.cleanUpIfIdle();
@@ -118,7 +118,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     const next = this.requests.first;
     if (!next || !this.admission.allowsHandOver(lease) || !canHandOver(hold, next.settings)) return undefined;
     return () => {
-      next.place?.remove();
+      next.listEntry?.remove();
       next.outcome?.onGranted(lease, lease.nextToken(), now());
       this.adjustContenders();
     };
@@ -128,7 +128,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     const queues = this.requests.size > 0 && this.canReceiveGrants;
     if (lease !== this.admission.exclusive || !queues || this.contenders.size > 0) return undefined;
     const contender = new Contender(this.deps, this, this.key, true);
-    contender.place = this.contenders.add(contender);
+    contender.listEntry = this.contenders.add(contender);
     return () => contender.asSuccessor();
   }
 
@@ -157,12 +157,12 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
 
   onAcquired(contender: Contender, lease: Lease, at: Moment): void {
     const dedicatedRequest = dedicatedRequestOf(contender);
-    const isDedicated = dedicatedRequest !== undefined && !dedicatedRequest.place;
-    contender.place?.remove();
+    const isDedicated = dedicatedRequest !== undefined && !dedicatedRequest.listEntry;
+    contender.listEntry?.remove();
     this.admission.onAcquired(lease, isDedicated, !contender.lastOutcome);
     const next = isDedicated ? dedicatedRequest : this.requests.first;
     if (next && (isDedicated || fitsNextCaller(lease, next.settings, contender.longestRequestedMs))) {
-      next.place?.remove();
+      next.listEntry?.remove();
       next.outcome?.onGranted(lease, lease.token, at);
       if (!isDedicated && lease.share && isReader(lease.share))
         admitReaders(this.requests, lease, next.settings, this.admission, at);
@@ -188,9 +188,9 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     const concerned = requestsOf(contender, () => [...this.requests]);
     const isAboutReplicas = reason instanceof LockUnavailableError && reason.acknowledged !== undefined;
     const refused = isAboutReplicas ? concerned.filter(({ settings }) => settings.replicas) : concerned;
-    contender.place?.remove();
+    contender.listEntry?.remove();
     for (const request of refused) {
-      request.place?.remove();
+      request.listEntry?.remove();
       request.outcome?.onRefused(reason);
     }
     this.adjustContenders();
@@ -245,13 +245,13 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
       const contender = isQueuing(first.settings)
         ? new Contender(this.deps, this, this.key, true)
         : new DedicatedContender(this.deps, this, first);
-      contender.place = contenders.add(contender);
+      contender.listEntry = contenders.add(contender);
       runOutsideContext(() => contender.sendAttempt(at));
     }
   }
 
   private cancel(contender: Contender | undefined): void {
-    contender?.place?.remove();
+    contender?.listEntry?.remove();
     contender?.cancel();
   }
 

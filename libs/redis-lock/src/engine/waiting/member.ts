@@ -53,7 +53,7 @@ export class Member {
 export class Attempt {
   isSent = false;
   /** True until `store.acquire` returns. An attempt that is sent by then needn't read the clock again. */
-  isNew = true;
+  isInsideAcquireCall = true;
 
   constructor(
     readonly member: Member,
@@ -66,7 +66,7 @@ export class Attempt {
   markSent(generation: number): void {
     if (!this.isSent) this.member.attemptsInFlight++;
     this.isSent = true;
-    if (!this.isNew) this.sentAt = now();
+    if (!this.isInsideAcquireCall) this.sentAt = now();
     this.generation = generation;
   }
 

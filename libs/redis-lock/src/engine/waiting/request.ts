@@ -49,7 +49,7 @@ export class LockRequest {
   /** Receives the result from the key queue. */
   outcome: RequestOutcome | undefined;
   /** The request's place in that queue. A request with a dedicated contender has none. */
-  place: Link<LockRequest> | undefined;
+  listEntry: Link<LockRequest> | undefined;
   /** The dedicated contender, if the request is fair or makes a single attempt for permits. */
   contender: Contender | undefined;
   /** The member that holds the lock or is ahead in the queue, if the request has to wait. */

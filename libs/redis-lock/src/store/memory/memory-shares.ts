@@ -15,7 +15,7 @@ import {
   type ReleaseReply,
   type Share,
 } from '../lock-store.js';
-import { RESTING } from '../layout.js';
+import { COOLDOWN_HOLDER } from '../layout.js';
 import type { MemoryInboxes } from './memory-inboxes.js';
 import { MemoryQueues } from './memory-queue.js';
 import type { MemoryTokens } from './memory-tokens.js';
@@ -149,7 +149,7 @@ export class MemoryShares {
     if (!first) return undefined;
     return {
       status: 'held',
-      holder: first.member ?? RESTING,
+      holder: first.member ?? COOLDOWN_HOLDER,
       token: this.tokens.highest,
       heldSince: first.member === undefined ? undefined : Math.floor(first.token / 1000),
       remainingMs: first.expiresAt - leaseNow(),

@@ -27,7 +27,7 @@ import {
   type RenewCommand,
   type RenewReply,
 } from '../lock-store.js';
-import { RESTING, HANDED_OFF_HOLDER } from '../layout.js';
+import { COOLDOWN_HOLDER, HANDED_OFF_HOLDER } from '../layout.js';
 import { ExpiringValues } from './expiring-values.js';
 import { endOf, MemoryHolds, ownersOf, withOwners, type StoredHold } from './memory-holds.js';
 import { MemoryAdmin } from './memory-admin.js';
@@ -243,7 +243,7 @@ export class MemoryLockStore implements LockStore {
   private toHeldReply(key: string, hold: StoredHold): HeldReply {
     return {
       status: 'held',
-      holder: ownersOf(hold).keys().next().value ?? RESTING,
+      holder: ownersOf(hold).keys().next().value ?? COOLDOWN_HOLDER,
       ...(hold.member === undefined ? { token: 0, lastToken: hold.token } : { token: hold.token }),
       heldSince: Math.floor(hold.token / 1000),
       remainingMs: endOf(hold) - leaseNow(),

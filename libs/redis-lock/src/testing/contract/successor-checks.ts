@@ -66,12 +66,12 @@ export const successorChecks: Checks = {
     const successor = successorOf(client);
     const reply = await harness.release('a#1', { token, minHoldMs: SHORT, successor });
     assert.equal(reply.status, 'kept');
-    const rest = expectQueued(reply.successor);
-    assert.deepEqual([rest.token, rest.queued, rest.place.rejoined], [0, 1, false]);
-    assert.ok(rest.remainingMs <= SHORT);
+    const coolingDown = expectQueued(reply.successor);
+    assert.deepEqual([coolingDown.token, coolingDown.queued, coolingDown.place.rejoined], [0, 1, false]);
+    assert.ok(coolingDown.remainingMs <= SHORT);
     assert.equal(expectHeld(await harness.acquire('b#1')).queued, 1);
     await harness.untilFree();
-    const { arrival } = rest.place;
+    const { arrival } = coolingDown.place;
     assert.ok(
       expectFullLease(await harness.acquire(successor.member, { queue: { arrival } })).token >= token + SHORT_US,
     );

@@ -12,7 +12,7 @@ import {
   BEFORE_TOKEN,
   HANDED_OFF,
   COOLDOWN_FIELD,
-  RESTING,
+  COOLDOWN_HOLDER,
   UNSEEN,
   HANDED_OFF_HOLDER,
 } from '../../layout.js';
@@ -91,7 +91,7 @@ const HOLD = new RegExp(`^(.+)${BEFORE_TOKEN}(\\d{1,16})$`, 's');
 function parseHolderField(field: string): Pick<HeldReply, 'holder' | 'token' | 'lastToken' | 'heldSince'> {
   const [, member, digits] = HOLD.exec(field) ?? [];
   if (field === COOLDOWN_FIELD || field.startsWith(COOLDOWN_FIELD + BEFORE_NUMBER))
-    return { holder: RESTING, token: 0, heldSince: undefined, ...(digits && { lastToken: Number(digits) }) };
+    return { holder: COOLDOWN_HOLDER, token: 0, heldSince: undefined, ...(digits && { lastToken: Number(digits) }) };
   // A lock with shares that has no holders now, but has another member first in its queue.
   if (!member) return { holder: field, token: 0, heldSince: undefined };
   const token = Number(digits);
