@@ -28,6 +28,12 @@ import { time } from '../../shared/time.js';
  */
 const WAKE_UP_DELAY_MS = { min: 1, max: 5 };
 
+/**
+ * Work starts under an unconfirmed grant only if this much of it is left, in ms, so that the first renewal can still
+ * confirm it in time.
+ */
+const MIN_GRANT_LEFT_MS = GRANT_CONFIRM_MS / 3;
+
 /** The dependencies that all contenders of a client share. */
 export interface ContenderDeps extends EngineDeps {
   readonly inbox: Inbox;
@@ -154,6 +160,7 @@ export class Contender implements GrantReceiver {
   sendAttempt(at = now()): void {
     if (this.state !== 'waiting' || this.pendingAttempt) return;
     const { store, settings, deadlines, inbox } = this.deps;
+    // An inbox either delivers grants, or only wakes members so that they retry, as on Redlock.
     const canQueue = this.shouldQueue && (inbox.isUsable || inbox.wakes);
     // A member that can't receive its grant must not stay in the queue.
     if (this.member.isQueued && !canQueue) this.replaceMember(true);
@@ -239,7 +246,7 @@ export class Contender implements GrantReceiver {
     else if (attempt.member.isQueued && this.deps.inbox.isUsable) this.owner.onRejoined(this);
     const at = now();
     const lease = attempt.toLease(this.key, reply, at, this.share);
-    this.acceptLease(lease, lease.remainingAt(at) > (granted ? GRANT_CONFIRM_MS / 3 : 0), at);
+    this.acceptLease(lease, lease.remainingAt(at) > (granted ? MIN_GRANT_LEFT_MS : 0), at);
   }
 
   private onHeldReply(attempt: Attempt, reply: HeldReply): void {
@@ -270,6 +277,7 @@ export class Contender implements GrantReceiver {
     this.retryCount = 0;
     this.arrival = place.arrival;
     // The store skips members whose inbox it doesn't see. Open the inbox, and if that doesn't help, tell the store.
+    // `listening` is undefined if the store can't check.
     if (place.listening) inbox.onSeenByStore();
     if (place.listening === undefined) inbox.open();
     if (place.listening === false && !this.isInboxUnseen && inbox.onNotSeenByStore(attempt.sentAt.monotonic)) {
@@ -299,7 +307,7 @@ export class Contender implements GrantReceiver {
     if (this.state !== 'waiting' || token <= this.highestToken) return;
     const at = now();
     const lease = Lease.ofGrant(this.key, member.name, token, lastHeldAttempt?.sentAt ?? at, at, this.share);
-    const isFresh = lease.remainingAt(at) > GRANT_CONFIRM_MS / 3;
+    const isFresh = lease.remainingAt(at) > MIN_GRANT_LEFT_MS;
     // After a reconnect, the last `held` reply no longer shows how old the grant can be.
     this.acceptLease(lease, isFresh && lastHeldAttempt?.generation === this.deps.inbox.generation, at);
   }
