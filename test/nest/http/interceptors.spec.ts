@@ -9,17 +9,21 @@ import {
   type NestInterceptor,
   type Provider,
 } from '@nestjs/common';
-import { APP_INTERCEPTOR, ApplicationConfig, type ExternalContextCreator } from '@nestjs/core';
+import { APP_INTERCEPTOR, ApplicationConfig, ExternalContextCreator } from '@nestjs/core';
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
 import { RouterExecutionContext } from '@nestjs/core/router/router-execution-context.js';
 import { LockBusyError, RedisLockModule } from 'nestjs-redis-lock';
 import { concat, lastValueFrom, map, of, tap, timer, type Observable } from 'rxjs';
 import { InlineInterceptor, runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
 import { describeWithRedis } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
 import { NestFixture, PLATFORMS } from '../support/nest-fixture.js';
 
 // oxlint-disable-next-line typescript/unbound-method
 const { intercept: unpatched } = InterceptorsConsumer.prototype;
+
+/** Specs run the source, so the build is a second copy of the library. */
+const BUILT_COPY = '../../../libs/redis-lock/dist/esm/nest/http/inline-interceptor.js';
 
 function refuse(): never {
   throw new LockBusyError('secret', 'it is held', undefined);
@@ -56,6 +60,23 @@ class Routes {
   @UseGuards({ canActivate: refuse })
   guard(): void {}
 
+  readonly closed: number[] = [];
+
+  @Get('started')
+  async started(@Query('id') id: string): Promise<AsyncGenerator<string>> {
+    const chunks = this.chunks(Number(id));
+    await chunks.next();
+    return chunks;
+  }
+
+  private async *chunks(id: number): AsyncGenerator<string> {
+    try {
+      yield* ['first', 'second'];
+    } finally {
+      this.closed.push(id);
+    }
+  }
+
   @Sse('events')
   events(): Observable<{ data: string }> {
     return concat(of({ data: 'first' }), timer(0).pipe(map(refuse)));
@@ -73,7 +94,6 @@ class Routes {
   }
 }
 
-/** The source is a second copy beside the built package. */
 class OfAnotherCopy extends InlineInterceptor implements NestInterceptor {
   intercept = (): never => {
     throw new Error('Nest has called it, which would log DEPENDENCY_CHANGED.');
@@ -134,6 +154,13 @@ describeWithRedis("The module's interceptor", () => {
       expect(chains).not.toHaveBeenCalled();
     });
 
+    test('lets Nest close a started generator that it never reads', async () => {
+      const server = await fixture.server({ platform, controllers: [Routes] });
+      for (const id of [1, 2, 3]) await fetch(`${await server.app.getUrl()}/started?id=${id}`, { method: 'HEAD' });
+      await waitFor(() => server.app.get(Routes).closed.length === 3);
+      expect(server.app.get(Routes).closed).toEqual([1, 2, 3]);
+    });
+
     test("leaves the router an empty list for such a route, and still maps the route's errors", async () => {
       const server = await fixture.server({ platform, controllers: [Routes] });
       const intercept = jest.spyOn(InterceptorsConsumer.prototype, 'intercept');
@@ -149,6 +176,18 @@ describeWithRedis("The module's interceptor", () => {
     const providers = [{ provide: APP_INTERCEPTOR, useValue: new OfAnotherCopy() }];
     const server = await fixture.server({ controllers: [Routes], providers });
     expect([(await server.get('/plain')).text, changes()]).toEqual(['plain, mapped', []]);
+  });
+
+  test('keeps mapping the errors of a served route after another copy of the library has patched Nest', async () => {
+    const server = await fixture.server({ controllers: [Routes] });
+    expect((await server.get('/rejects')).status).toBe(429);
+    const consumer: { intercept: unknown } = InterceptorsConsumer.prototype;
+    const { intercept } = consumer;
+    fixture.closeLater(() => (consumer.intercept = intercept));
+    const copy = (await import(BUILT_COPY)) as { runInterceptorsInline: typeof runInterceptorsInline };
+    await copy.runInterceptorsInline(server.app.get(ExternalContextCreator));
+    expect(consumer.intercept).not.toBe(intercept);
+    expect((await server.get('/rejects')).status).toBe(429);
   });
 
   test('gives the same responses, and warns once, if Nest calls it like any other', async () => {

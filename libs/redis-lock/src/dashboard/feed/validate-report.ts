@@ -1,6 +1,6 @@
 import { TASK_PREFIX } from '../../client/tasks/task-keys.js';
 import type { Report } from '../reporting/messages.js';
-import { mergeHotKeys as addedUpKeys } from '../reporting/hot-key-log.js';
+import { mergeHotKeys } from '../reporting/hot-key-log.js';
 import { sumByTemplate } from './activity-totals.js';
 import { toProcessRows } from './process-rows.js';
 import { mergeTaskRows } from './task-rows.js';
@@ -10,7 +10,7 @@ import { mergeTaskRows } from './task-rows.js';
  */
 export function isValidReport(report: Report): boolean {
   try {
-    JSON.stringify([toProcessRows([], [report]), mergeTaskRows(new Map(), [report]), addedUpKeys(report.hotKeys)]);
+    JSON.stringify([toProcessRows([], [report]), mergeTaskRows(new Map(), [report]), mergeHotKeys(report.hotKeys)]);
     sumByTemplate(report.points);
     if (!report.tasks.every(({ key }) => key.startsWith(TASK_PREFIX))) return false;
     return Object.values(report.events).every((events) => events.every(({ at }) => typeof at === 'number'));

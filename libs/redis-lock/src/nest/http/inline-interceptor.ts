@@ -18,7 +18,7 @@ export interface Call {
 interface Consumer {
   intercept: (
     this: Consumer,
-    interceptors: NestInterceptor[],
+    interceptors: InterceptorList,
     args: unknown[],
     instance: object,
     handler: () => unknown,
@@ -75,12 +75,14 @@ interface Plan {
   readonly around: InlineInterceptor[];
 }
 
+/** A plan is kept on Nest's list of interceptors, where the patch of another copy of the library finds it too. */
+const PLAN = Symbol.for('nestjs-redis-lock.interceptor-plan');
+
+type InterceptorList = NestInterceptor[] & { readonly [PLAN]?: Plan };
+
 const PASS_THROUGH: NestInterceptor = { intercept: (_, next) => next.handle() };
 
 const patches = new WeakMap<object, Promise<void>>();
-
-/** By the list of interceptors that Nest keeps for each handler. */
-const plans = new WeakMap<object, Plan>();
 
 /**
  * Takes each {@link InlineInterceptor} out of the chains that Nest builds; handlers without one aren't affected. If this
@@ -101,7 +103,7 @@ async function patchIfKnown(prototype: Consumer, consumer: Consumer): Promise<vo
     (await buildsChainsAsKnown(intercept, consumer)) && routerPassesEmptyLists();
   if (!(await probe().catch(() => false))) return;
   prototype.intercept = function interceptInline(interceptors, args, instance, handler, next, type): Promise<unknown> {
-    const { links, around } = plans.get(interceptors) ?? createPlan(interceptors, handler, type);
+    const { links, around } = interceptors[PLAN] ?? createPlan(interceptors, handler, type);
     let result = intercept.call(this, links, args, instance, handler, next, type);
     for (const inline of around) result = inline.mapResult(result, { type, args });
     return result;
@@ -118,7 +120,7 @@ function createPlan(interceptors: NestInterceptor[], handler: object, type: stri
   }
   // The router prepares for a chain on each request unless its own list is empty.
   if (type === 'http' && plan.links.length === 0) interceptors.length = 0;
-  plans.set(interceptors, plan);
+  Object.defineProperty(interceptors, PLAN, { value: plan });
   return plan;
 }
 

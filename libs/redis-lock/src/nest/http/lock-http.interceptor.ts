@@ -107,14 +107,16 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
   }
 
   /**
-   * A locked generator only acquires its lock when Nest reads the first chunk, after all interceptors have returned.
+   * A locked generator only acquires its lock when Nest reads the first chunk, after all interceptors have returned. It's
+   * patched rather than wrapped, because closing a wrapper that was never read wouldn't close the generator.
    */
-  private async *mapStreamErrors(chunks: AsyncGenerator, call: Call): AsyncGenerator {
-    try {
-      yield* chunks;
-    } catch (error) {
-      throw this.mapError(error, call);
-    }
+  private mapStreamErrors(chunks: AsyncGenerator, call: Call): AsyncGenerator {
+    const next = chunks.next.bind(chunks);
+    chunks.next = async (...args) =>
+      next(...args).catch((error: unknown) => {
+        throw this.mapError(error, call);
+      });
+    return chunks;
   }
 }
 
