@@ -21,13 +21,13 @@ export const sleep = async (ms: number): Promise<void> => new Promise((resolve) 
 /** Faults between one client and its store. Each number counts the next commands or messages that are affected. */
 export interface Faults {
   /** Commands that run, but whose reply is replaced by an error. */
-  lostAnswers: number;
+  lostReplies: number;
   /** Commands that don't run, and fail with an error that doesn't reveal that. */
   lostCommands: number;
   /** Grants that never arrive. */
   lostGrants: number;
   /** Replies that arrive late. */
-  lateAnswers: number;
+  lateReplies: number;
   /** Commands that reach the store late, so that others overtake them. */
   lateCommands: number;
   /** Grants that arrive late. */
@@ -37,10 +37,10 @@ export interface Faults {
 }
 
 const NO_FAULTS: Faults = {
-  lostAnswers: 0,
+  lostReplies: 0,
   lostCommands: 0,
   lostGrants: 0,
-  lateAnswers: 0,
+  lateReplies: 0,
   lateCommands: 0,
   lateGrants: 0,
   byMs: 0,
@@ -115,8 +115,8 @@ export class Link implements LockStore {
   private async pass<Reply>(key: string, carryOut: () => Promise<Reply>): Promise<Reply> {
     const { byMs } = this.faults;
     if (this.take('lostCommands')) throw new LockUnavailableError(key, 'the command was lost');
-    const isLost = this.take('lostAnswers');
-    const isLate = this.take('lateAnswers');
+    const isLost = this.take('lostReplies');
+    const isLate = this.take('lateReplies');
     if (this.take('lateCommands')) await sleep(byMs);
     const reply = await carryOut();
     if (isLost) throw new LockUnavailableError(key, 'the answer was lost');

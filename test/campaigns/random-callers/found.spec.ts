@@ -36,7 +36,7 @@ describe('Bugs that random callers found', () => {
       const next = client.run('k', () => 'ran', { fair: true, wait: '8s' });
       await sleep(1_000);
       // They poll after 1.5 s; the first caller aborts before the reply arrives.
-      Object.assign(link.faults, { lateAnswers: 1, byMs: 200 });
+      Object.assign(link.faults, { lateReplies: 1, byMs: 200 });
       await sleep(600);
       first.abort();
       expect(await Promise.all([gone, next])).toEqual(['gone', 'ran']);
@@ -56,7 +56,7 @@ describe('Bugs that random callers found', () => {
       await (await opening).release();
 
       const held = await other.acquire('k');
-      Object.assign(link.faults, { lateAnswers: 2, byMs: 50 });
+      Object.assign(link.faults, { lateReplies: 2, byMs: 50 });
       const waiting = client.acquire('k');
       await sleep(10);
       // The grant arrives at once, before the reply that says that the caller is queued.

@@ -168,10 +168,10 @@ const breaks = fc.constantFrom('commands' as const, 'inboxes' as const).map(
 );
 
 const kinds: (keyof Faults)[] = [
-  'lostAnswers',
+  'lostReplies',
   'lostCommands',
   'lostGrants',
-  'lateAnswers',
+  'lateReplies',
   'lateCommands',
   'lateGrants',
 ];

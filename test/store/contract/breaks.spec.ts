@@ -219,7 +219,7 @@ const brokenAnswers: Broken[] = [
 
 const brokenAdmin: Broken[] = [
   [admin.DescribesNobody, /describes a key that is free/],
-  [admin.HidesThatKeysRest, /describes a key that is free/],
+  [admin.HidesCooldowns, /describes a key that is free/],
   [admin.ListsLocksTwice, /lists each matching lock once/],
   [admin.ListsAllLocks, /lists each matching lock once/],
   [admin.ListsMoreThanAskedFor, /lists each matching lock once/],

@@ -9,7 +9,7 @@ export class DescribesNobody extends Store {
 }
 
 /** Reports a key in its cooldown as free. */
-export class HidesThatKeysRest extends Store {
+export class HidesCooldowns extends Store {
   protected override async describe(key: string): Promise<LockDescription> {
     return { ...(await super.describe(key)), restMs: undefined };
   }

@@ -122,7 +122,7 @@ describe('A held lock', () => {
       const { client, link } = fixture.client();
       const events = eventsOf(client);
       const lock = await client.acquire(key);
-      link.faults.lostAnswers = 1;
+      link.faults.lostReplies = 1;
       const outcome = outcomeOf(lock.release());
       await fixture.pass(100);
       expect(outcome.value).toBe('released');

@@ -10,7 +10,7 @@ describe('A contender', () => {
   describe('that gets no reply, or a late one,', () => {
     test('retries as the same member, so that one release frees the lock', async () => {
       const { client, link } = fixture.client();
-      link.faults.lostAnswers = 1;
+      link.faults.lostReplies = 1;
       const caller = outcomeOf(client.acquire(key));
       await fixture.pass(100);
       const [first, second] = link.acquires;
@@ -77,7 +77,7 @@ describe('A contender', () => {
 
     test('counts its lease from when the command was sent, not from the reply', async () => {
       const { client, link } = fixture.client({ commandTimeout: '5s' });
-      Object.assign(link.faults, { lateAnswers: 2, byMs: 800 });
+      Object.assign(link.faults, { lateReplies: 2, byMs: 800 });
       const caller = outcomeOf(client.acquire(key, { ttl: '3s', renew: false }));
       await fixture.pass(800);
       expect(caller.value?.remaining).toBeLessThanOrEqual(2_200);
@@ -90,7 +90,7 @@ describe('A contender', () => {
 
     test('checks a lease that had expired when the reply arrived, and acquires the lock again', async () => {
       const { client, link } = fixture.client();
-      Object.assign(link.faults, { lateAnswers: 1, byMs: 600 });
+      Object.assign(link.faults, { lateReplies: 1, byMs: 600 });
       const caller = outcomeOf(client.acquire(key, { ttl: 500 }));
       await fixture.pass(590);
       expect(link.renewals).toEqual([]);
@@ -157,7 +157,7 @@ describe('A contender', () => {
 
     test('continues for the next caller, and extends a lease that is too short before the work starts', async () => {
       const { client, link } = fixture.client();
-      Object.assign(link.faults, { lateAnswers: 1, byMs: 300 });
+      Object.assign(link.faults, { lateReplies: 1, byMs: 300 });
       const first = outcomeOf(client.acquire(key, { ttl: '1s', wait: 100 }));
       const second = outcomeOf(client.acquire(key, { ttl: '1m' }));
       await fixture.pass(301);
@@ -169,7 +169,7 @@ describe('A contender', () => {
 
     test('releases a lease that is too long, and queues the next caller in the same command', async () => {
       const { client, link } = fixture.client();
-      Object.assign(link.faults, { lateAnswers: 1, byMs: 300 });
+      Object.assign(link.faults, { lateReplies: 1, byMs: 300 });
       outcomeOf(client.acquire(key, { ttl: '1h', wait: 100 }));
       const second = outcomeOf(client.acquire(key, { ttl: '4s' }));
       await fixture.pass(301);

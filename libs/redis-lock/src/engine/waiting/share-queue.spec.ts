@@ -13,7 +13,7 @@ describe('The callers of one process that want a share of a lock', () => {
 
   test('send attempts in parallel while permits are free, and get one permit each', async () => {
     const { client, link } = fixture.client();
-    Object.assign(link.faults, { lateAnswers: Infinity, byMs: 100 });
+    Object.assign(link.faults, { lateReplies: Infinity, byMs: 100 });
     const got = callers(client, 20, { permits: 20 });
     await fixture.pass(100);
     expect(got).toHaveLength(8);
