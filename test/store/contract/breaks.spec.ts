@@ -3,7 +3,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { LockStore } from 'nestjs-redis-lock/store';
 import { storeContract } from 'nestjs-redis-lock/testing';
 import * as admin from './broken-admin.js';
-import * as answers from './broken-answers.js';
+import * as answers from './broken-stored-results.js';
 import * as fences from './broken-fences.js';
 import * as grants from './broken-grants.js';
 import * as health from './broken-health.js';
