@@ -29,8 +29,8 @@ export const PAGE_ROWS = [
   ['CPU per request, µs: no lock, on Express', '每个请求的 CPU，µs：不加锁，Express', 'plain-route', CPU],
   ['CPU per request, µs: no lock, on Fastify', '每个请求的 CPU，µs：不加锁，Fastify', 'plain-route-fastify', CPU],
   [
-    'Locks/s: one caller, Redlock on 5 nodes',
-    '每秒加锁：单个调用者，5 节点 Redlock',
+    'Locks/s: one caller, Redlock on 5 servers',
+    '每秒加锁：单个调用者，5 台服务器的 Redlock',
     'nodes',
     RATE,
     { [OWN]: `${OWN}, 5 nodes`, floor: 'a bare majority' },
