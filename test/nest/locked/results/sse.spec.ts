@@ -58,6 +58,18 @@ class FeedController {
   noWaitHandler(@Param('id') id: string): Observable<MessageEvent> {
     return this.feed.events(id);
   }
+
+  @Sse('short-wait/:id')
+  @Locked('feed:<id>', { wait: '100ms' })
+  shortWait(@Param('id') id: string): Observable<MessageEvent> {
+    return this.feed.events(id);
+  }
+
+  @Sse('short-wait-handler/:id')
+  @LockedHandler('feed:<params.id>', { wait: '100ms' })
+  shortWaitHandler(@Param('id') id: string): Observable<MessageEvent> {
+    return this.feed.events(id);
+  }
 }
 
 const ROUTES = ['above', 'below', 'handler'];
@@ -126,7 +138,7 @@ describeWithRedis('A locked @Sse route', () => {
       },
     );
 
-    test.each(['no-wait', 'no-wait-handler'])(
+    test.each(['no-wait', 'no-wait-handler', 'short-wait', 'short-wait-handler'])(
       `reports a busy lock to the client without the key: %s on ${platform}`,
       async (route) => {
         const { server } = await start();

@@ -1,67 +1,112 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { concatMap, defer, finalize, isObservable, map, Observable, of, tap } from 'rxjs';
 import { copyIdentity, type Method } from '../locked/decorated-method.js';
 import { LockAbortedError } from '../../shared/lock.errors.js';
-import type { LockHandle } from '../../engine/model/lock-handle.js';
+import { isThenable } from '../../shared/thenable.js';
 
-const currentWork = new AsyncLocalStorage<HandlerWork>();
+/** Calls a handler, or subscribes to its Observable, after the lock has been released. */
+export type CallLate = (kind: 'promise' | 'observable', call: () => unknown) => unknown;
 
-/**
- * Tracks a handler that runs under a lock, so that the lock outlasts it. An outer interceptor may stop waiting for the
- * response, for example after a timeout. The handler's promise keeps running even then, and Nest still calls a handler
- * whose pipes haven't finished.
- */
-export class HandlerWork {
-  /** The tracker of another lock around the same handler. */
-  private readonly outer = currentWork.getStore();
-  private isCalled = false;
-  /**
-   * How many promises of the handler haven't settled. There are several if an interceptor calls it again, or if it
-   * calls other locked handlers.
-   */
-  private running = 0;
-  private abortError: LockAbortedError | undefined;
-  private onEnd: (() => unknown) | undefined;
+/** The work that each tracked handler belongs to, if it's called from here. */
+const works = new AsyncLocalStorage<ReadonlyMap<Method, HandlerWork | undefined>>();
 
-  run<T>(next: () => T): T {
-    return currentWork.run(this, next);
-  }
-
-  /**
-   * Called when the caller has stopped waiting for the response. Releases the lock once the handler has finished. If
-   * the handler hasn't been called yet, it won't be.
-   */
-  abandon(lock: LockHandle): void {
-    this.abortError = new LockAbortedError(
-      lock.key,
-      new Error("The caller is no longer waiting for the handler's result."),
-    );
-    this.onEnd = () => lock.release();
-    if (this.running === 0) this.onEnd();
-  }
-
-  /** Calls the handler, or a method with the same decorator that the handler calls. */
-  call(handler: () => unknown): unknown {
-    if (this.abortError && !this.isCalled) throw this.abortError;
-    const result = handler();
-    this.track(result instanceof Promise ? result : Promise.resolve());
-    return result;
-  }
-
-  private track(work: Promise<unknown>): void {
-    this.isCalled = true;
-    this.running++;
-    const end = (): unknown => --this.running === 0 && this.onEnd?.();
-    work.then(end, end);
-    this.outer?.track(work);
-  }
+function runWith<T>(handler: Method, work: HandlerWork | undefined, next: () => T): T {
+  return works.run(new Map(works.getStore()).set(handler, work), next);
 }
 
-/** Wraps a handler so that the surrounding `HandlerWork` learns when it has finished. */
-export function trackHandler(descriptor: PropertyDescriptor): void {
+/** Wraps a handler so that it reports to its {@link HandlerWork}, and returns the wrapper. */
+export function trackHandler(descriptor: PropertyDescriptor): Method {
   const original = descriptor.value as Method;
-  descriptor.value = copyIdentity(function (this: object, ...args: never[]): unknown {
-    const call = (): unknown => original.apply(this, args);
-    const work = currentWork.getStore();
-    return work ? work.call(call) : call();
+  const tracked = copyIdentity(function (this: object, ...args: never[]): unknown {
+    const work = works.getStore()?.get(tracked);
+    if (!work) return original.apply(this, args);
+    // A handler that calls itself isn't a second attempt.
+    return work.call(() => runWith(tracked, undefined, () => original.apply(this, args)));
   }, original);
+  descriptor.value = tracked;
+  return tracked;
+}
+
+/**
+ * What runs under the lock of one request. The Observable of an interceptor doesn't tell when that has ended: others may
+ * time out, retry, respond early or emit a promise, and the handler goes on regardless.
+ */
+export class HandlerWork {
+  /** Set once the release has begun. */
+  released: Promise<unknown> | undefined;
+  /** The promises and subscriptions that haven't ended. */
+  private readonly pending = new Set<object>();
+  private runningCall: Promise<unknown> | undefined;
+  private abortError: LockAbortedError | undefined;
+  private release: (() => Promise<unknown>) | undefined;
+
+  constructor(
+    private readonly handler: Method,
+    private readonly callLate: CallLate,
+  ) {}
+
+  get isIdle(): boolean {
+    return this.pending.size === 0;
+  }
+
+  /** Subscribes to the inner interceptors and the handler. Awaits the promises that they emit, as Nest would later. */
+  run(next: () => Observable<unknown>): Observable<unknown> {
+    return new Observable((subscriber) => runWith(this.handler, this, () => next().subscribe(subscriber))).pipe(
+      map((value) => (isThenable(value) ? this.track(value) : value)),
+      concatMap((value) => (isThenable(value) ? value : of(value))),
+    );
+  }
+
+  /** Refuses the calls that haven't started, because the request has failed. Nest would make them after slow pipes. */
+  abort(key: string): void {
+    this.abortError = new LockAbortedError(key, new Error("The caller is no longer waiting for the handler's result."));
+  }
+
+  /** Releases the lock as soon as nothing is running. Waits for the release only if that is now. */
+  async end(release: () => Promise<unknown>): Promise<unknown> {
+    this.release = release;
+    return this.releaseIfIdle();
+  }
+
+  call(handler: () => unknown): unknown {
+    if (this.abortError) throw this.abortError;
+    // An interceptor may retry after a timeout, while the first attempt still runs.
+    const again = (): unknown => this.call(handler);
+    if (this.runningCall) return this.track(this.runningCall.then(again, again));
+    const result = this.released ? this.callLate('promise', async () => handler()) : handler();
+    if (!isThenable(result)) return this.trackObservable(result);
+    this.runningCall = this.track(result).finally(() => (this.runningCall = undefined));
+    return this.runningCall.then((value) => this.trackObservable(value));
+  }
+
+  private track(work: PromiseLike<unknown>): Promise<unknown> {
+    const promise = Promise.resolve(work);
+    const end = this.begin();
+    promise.then(end, end);
+    return promise;
+  }
+
+  private trackObservable(result: unknown): unknown {
+    if (!isObservable(result)) return result;
+    return defer(() => {
+      if (this.released) return this.callLate('observable', () => result) as Observable<unknown>;
+      const end = this.begin();
+      // `finalize` alone would come after the subscriber has seen the end.
+      return result.pipe(tap({ complete: end, error: end }), finalize(end));
+    });
+  }
+
+  /** Counts a piece of work until the returned function is called. */
+  private begin(): () => void {
+    const end = (): void => {
+      this.pending.delete(end);
+      if (!this.released) void this.releaseIfIdle();
+    };
+    this.pending.add(end);
+    return end;
+  }
+
+  private releaseIfIdle(): Promise<unknown> | undefined {
+    return this.isIdle ? (this.released ??= this.release?.()) : undefined;
+  }
 }

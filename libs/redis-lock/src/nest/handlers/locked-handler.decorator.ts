@@ -49,8 +49,8 @@ export function LockedHandler(key: string | readonly string[], options: LockedHa
       : parseHandlerTemplate(key as string, where);
     const { instance, ...checked } = checkOptions(options, where, ['instance']);
     addMethodLock(method, { key, options: checked, instance, hasClassDefaults: true });
-    trackHandler(descriptor);
-    UseInterceptors(lockedHandlerInterceptor(templates, checked, instance))(target, name, descriptor);
+    const interceptor = lockedHandlerInterceptor(trackHandler(descriptor), templates, checked, instance);
+    UseInterceptors(interceptor)(target, name, descriptor);
   };
 }
 

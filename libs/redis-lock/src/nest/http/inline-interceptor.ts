@@ -6,6 +6,7 @@ import { SSE_METADATA } from '@nestjs/common/constants.js';
 import type { ExternalContextCreator } from '@nestjs/core';
 import { RouterExecutionContext } from '@nestjs/core/router/router-execution-context.js';
 import { catchError, from, isObservable, lastValueFrom, map, throwError, type Observable } from 'rxjs';
+import { isThenable } from '../../shared/thenable.js';
 
 /** One call of a handler. */
 export interface Call {
@@ -61,9 +62,16 @@ export abstract class InlineInterceptor {
 
   private mapEmitted(source: Observable<unknown>, call: Call): Observable<unknown> {
     return source.pipe(
-      map((value) => this.mapValue(value, call)),
+      map((value) => (isThenable(value) ? this.mapEmittedPromise(value, call) : this.mapValue(value, call))),
       catchError((error: unknown) => throwError(() => this.mapError(error, call))),
     );
+  }
+
+  /** Nest awaits a promise that is the last value. It ignores earlier ones, whose rejections may be handled already. */
+  private mapEmittedPromise(promise: PromiseLike<unknown>, call: Call): Promise<unknown> {
+    const mapped = this.mapResult(Promise.resolve(promise), call);
+    mapped.catch(() => undefined);
+    return mapped;
   }
 }
 
@@ -71,7 +79,7 @@ export abstract class InlineInterceptor {
 interface Plan {
   /** What Nest builds the chain from. */
   readonly links: NestInterceptor[];
-  /** The inline interceptors that come before all links, from the inside out. */
+  /** The inline interceptors, from the inside out. They also map what the links before them throw. */
   readonly around: InlineInterceptor[];
 }
 
@@ -113,10 +121,15 @@ async function patchIfKnown(prototype: Consumer, consumer: Consumer): Promise<vo
 function createPlan(interceptors: NestInterceptor[], handler: object, type: string | undefined): Plan {
   const plan: Plan = { links: [], around: [] };
   for (const interceptor of interceptors) {
-    if (!isInline(interceptor)) plan.links.push(interceptor);
+    if (!isInline(interceptor)) {
+      plan.links.push(interceptor);
+      continue;
+    }
+    plan.around.unshift(interceptor);
     // An event stream keeps its chain: behind one, it opens while the handler runs, and a plain result is an event.
-    else if (plan.links.length === 0 && !sendsEvents(handler)) plan.around.unshift(interceptor);
-    else plan.links.push(joinLinks(plan.links.pop() ?? PASS_THROUGH, interceptor));
+    if (plan.links.length > 0 || sendsEvents(handler)) {
+      plan.links.push(joinLinks(plan.links.pop() ?? PASS_THROUGH, interceptor));
+    }
   }
   // The router prepares for a chain on each request unless its own list is empty.
   if (type === 'http' && plan.links.length === 0) interceptors.length = 0;

@@ -98,12 +98,16 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
     const response = responseTo(error, this.responses);
     if (!response) return error;
     if (type === 'graphql') return new LockGraphqlException(error, response);
-    if (error instanceof LockTimeoutError) {
-      const [, httpResponse] = args;
-      const seconds = Math.max(1, Math.ceil(error.waitedMs / 1000));
-      this.adapterHost.httpAdapter.setHeader(httpResponse, 'Retry-After', String(seconds));
-    }
+    if (error instanceof LockTimeoutError) this.setRetryAfter(args[1], error.waitedMs);
     return new LockHttpException(error, response);
+  }
+
+  private setRetryAfter(response: unknown, waitedMs: number): void {
+    try {
+      this.adapterHost.httpAdapter.setHeader(response, 'Retry-After', String(Math.max(1, Math.ceil(waitedMs / 1000))));
+    } catch {
+      // The response has begun, as an event stream's does at once. The client must still get the lock error.
+    }
   }
 
   /**

@@ -10,7 +10,9 @@ import { LockBusyError, LockTimeoutError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
 import { LockWarningError, type Notices } from '../../shared/warnings.js';
-import { rawResponse, acquireWhileConnected } from '../handlers/locked-handler.interceptor.js';
+import { rawResponse, acquireWhileConnected } from '../http/http-response.js';
+import { HandlerWork } from '../handlers/handler-work.js';
+import type { Method } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
 import { createKeyError } from './idempotency-key.js';
 import { replay } from './replay.js';
@@ -28,6 +30,8 @@ export interface ExchangeDeps {
   readonly locks: LockService;
   /** `Orders.create`, for warnings. */
   readonly name: string;
+  /** The handler, from `trackHandler`. */
+  readonly method: Method;
   /** One lock key for each name of the client's key. */
   readonly keys: readonly LockKey[];
   readonly options: Omit<IdempotentOptions, 'signal'>;
@@ -54,6 +58,8 @@ export class IdempotentExchange {
   private completion: Promise<unknown> | undefined;
   private value: unknown;
   private isAbandoned = false;
+  /** Passes the result, or an error, to the outer interceptors while the lock is still held. */
+  private emit: (outcome: unknown) => void = () => undefined;
   /** Logs each warning once, instead of for every request. */
   private readonly notices: Notices = {
     warn: (code, message) => this.deps.locks.warnings.warn(code, message, { once: message }),
@@ -61,7 +67,7 @@ export class IdempotentExchange {
 
   constructor(private readonly deps: ExchangeDeps) {
     this.response = deps.context.switchToHttp().getResponse<HttpResponse>();
-    this.raw = rawResponse(deps.context);
+    this.raw = rawResponse(this.response);
     this.routeStatus = this.raw.statusCode;
   }
 
@@ -69,11 +75,11 @@ export class IdempotentExchange {
   async run(): Promise<unknown> {
     return new Promise((resolve, reject) => {
       let isEmitted = false;
-      const emitResult = (): void => {
+      this.emit = (outcome): void => {
         isEmitted = true;
-        resolve(this.value);
+        resolve(outcome);
       };
-      this.completion = this.runOrReplay(emitResult);
+      this.completion = this.runOrReplay();
       this.completion.then(resolve, (error: Error) => {
         if (!isEmitted) reject(error);
         // A misuse has been logged already, and didn't prevent the response from being stored.
@@ -99,7 +105,7 @@ export class IdempotentExchange {
     await Promise.allSettled([this.completion]);
   }
 
-  private async runOrReplay(emitResult: () => void): Promise<unknown> {
+  private async runOrReplay(): Promise<unknown> {
     const { locks, name, keys, options, context } = this.deps;
     const identity = await identifyRequest(context.switchToHttp().getRequest<IdempotentRequest>(), this.notices);
     const once = async ([key, ...others]: readonly LockKey[], signal: AbortSignal): Promise<StoredResponse> =>
@@ -108,7 +114,7 @@ export class IdempotentExchange {
         async (lock) => {
           asCall(lock, { name });
           this.scopes.push(...runningScopes().filter(({ handle }) => handle === lock));
-          return others.length > 0 ? once(others, signal) : this.runHandler(lock, identity, emitResult);
+          return others.length > 0 ? once(others, signal) : this.runHandler(lock, identity);
         },
         { ...options, signal },
       );
@@ -118,7 +124,7 @@ export class IdempotentExchange {
     } catch (error) {
       if (error instanceof SkipStoring) return this.value;
       if (this.recorder || !(error instanceof LockBusyError || error instanceof LockTimeoutError)) throw error;
-      this.response.header('Retry-After', '1');
+      if (!this.raw.headersSent) this.response.header('Retry-After', '1');
       throw createKeyError(
         409,
         'IDEMPOTENCY_KEY_IN_FLIGHT',
@@ -130,25 +136,26 @@ export class IdempotentExchange {
     }
   }
 
-  private async runHandler(
-    lock: LockHandle,
-    identity: RequestIdentity,
-    emitResult: () => void,
-  ): Promise<StoredResponse> {
-    const { next, options, subscriber, warn } = this.deps;
+  private async runHandler(lock: LockHandle, identity: RequestIdentity): Promise<StoredResponse> {
+    const { method, next, options, subscriber, warn } = this.deps;
     const { response, raw } = this;
     const { maxBytes = DEFAULT_MAX_BYTES } = options;
     const before = response.getHeaders();
     const ownScope = (): LockScope | undefined => findScope(({ handle }) => handle === lock);
     this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined, this.notices);
-    const body: unknown = (this.value = await lastValueFrom(next.handle(), { defaultValue: undefined }));
+    const work = new HandlerWork(method, (_, call) => call());
+    const handled = lastValueFrom(
+      work.run(() => next.handle()),
+      { defaultValue: undefined },
+    );
+    const body = (this.value = await handled.catch(async () => this.fail(work, lock, handled)));
     this.recorder.isHandled = true;
     // After a timeout, the response has the status and headers of the timeout error, although the handler succeeded.
     const { sentStatus = response.statusCode, isForeign } = this.recorder;
     const isTimeout = (subscriber.closed || isForeign) && (sentStatus === 408 || sentStatus >= 500);
     const isPreempted = isTimeout || (subscriber.closed && raw.headersSent);
     const status = isPreempted && response.statusCode === sentStatus ? this.routeStatus : response.statusCode;
-    if (status >= 400 || (body instanceof Response && body.status >= 400)) throw new SkipStoring();
+    if (status >= 400 || (body instanceof Response && body.status >= 400)) return this.fail(work, lock, handled);
     for (const scope of this.scopes) onWorkReturned(scope);
     const headers = isPreempted ? {} : ownHeaders(response.getHeaders(), before);
     const snapshot = raw.headersSent && !isPreempted ? undefined : snapshotOf({ status, headers, body }, maxBytes);
@@ -157,7 +164,7 @@ export class IdempotentExchange {
     await lock.extend(1).catch(() => undefined);
     // An interceptor that has stopped waiting may still be preparing a fallback.
     if (lock.lost || this.isAbandoned || (subscriber.closed && raw.headersSent)) this.recorder.finish('unfinished');
-    else emitResult();
+    else this.emit(body);
     // The response must be stored before a fixed lease ends.
     const limitMs = ownScope()?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
     const recording = await this.recorder.waitForRecording(limitMs);
@@ -176,6 +183,23 @@ export class IdempotentExchange {
       warn(code, `the response wasn't stored, so retries get a 409. ${why}.`);
     }
     return exemptFromMaxBytes(stored);
+  }
+
+  /** Passes on an error, or an error response, and stores nothing. After an inner timeout, the handler keeps the lock. */
+  private async fail(work: HandlerWork, lock: LockHandle, outcome: Promise<unknown>): Promise<never> {
+    work.abort(lock.key);
+    if (work.isIdle) await outcome;
+    else {
+      this.recorder?.stop();
+      this.emit(outcome);
+      this.deps.warn(
+        'RESULT_NOT_RECORDED',
+        'an interceptor responded with an error while the handler was running, so a later retry runs it again. Put ' +
+          "a timeout's @UseInterceptors below @IdempotentHandler.",
+      );
+      await new Promise<void>((resolve) => void work.end(async () => resolve()));
+    }
+    throw new SkipStoring();
   }
 
   private async replayStored(stored: StoredResponse, identity: RequestIdentity): Promise<unknown> {

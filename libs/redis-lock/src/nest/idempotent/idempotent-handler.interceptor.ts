@@ -13,7 +13,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
 import { InjectLockService } from '../service/lock-service-token.js';
-import { methodName, formatLocation } from '../locked/decorated-method.js';
+import { methodName, formatLocation, type Method } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
 import { KEY_HEADER, parseKeyHeader } from './idempotency-key.js';
 import { IdempotentExchange } from './idempotent-exchange.js';
@@ -22,6 +22,7 @@ import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 
 /** The interceptor of one `@IdempotentHandler`. */
 export function idempotentHandlerInterceptor(
+  method: Method,
   keyOf: (request: IdempotentRequest, clientKey: string) => LockKey,
   isRequired: boolean,
   options: Omit<IdempotentOptions, 'signal'>,
@@ -57,6 +58,7 @@ export function idempotentHandlerInterceptor(
         const exchange = new IdempotentExchange({
           locks,
           name,
+          method,
           keys,
           options: lockOptions,
           context,

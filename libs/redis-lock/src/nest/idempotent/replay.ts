@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { Notices } from '../../shared/warnings.js';
-import { headersIn, hookWrites, setLength, type HttpResponse } from './response-writes.js';
+import { hasBody, headersIn, hookWrites, type HttpResponse } from './response-writes.js';
 import type { SentResponse, StoredResponse } from './stored-response.js';
 
 /** Headers that describe the response that a replay replaces. */
@@ -71,7 +71,7 @@ function sendInstead(
     for (const name of response.getHeaderNames()) if (REPLACED.test(name)) response.removeHeader(name);
     response.statusCode = status;
     setAll(headers);
-    setLength(response, bytes.length);
+    if (hasBody(response)) response.setHeader('Content-Length', bytes.length);
     if (callback) response.once('finish', callback);
     return response.end(bytes);
   });

@@ -2,7 +2,7 @@ import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import { time } from '../../shared/time.js';
 import type { Notices } from '../../shared/warnings.js';
-import { deferHead, headersIn, hookWrites, type WriteMethod } from './response-writes.js';
+import { deferHead, hasBody, headersIn, hookWrites, type WriteMethod } from './response-writes.js';
 
 /** A whole response, as it was written. */
 export interface WrittenResponse {
@@ -110,7 +110,7 @@ export class ResponseRecorder {
       if (!this.isHandled) time.setImmediate(() => this.isHandled || this.stop());
     }
     if (this.size > this.maxBytes) this.finish('tooLarge');
-    else if (missing > 0 || this.source?.errored) this.finish('unfinished');
+    else if ((missing > 0 && hasBody(response)) || this.source?.errored) this.finish('unfinished');
     else this.finish({ status, headers, bytes: Buffer.concat(this.chunks) });
   }
 

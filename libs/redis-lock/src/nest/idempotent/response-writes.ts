@@ -64,9 +64,9 @@ export function headersIn(args: readonly unknown[]): OutgoingHttpHeaders {
   return headers;
 }
 
-/** Sets `Content-Length`, unless the status forbids it. */
-export function setLength(response: ServerResponse, bytes: number): void {
-  if (![204, 304].includes(response.statusCode)) response.setHeader('Content-Length', bytes);
+/** Whether a response carries a body. One that doesn't may still announce a length. */
+export function hasBody({ req, statusCode }: ServerResponse): boolean {
+  return req.method !== 'HEAD' && statusCode !== 204 && statusCode !== 304;
 }
 
 /**

@@ -3,7 +3,7 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import zlib from 'node:zlib';
 import type { AnswerNotKeptReason } from '../../shared/answer-not-kept.error.js';
 import { boundedJson, TOO_LARGE } from '../../shared/bounded-json.js';
-import { isStream } from '../handlers/locked-handler.interceptor.js';
+import { isStream } from '../http/http-response.js';
 import { isPlain } from './json-digest.js';
 import type { Recording } from './response-recorder.js';
 import { ownHeaders } from './stored-headers.js';

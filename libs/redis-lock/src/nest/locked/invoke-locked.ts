@@ -1,5 +1,6 @@
 import { EMPTY, isObservable, Observable, of, Subject, takeUntil, type Subscriber } from 'rxjs';
 import { LockArgumentError } from '../../shared/lock.errors.js';
+import { isThenable } from '../../shared/thenable.js';
 import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
 import type { LockService } from '../service/lock.service.js';
@@ -76,77 +77,65 @@ function lockedObservable({ locks, acquire, onLost, call, method }: LockedInvoca
     acquire,
     source: () => observableFrom(call, method),
     onComplete: async (lock, last) => locks.releaseAfterSuccess(lock, last, onLost),
-    onUnsubscribe: (lock) => void lock.release(),
+    onStop: async (lock) => lock.release(),
   });
 }
 
 /** An Observable under a lock. */
 interface LockedSource {
   readonly acquire: LockedInvocation['acquire'];
-  readonly source: () => Observable<unknown>;
+  readonly source: (lock: LockHandle) => Observable<unknown>;
   /** Called when the source has completed. */
   readonly onComplete: (lock: LockHandle, last: unknown) => Promise<void>;
-  /** Called if the subscriber unsubscribes before the source has completed. */
-  readonly onUnsubscribe: (lock: LockHandle) => void;
+  /** Called instead if the source fails, or the subscriber unsubscribes. It must not reject. */
+  readonly onStop: (lock: LockHandle) => Promise<unknown>;
 }
 
 /** Holds a lock from the subscription until the source completes, fails or is unsubscribed from. */
-export function holdWhileSubscribed({ acquire, source, onComplete, onUnsubscribe }: LockedSource): Observable<unknown> {
+export function holdWhileSubscribed(locked: LockedSource): Observable<unknown> {
   return new Observable((subscriber) => {
     const controller = new AbortController();
     subscriber.add(() => controller.abort());
-    acquire(controller.signal).then(
-      (lock) => {
-        if (lock instanceof WithoutLock) {
-          if (!subscriber.closed) toObservable(lock.value).subscribe(subscriber);
-          return;
-        }
-        let ended = false;
-        subscriber.add(() => (ended ? undefined : onUnsubscribe(lock)));
-        if (subscriber.closed) return;
-        subscribeUnder(lock, subscriber, source, async (held, last) => {
-          ended = true;
-          await onComplete(held, last);
-        });
-      },
-      (error: unknown) => subscriber.error(error),
-    );
+    locked
+      .acquire(controller.signal)
+      .then(async (lock) => {
+        if (!(lock instanceof WithoutLock)) {
+          await emitUnder(lock, subscriber, locked);
+          subscriber.complete();
+        } else if (!subscriber.closed) toObservable(lock.value).subscribe(subscriber);
+      })
+      .catch((error: unknown) => subscriber.error(error));
   });
 }
 
-function subscribeUnder(
+/** Passes on the values inside the scope of the lock. The end is left to the caller, so that a retry starts outside. */
+async function emitUnder(
   lock: LockHandle,
   subscriber: Subscriber<unknown>,
-  source: () => Observable<unknown>,
-  onComplete: (lock: LockHandle, last: unknown) => Promise<void>,
-): void {
-  const fail = (error: unknown): void => void lock.release().then(() => subscriber.error(error));
+  { source, onComplete, onStop }: LockedSource,
+): Promise<void> {
+  let isRunning = true;
   // A synchronous source emits while `subscribe` is still running, and must be stoppable even then.
   const unsubscribed = new Subject<void>();
-  subscriber.add(() => unsubscribed.next());
+  subscriber.add(() => {
+    if (isRunning) void onStop(lock);
+    unsubscribed.next();
+  });
+  if (subscriber.closed) return;
   let last: unknown;
   try {
-    lock.run(() =>
-      source()
+    await lock.run(async () =>
+      source(lock)
         .pipe(takeUntil(unsubscribed))
-        .subscribe({
-          next: (value) => {
-            last = value;
-            subscriber.next(value);
-          },
-          error: fail,
-          complete: () => {
-            if (subscriber.closed) return;
-            onComplete(lock, last).then(
-              () => subscriber.complete(),
-              (error: unknown) => subscriber.error(error),
-            );
-          },
-        }),
+        .forEach((value) => subscriber.next((last = value))),
     );
   } catch (error) {
-    fail(error);
+    isRunning = false;
+    if (!subscriber.closed) await onStop(lock);
+    throw error;
   }
+  isRunning = false;
+  if (!subscriber.closed) await onComplete(lock, last);
 }
 
 /** Each iteration acquires the lock on its first step, and releases it when it ends, fails or is exited early. */
@@ -203,10 +192,6 @@ function iterableFrom(call: () => unknown, method: string): AsyncIterable<unknow
 
 function isAsyncIterable(value: unknown): value is AsyncIterable<unknown, unknown, unknown> {
   return typeof (value as Partial<AsyncIterable<unknown>> | null | undefined)?.[Symbol.asyncIterator] === 'function';
-}
-
-function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return typeof (value as PromiseLike<unknown> | null | undefined)?.then === 'function';
 }
 
 function wrongKindError(method: string, expected: string, result: unknown, remedy?: string): LockArgumentError {

@@ -3,7 +3,7 @@ import { PATH_METADATA } from '@nestjs/common/constants.js';
 import type { ModulesContainer } from '@nestjs/core';
 import { isKeyHiddenFromClients } from '../../compat/status-code.js';
 import { warnOfChangedDependency, type ReliedOn } from '../../shared/changed-dependency.js';
-import { writesOwnResponse } from '../handlers/locked-handler.interceptor.js';
+import { writesOwnResponse } from '../http/http-response.js';
 import { sendsEvents } from '../http/inline-interceptor.js';
 import type { LockService } from '../service/lock.service.js';
 import { isMock } from '../service/mocked-service.js';

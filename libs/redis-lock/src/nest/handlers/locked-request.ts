@@ -1,0 +1,88 @@
+import type { CallHandler, ExecutionContext } from '@nestjs/common';
+import type { ServerResponse } from 'node:http';
+import { map, type Observable } from 'rxjs';
+import type { LockHandle } from '../../engine/model/lock-handle.js';
+import {
+  acquireWhileConnected,
+  isStream,
+  onResponseEnd,
+  rawResponse,
+  writesOwnResponse,
+} from '../http/http-response.js';
+import type { Method } from '../locked/decorated-method.js';
+import { holdWhileSubscribed, invokeLocked, type LockedInvocation } from '../locked/invoke-locked.js';
+import { HandlerWork } from './handler-work.js';
+import { HeldIterator, wrapIfAsyncIterable } from './held-iterator.js';
+import { emitLastValueAtEnd, LastValue, markLastValue } from './last-value.js';
+
+/** The lock of a handler. */
+export interface HandlerLock extends Pick<LockedInvocation, 'locks' | 'onLost' | 'method'> {
+  readonly acquire: (signal?: AbortSignal) => Promise<LockHandle>;
+}
+
+/** One request to a `@LockedHandler`. Decides when its lock ends. */
+export class LockedRequest {
+  private readonly work: HandlerWork;
+  private readonly isGraphql: boolean;
+  /** Undefined outside HTTP. */
+  private readonly response: ServerResponse | undefined;
+  private last: LastValue | undefined;
+
+  constructor(
+    handler: Method,
+    private readonly context: ExecutionContext,
+    private readonly lock: HandlerLock,
+  ) {
+    const acquire = async (signal?: AbortSignal): Promise<LockHandle> => {
+      // With `wait: 0`, the request's own lock would otherwise be in the way.
+      await Promise.allSettled([this.work.released]);
+      return lock.acquire(signal);
+    };
+    this.work = new HandlerWork(handler, (kind, call) => invokeLocked(kind, { ...lock, acquire, call }));
+    this.isGraphql = context.getType<string>() === 'graphql';
+    this.response = context.getType() === 'http' ? rawResponse(context.switchToHttp().getResponse()) : undefined;
+  }
+
+  run(next: CallHandler): Observable<unknown> {
+    const { response, work } = this;
+    const { acquire } = this.lock;
+    return holdWhileSubscribed({
+      acquire: response ? async (signal) => acquireWhileConnected(response, signal, acquire) : acquire,
+      source: (lock) =>
+        work
+          .run(() => next.handle())
+          .pipe(
+            map((value) => (this.isGraphql ? wrapIfAsyncIterable(value) : value)),
+            markLastValue,
+            map((value) => (value instanceof LastValue ? this.onLastValue(lock, value) : value)),
+          ),
+      onComplete: async (lock, value) => this.finish(lock, this.last ? this.last.value : value),
+      onStop: async (lock) => {
+        // An outer interceptor that takes only the first value leaves just before the completion.
+        if (this.last) return this.finish(lock, this.last.value).catch(() => undefined);
+        work.abort(lock.key);
+        return this.release(lock);
+      },
+    }).pipe(emitLastValueAtEnd);
+  }
+
+  /** HTTP and GraphQL respond only after the completion, so their outer interceptors can get the result under the lock. */
+  private onLastValue(lock: LockHandle, last: LastValue): unknown {
+    this.last = last;
+    return (this.response !== undefined || this.isGraphql) && !lock.lost ? last.value : last;
+  }
+
+  private async finish(lock: LockHandle, result: unknown): Promise<void> {
+    const { context, response, work } = this;
+    const { locks, onLost } = this.lock;
+    const settle = async (value?: unknown): Promise<void> => locks.releaseAfterSuccess(lock, value, onLost);
+    if (result instanceof HeldIterator) result.hold(lock, settle);
+    else if (response && (isStream(result) || writesOwnResponse(context.getClass(), context.getHandler().name))) {
+      onResponseEnd(response, () => void this.release(lock));
+    } else await (work.isIdle ? work.end(async () => settle(result)) : this.release(lock));
+  }
+
+  private async release(lock: LockHandle): Promise<unknown> {
+    return this.work.end(async () => lock.release());
+  }
+}
