@@ -192,15 +192,26 @@ function readServers(
     connection: connection === undefined ? undefined : read(connection, 'connection'),
     nodes: Array.isArray(nodes) ? nodes.map((node, index) => read(node, `nodes[${index}]`)) : nodes,
   };
-  const keyPrefix = prefix === undefined && [servers.connection, servers.nodes].flat().map(keyPrefixOf).find(Boolean);
-  if (keyPrefix) {
-    warnings.warn(
+  const keyPrefixes = [servers.connection, servers.nodes].flat().map(keyPrefixOf);
+  const ignored = keyPrefixes.find((keyPrefix) => keyPrefix && !containsKeyPrefix(prefix ?? '', keyPrefix));
+  if (ignored) {
+    const error = warnings.report(
       'KEY_PREFIX_IGNORED',
-      `${owner}: locks ignore the ioredis keyPrefix ${inspect(keyPrefix)}, so other apps on this Redis share them. ` +
-        `Set "prefix" to keep them apart, or to 'lock' to keep the keys that your running nodes use.`,
+      `${owner}: locks ignore the ioredis keyPrefix ${inspect(ignored)}, so apps on this Redis that differ only in it ` +
+        'share their locks and stored results. Set "prefix" to a name that contains it. Stop all nodes for that ' +
+        "change: nodes with different prefixes don't exclude each other, or see each other's results. If nothing " +
+        "else uses your prefix, keep it and set warnings: { KEY_PREFIX_IGNORED: 'off' }.",
     );
+    // Earlier releases start with any `prefix`.
+    if (error && prefix === undefined) throw error;
   }
   return servers;
+}
+
+/** Also compares word by word, because a `keyPrefix` such as `{shop}:` has characters that `prefix` can't have. */
+function containsKeyPrefix(prefix: string, keyPrefix: string): boolean {
+  const words = (text: string): string => `:${text}:`.replace(/[^\p{L}\p{N}]+/gu, ':');
+  return prefix.includes(keyPrefix) || words(prefix).includes(words(keyPrefix));
 }
 
 /** @throws LockArgumentError without the value, which may contain a password. */
