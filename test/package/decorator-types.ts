@@ -15,6 +15,11 @@ import {
 declare const anyOptions: LockedOptions;
 
 export class Accepted {
+  @Idempotent((id?: number) => `pay:${id}`, { keep: '1d', when: (id?: number) => id !== undefined })
+  async payIfIdentified(id?: number, note?: string): Promise<unknown> {
+    return [id, note];
+  }
+
   @Locked('order:<userId>:<dto.voucherId>', { wait: '2s' })
   async template(userId: number, dto: { voucherId: number }): Promise<number> {
     return userId + dto.voucherId;
@@ -169,11 +174,21 @@ export class Refused {
     return id;
   }
 
-  // @ts-expect-error an idempotent call that ran without its lock would store no result
-  @Idempotent('pay:<id>', { when: (id: number) => id > 0 })
+  // @ts-expect-error the condition takes a string
+  @Idempotent('pay:<id>', { when: (id: string) => id !== '' })
   async payWhen(id: number): Promise<number> {
     return id;
   }
+
+  // @ts-expect-error there is no such option
+  @Idempotent('pay:<id>', { keep: '1d', wen: () => true })
+  async payTypo(id: number): Promise<number> {
+    return id;
+  }
+
+  // @ts-expect-error a handler has "required" instead
+  @IdempotentHandler('pay:<user.id>', { keep: '1d', when: () => true })
+  async payHandlerWhen(): Promise<void> {}
 
   // @ts-expect-error the key of a handler comes from the request, and not from its arguments
   @LockedHandler('pay:<params.id>', { when: () => true })

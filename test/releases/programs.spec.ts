@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import ts from 'typescript';
@@ -59,7 +59,9 @@ describe("Today's package, for a program written against", () => {
       writeFileSync(join(installed, 'package.json'), JSON.stringify({ ...today.manifest, version: '0.0.0-today' }));
       cpSync(join(release.workspace('flash-sale'), 'src'), join(upgraded, 'app'), { recursive: true });
       if (isSince(release, '8f68022')) {
-        cpSync(join(release.folder, 'test/package/decorator-types.ts'), join(upgraded, 'decorators.ts'));
+        const uses = readFileSync(join(release.folder, 'test/package/decorator-types.ts'), 'utf8');
+        // These releases expect `@Idempotent` to reject `when`, which it accepts today.
+        writeFileSync(join(upgraded, 'decorators.ts'), uses.replace(/@ts-expect-error an idempotent call that r/, ''));
       }
       const imports = [...release.entries.keys()].map((path, index) => `import * as entry${index} from '${path}';`);
       for (const folder of [project, upgraded]) writeFileSync(join(folder, 'entries.ts'), imports.join('\n'));

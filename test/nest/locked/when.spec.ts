@@ -1,6 +1,13 @@
 import { expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
-import { currentLock, Idempotent, Locked, LockArgumentError, LockedHandler } from 'nestjs-redis-lock';
+import {
+  currentLock,
+  Idempotent,
+  IdempotentHandler,
+  Locked,
+  LockArgumentError,
+  LockedHandler,
+} from 'nestjs-redis-lock';
 import { lastValueFrom, Observable, toArray } from 'rxjs';
 import { recordEvents, rejection, thrownBy } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
@@ -156,7 +163,8 @@ describeWithRedis('The option "when" of @Locked', () => {
 
   test.each<[what: string, decorate: () => MethodDecorator | ReturnType<typeof Locked>, expected: RegExp]>([
     ['no function', () => Locked('all', { when: true as never }), /option "when" must be a function.*\(got true\)/],
-    ['@Idempotent', () => Idempotent('all', { when: () => true } as never) as never, /unknown option "when"/],
+    ['no function in @Idempotent', () => Idempotent('all', { when: true as never }) as never, /must be a function/],
+    ['@IdempotentHandler', () => IdempotentHandler('all', { when: () => true } as never), /unknown option "when"/],
     ['@LockedHandler', () => LockedHandler('all', { when: () => true } as never), /unknown option "when"/],
   ])('is rejected when the class is defined: %s', (_, decorate, expected) => {
     const error = thrownBy(() => {

@@ -1,7 +1,7 @@
 /**
  * Every warning of the library, by code. A `misuse` means that the app's code or configuration is wrong, and the option
- * `warnings` can make it throw. A `notice` never throws: it reports what happened at runtime, or there is no call that
- * could fail.
+ * `warnings` can make it throw. A `notice` never throws: it reports what happened at runtime, there is no call that
+ * could fail, or throwing would stop a program that an earlier release runs.
  */
 export const WARNING_CODES = {
   // Configuration
@@ -16,6 +16,7 @@ export const WARNING_CODES = {
   // Decorators and nested calls
   PLACEHOLDER_SYNTAX: 'misuse',
   PARAMETER_RENAMED: 'misuse',
+  DEFAULT_NOT_IN_KEY: 'notice',
   HANDLER_NOT_INTERCEPTED: 'misuse',
   LISTENER_REENTERED: 'misuse',
   NESTED_CALL_NOT_AWAITED: 'misuse',
@@ -29,6 +30,8 @@ export const WARNING_CODES = {
 
   // Idempotent calls
   DUPLICATE_IDEMPOTENT_KEY: 'misuse',
+  IDEMPOTENT_VALUE_MISSING: 'notice',
+  RESPONSE_NOT_REPLAYED: 'notice',
   BODY_NOT_COMPARED: 'misuse',
   RESULT_TOO_LARGE: 'notice',
   RESPONSE_INCOMPLETE: 'notice',

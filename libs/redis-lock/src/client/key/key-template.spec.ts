@@ -76,14 +76,13 @@ describe('KeyTemplate', () => {
     expect(() => fill('v:<id:int>', { id: value })).toThrow(/<id:int>/);
   });
 
-  test('rejects a missing value, which would make callers share one lock, and suggests "?"', () => {
+  test('rejects a missing value, which would make callers share one lock', () => {
     for (const id of ['', ' ', '\n', null, undefined]) {
       expect(() => fill('order:<user.id>:<0>', { user: { id }, 0: 5 })).toThrow(
         `${where}: placeholder <user.id> of "order:<user.id>:<0>": a placeholder is ${JSON.stringify(id)}, so ` +
-          'all calls without a value would share one lock. Give it a value, or <user.id?> if that is intended.',
+          'all calls without a value would share one lock. Give it a value.',
       );
     }
-    expect(() => fill('order:<id:int>', { id: '' })).toThrow('or <id?:int> if that is intended.');
   });
 
   test.each([undefined, null, '', ' ', '\n'])(

@@ -27,9 +27,10 @@ export interface Placeholder {
    * lock.
    */
   readonly isOptional: boolean;
-  /** How to write it as an optional placeholder, for error messages: `<id?:int>`. */
-  readonly optionalForm: string;
 }
+
+/** Is told of each placeholder whose value is missing. Returns what the error suggests, if the value is required. */
+export type OnMissing = (placeholder: Placeholder) => string | undefined;
 
 const SEGMENT = /^[\p{ID_Continue}$-]+$/u;
 const CANONICAL_INTEGER = /^(0|-?[1-9]\d*)$/;
@@ -50,7 +51,8 @@ const TYPES = {
 export class KeyTemplate {
   private constructor(
     readonly source: string,
-    private readonly literals: readonly string[],
+    /** The text before, between and after the placeholders. */
+    readonly literals: readonly string[],
     readonly placeholders: readonly Placeholder[],
     private readonly where: string,
   ) {}
@@ -100,9 +102,13 @@ export class KeyTemplate {
    * @param fromRequest whether the values of a root come from a request, so that an invalid one results in a 400.
    * @throws LockArgumentError that names the placeholder, the method and the value.
    */
-  fill(rootValue: (root: string) => unknown, fromRequest: (root: string) => boolean = () => false): LockKey {
+  fill(
+    rootValue: (root: string) => unknown,
+    fromRequest: (root: string) => boolean = () => false,
+    onMissing?: OnMissing,
+  ): LockKey {
     const values = this.placeholders.map((placeholder) =>
-      this.valueOf(placeholder, rootValue(placeholder.root), fromRequest(placeholder.root)),
+      this.valueOf(placeholder, rootValue(placeholder.root), fromRequest(placeholder.root), onMissing),
     );
     try {
       return LockKey.compose(this.literals, values);
@@ -114,15 +120,16 @@ export class KeyTemplate {
     }
   }
 
-  private valueOf(placeholder: Placeholder, root: unknown, fromRequest: boolean): KeyValue {
+  private valueOf(placeholder: Placeholder, root: unknown, fromRequest: boolean, onMissing?: OnMissing): KeyValue {
     let value = root;
     for (const property of placeholder.path) {
       value = value === undefined || value === null ? undefined : (value as Record<string, unknown>)[property];
     }
     value = fromObjectId(value);
-    const { source, type, isOptional, optionalForm } = placeholder;
+    const { source, type, isOptional } = placeholder;
+    const advice = isMissing(value) ? onMissing?.(placeholder) : undefined;
     if (isOptional && isMissing(value)) return '';
-    let problem = describeInvalidValue(value, optionalForm);
+    let problem = describeInvalidValue(value, advice);
     if (problem === undefined) {
       // The key as a whole is rejected below if a value is too long.
       if (type === 'plain' || isTooLong(value)) return value as KeyValue;
@@ -162,6 +169,5 @@ function parsePlaceholder(source: string, template: string, where: string): Plac
       template,
     );
   }
-  const optionalForm = `<${source.replace(/(?=:|$)/, '?')}>`;
-  return { source, root, path: properties, type: (type ?? 'plain') as Placeholder['type'], isOptional, optionalForm };
+  return { source, root, path: properties, type: (type ?? 'plain') as Placeholder['type'], isOptional };
 }

@@ -41,7 +41,7 @@ describe('lockKey', () => {
       expect(() => lockKey`order:${value as string}:${5}`).toThrow(LockArgumentError);
       expect(() => lockKey`order:${value as string}:${5}`).toThrow(
         `lockKey\`order:<>:<>\`: a placeholder is ${JSON.stringify(value)}, so all calls without a value would ` +
-          'share one lock. Give it a value, or a fallback string such as "none" if that is intended.',
+          'share one lock. Give it a value.',
       );
     },
   );

@@ -161,7 +161,7 @@ export function lockKey(literals: TemplateStringsArray, ...values: (KeyValue | {
   checkSeparators(literals, name);
   const plain = values.map(fromObjectId);
   for (const value of plain) {
-    const problem = describeInvalidValue(value, 'a fallback string such as "none"');
+    const problem = describeInvalidValue(value);
     if (problem !== undefined) throw new LockArgumentError(`lockKey\`${name}\`: ${problem}`, name);
   }
   return LockKey.compose(literals, plain as KeyValue[]);
@@ -169,13 +169,13 @@ export function lockKey(literals: TemplateStringsArray, ...values: (KeyValue | {
 
 /**
  * Explains why a value can't be part of a key, and what to do about it. Returns undefined if it can.
- * @param optionalHint what the message suggests for a value that may be missing.
+ * @param ifMissing what the message suggests for a missing value.
  */
-export function describeInvalidValue(value: unknown, optionalHint: string): string | undefined {
+export function describeInvalidValue(value: unknown, ifMissing: string = 'Give it a value.'): string | undefined {
   if (isMissing(value)) {
     const what = 'so all calls without a value would share one lock';
     const shown = typeof value === 'string' ? JSON.stringify(value.slice(0, 40)) : String(value);
-    return `a placeholder is ${shown}, ${what}. Give it a value, or ${optionalHint} if that is intended.`;
+    return `a placeholder is ${shown}, ${what}. ${ifMissing}`;
   }
   if (!isKeyValue(value)) {
     return (

@@ -14,7 +14,7 @@ import { addMethodLock } from '../locked/method-lock-registry.js';
 import { callKeyFunction } from '../locked/method-key.js';
 
 /** Options of an idempotent HTTP handler. */
-export interface IdempotentHandlerOptions extends IdempotentMethodOptions {
+export interface IdempotentHandlerOptions extends Omit<IdempotentMethodOptions, 'when'> {
   /**
    * Whether a request without `Idempotency-Key` gets a 400. With `false`, it runs as if there were no decorator.
    * @default true

@@ -7,25 +7,39 @@ import {
 } from '../../client/options/idempotent-options.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
+import type { LockWarning } from '../../shared/warnings.js';
 import { isPlain } from './json-digest.js';
 import { invokeAsync, returnKindOf } from '../locked/invoke-locked.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/wrap-method.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
-import { checkOptions, type ArgumentsMatch, type LockedOptions } from '../locked/locked.decorator.js';
-import { compileMethodKey, type MethodKey } from '../locked/method-key.js';
+import {
+  checkOptions,
+  type ArgumentsMatch,
+  type ConditionMatches,
+  type LockedOptions,
+} from '../locked/locked.decorator.js';
+import { compileMethodKey, isExempt, type Condition, type MethodKey } from '../locked/method-key.js';
 import { callerOf } from '../locked/method-caller.js';
+import type { LockService } from '../service/lock.service.js';
+import { isMock } from '../service/mocked-service.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 
 /** Options of an idempotent method. */
-export type IdempotentMethodOptions = Omit<IdempotentOptions, 'signal'> & Pick<LockedOptions, 'instance'>;
+export type IdempotentMethodOptions = Omit<IdempotentOptions, 'signal'> & Pick<LockedOptions, 'instance' | 'when'>;
 
 /** A decorator for methods that return a promise. */
-export type IdempotentDecorator<Args extends unknown[]> = <M extends (...args: never[]) => PromiseLike<unknown>>(
+export type IdempotentDecorator<Args extends unknown[], When = Condition> = <
+  M extends (...args: never[]) => PromiseLike<unknown>,
+>(
   target: object,
   name: string | symbol,
-  descriptor: TypedPropertyDescriptor<M> & ArgumentsMatch<Parameters<M>, Args>,
+  descriptor: TypedPropertyDescriptor<M> &
+    ArgumentsMatch<Parameters<M>, Args> &
+    ConditionMatches<Parameters<M>, { when: When }>,
 ) => void;
+
+const USE_WHEN = 'set the option "when" to return false for such calls, so that each of them runs.';
 
 /**
  * Runs the method once per key and stores its result. The first call runs under a lock, and calls that arrive meanwhile
@@ -33,6 +47,7 @@ export type IdempotentDecorator<Args extends unknown[]> = <M extends (...args: n
  * the next one runs. See `LockService.idempotent`.
  *
  * @param key a key like that of `@Locked`. It names what must happen only once: `pay:<orderId>`.
+ * @param options if some calls have no such value, set `when`: a call for which it's false runs, and stores nothing.
  * @throws LockArgumentError when the class is defined, if the template, an option or a parameter name is invalid, or if
  * the method doesn't return a promise. Calls throw what `LockService.idempotent` throws.
  * @example
@@ -41,10 +56,10 @@ export type IdempotentDecorator<Args extends unknown[]> = <M extends (...args: n
  * async onPaid(event: PaymentEvent): Promise<Receipt> { … }
  * ```
  */
-export function Idempotent<Args extends unknown[] = never>(
+export function Idempotent<Args extends unknown[] = never, When extends Condition = Condition>(
   key: MethodKey<Args>,
-  options: IdempotentMethodOptions = {},
-): IdempotentDecorator<[Args] extends [never] ? [] : Args> {
+  options: IdempotentMethodOptions & { when?: When } = {},
+): IdempotentDecorator<[Args] extends [never] ? [] : Args, When> {
   return (target, name, descriptor) => {
     const method = decoratedMethod('@Idempotent', target, name, descriptor);
     const { original, qualifiedName, where } = method;
@@ -57,16 +72,17 @@ export function Idempotent<Args extends unknown[] = never>(
         where,
       );
     }
-    const { instance, ...checked } = checkIdempotentOptions(options, where);
+    const checked = checkIdempotentOptions(options, where, ['when']);
+    const { instance, when, ...ownOptions } = checked;
     if (returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), undefined) !== 'promise') {
       throw new LockArgumentError(
         `${where}: the method must return a promise, because a stream cannot be stored.`,
         where,
       );
     }
-    const keyWarnings: string[] = [];
+    const keyWarnings: LockWarning[] = [];
     const keyOf = compileMethodKey(key as MethodKey, original, where, keyWarnings);
-    const configFor = withClassDefaults(checked);
+    const configFor = withClassDefaults(ownOptions);
     lockMethod(method, {
       key,
       keyWarnings,
@@ -74,15 +90,35 @@ export function Idempotent<Args extends unknown[] = never>(
       instance,
       hasClassDefaults: true,
       call: async (locks, call, args, self) => {
+        if (isExempt(when, args, where)) return invokeAsync(call, qualifiedName);
         const { options: lockOptions, inNamespace } = configFor(self.constructor);
+        // A value that others follow may be just a scope, as in `<tenant?>:<requestId>`. It's reported only if the
+        // call gets a stored result, and `when` hasn't said that the call has what identifies it.
+        let reportIfReplayed: string | undefined;
+        const keyOfCall = keyOf(args, ({ source, isOptional }, isLast) => {
+          if (isOptional && isLast) warnOfMissingValue(locks, where, source);
+          else if (!when) reportIfReplayed = source;
+          return `Give it a value, or ${USE_WHEN}`;
+        });
         const work = (lock: LockHandle): PromiseLike<unknown> => {
+          reportIfReplayed = undefined;
           asCall(lock, callerOf(method, self, lockOptions.reentrant));
           return invokeAsync(call, qualifiedName);
         };
-        return locks.idempotent(inNamespace(keyOf(args)) as LockKey, work, lockOptions);
+        const result = await locks.idempotent(inNamespace(keyOfCall) as LockKey, work, lockOptions);
+        if (reportIfReplayed !== undefined) warnOfMissingValue(locks, where, reportIfReplayed);
+        return result;
       },
     });
   };
+}
+
+function warnOfMissingValue(locks: LockService, where: string, placeholder: string): void {
+  if (isMock(locks)) return;
+  const message =
+    `${where}: a call has no value for <${placeholder}>, so it shares one result with other calls that lack it. ` +
+    `If they are different operations, remove the "?" and ${USE_WHEN}`;
+  locks.warnings.warn('IDEMPOTENT_VALUE_MISSING', message, { once: where });
 }
 
 /**

@@ -6,6 +6,7 @@ import { MAX_PERMITS } from '../../engine/model/shares.js';
 import { DEFAULT_SETTINGS, withoutUnsetLockOptions, resolveLockSettings } from '../../client/options/lock-settings.js';
 import type { Place } from '../../client/options/option-table.js';
 import { LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
+import type { LockWarning } from '../../shared/warnings.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
 import { withClassDefaults } from './lock-defaults.decorator.js';
 import {
@@ -19,7 +20,7 @@ import {
 import { checkCoalescedMethod, methodIdentities } from './coalesced-method.js';
 import { decoratedMethod } from './decorated-method.js';
 import { lockMethod } from './wrap-method.js';
-import { withRouteHint, callCondition, compileMethodKey, isBusyOrTimeout, type MethodKey } from './method-key.js';
+import { withRouteHint, compileMethodKey, isBusyOrTimeout, isExempt, type MethodKey } from './method-key.js';
 import { callerOf } from './method-caller.js';
 import type { LockedCall } from './method-lock-registry.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
@@ -99,7 +100,9 @@ export type ArgumentsMatch<Given extends unknown[], Asked extends unknown[]> = G
   : { 'the parameters of the key function must match the method': Given };
 
 /** The parameters of `when` must match those of the method. */
-type ConditionMatches<Given extends unknown[], Options> = Options extends { when: (...args: infer Asked) => unknown }
+export type ConditionMatches<Given extends unknown[], Options> = Options extends {
+  when: (...args: infer Asked) => unknown;
+}
   ? Given extends [...Asked, ...unknown[]]
     ? unknown
     : { 'the parameters of "when" must match the method': Given }
@@ -121,7 +124,7 @@ export type LockedDecorator<Args extends unknown[], Options> = <M extends (...ar
  * the Observable or async iterable ends. A call made inside the same lock re-enters it.
  *
  * @param key a template of the method's parameters, such as `order:<userId>:<dto.voucherId>`. Write `<0.id>` for a
- * parameter by position, `<id?>` if the value may be missing, `<id:int>` to accept only canonical integers,
+ * parameter by position, `<id?>` if calls without the value may share a lock, `<id:int>` to accept only canonical integers,
  * `<id:uuid>` or `<email:lower>` to ignore case, and `<<` for a literal `<`.
  * A template without placeholders is one lock for every call. You can also pass a function of the
  * method's arguments; annotate its parameters, because TypeScript can't infer them here. An array of templates, or a
@@ -155,14 +158,13 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
       'coalesce',
     ]);
     const { onBusy = 'throw', returns, instance, when, ...lockOptions } = checked;
-    const keyWarnings: string[] = [];
+    const keyWarnings: LockWarning[] = [];
     const keyOf = withRouteHint(
       compileMethodKey(key as MethodKey, original, where, keyWarnings),
       () => descriptor.value as object,
     );
     const kind = returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), returns);
     const configFor = withClassDefaults(lockOptions);
-    const isUnlocked = (args: readonly unknown[]): boolean => when !== undefined && !callCondition(when, args, where);
     /** Returns the `onBusy` result for a call that didn't get its lock. Rethrows any other error. */
     const fallback = async (error: unknown, args: readonly unknown[], self: object): Promise<unknown> => {
       if (onBusy === 'throw' || !isBusyOrTimeout(error)) throw error;
@@ -177,7 +179,7 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
         call,
         method: qualifiedName,
         acquire: async (signal) => {
-          if (isUnlocked(args)) return new WithoutLock(invokeUnlocked(kind, call, qualifiedName));
+          if (isExempt(when, args, where)) return new WithoutLock(invokeUnlocked(kind, call, qualifiedName));
           const options = signal ? { ...mergedOptions, signal } : mergedOptions;
           const caller = callerOf(method, self, mergedOptions.reentrant);
           if (onBusy === 'throw') return asCall(await locks.acquire(inNamespace(keyOf(args)), options), caller);
@@ -192,7 +194,7 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
 
     const identityOf = methodIdentities();
     const coalescedCall: LockedCall = async (locks, call, args, self, prototype) => {
-      if (isUnlocked(args)) return invokeAsync(call, qualifiedName);
+      if (isExempt(when, args, where)) return invokeAsync(call, qualifiedName);
       const { options: mergedOptions, inNamespace } = configFor(self.constructor);
       const work = (lock: LockHandle): PromiseLike<unknown> => {
         asCall(lock, callerOf(method, self, mergedOptions.reentrant));

@@ -83,6 +83,11 @@ describe('a template', () => {
     expect(failure(() => keyOf('ship:<by>', ship, {})).message).toContain('placeholder <by> of "ship:<by>"');
   });
 
+  test('suggests "?" for a missing value', () => {
+    expect(failure(() => keyOf('<order.id>', ship, {})).message).toContain('or <order.id?> if that is intended.');
+    expect(failure(() => keyOf('<userId:int>', buy, '')).message).toContain('or <userId?:int> if that is intended.');
+  });
+
   test('treats a rest parameter as an array', () => {
     expect(keyOf('<ids.length>-<ids.1>', sort, 'a', 7, 9)).toBe('2-9');
     expect(failure(() => keyOf('<ids>', sort, 'a', 7)).message).toContain('must be a string, a finite number');

@@ -2,10 +2,12 @@ import { inspect } from 'node:util';
 import 'reflect-metadata';
 import { Get } from '@nestjs/common';
 import { LockKey, type LockKeys } from '../../client/key/lock-key.js';
-import { KeyTemplate } from '../../client/key/key-template.js';
+import { KeyTemplate, type Placeholder } from '../../client/key/key-template.js';
 import { isLockError, LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
+import type { LockWarning } from '../../shared/warnings.js';
 import type { Method } from './decorated-method.js';
-import { parametersOf, type Parameter } from './parse-parameters.js';
+import { defaultAdvice, defaultOf } from './default-advice.js';
+import { parametersOf, type DefaultValue, type Parameter } from './parse-parameters.js';
 import { mayBeRenamed, positionalTemplate } from './positional-template.js';
 
 /**
@@ -15,49 +17,84 @@ import { mayBeRenamed, positionalTemplate } from './positional-template.js';
 export type MethodKey<Args extends unknown[] = never[]> =
   string | readonly (string | LockKey)[] | ((...args: Args) => LockKeys);
 
+/** The option `when`: a function of the method's arguments. */
+export type Condition = (...args: never[]) => boolean;
+
+/**
+ * Returns the key of a call.
+ * @param onMissing isn't told of values that have a literal default. `isLast` is true for a template's last placeholder.
+ */
+export type KeyOfCall = (
+  args: readonly unknown[],
+  onMissing?: (placeholder: Placeholder, isLast: boolean) => string | undefined,
+) => LockKeys;
+
 /**
  * Compiles the key of a method into a function that returns the key of each call. Templates are checked here, when the
  * class is defined; their values are checked at each call.
- * @param keyWarnings collects warnings about renamed parameters, because no client exists yet to log them.
+ * @param keyWarnings collects warnings about the parameters, because no client exists yet to log them.
  * @throws LockArgumentError if a template is malformed, or names a parameter that doesn't exist.
  */
 export function compileMethodKey(
   key: MethodKey,
   method: Method,
   where: string,
-  keyWarnings: string[] = [],
-): (args: readonly unknown[]) => LockKeys {
+  keyWarnings: LockWarning[] = [],
+): KeyOfCall {
   if (typeof key === 'function') return (args) => callKeyFunction(key, args, where);
-  if (typeof key === 'string') return compileTemplate(key, method, where, keyWarnings);
-  if (!Array.isArray(key)) {
+  const keys = parseKeys(key, where);
+  const parameters = parametersOf(method);
+  const isVariadic = parameters?.at(-1)?.rest === true || readsArguments(method);
+  const builders = keys.map((template): ((...call: Parameters<KeyOfCall>) => LockKey) => {
+    if (template instanceof LockKey) return () => template;
+    const { placeholders, source } = template;
+    const roots = new Map(
+      placeholders.map(({ root }) => [root, rootReader(root, parameters, isVariadic, source, where, keyWarnings)]),
+    );
+    const defaults = new Map<Placeholder, DefaultValue & { readonly advice: string }>();
+    for (const placeholder of placeholders) {
+      const found = parameters && defaultOf(placeholder, parameters);
+      if (!found) continue;
+      const advice = defaultAdvice(found, keys, parameters);
+      defaults.set(placeholder, { ...found, advice });
+      if (!placeholder.isOptional) continue;
+      const what = `a call that leaves out <${placeholder.source}> of "${source}" gets another key than one that passes its default`;
+      keyWarnings.push({ code: 'DEFAULT_NOT_IN_KEY', message: `${where}: ${what}. ${advice}` });
+    }
+    return (args, onMissing = suggestOptional) =>
+      template.fill(
+        (root) => roots.get(root)?.(args),
+        undefined,
+        (placeholder) => {
+          const found = defaults.get(placeholder);
+          const advice = found?.isLiteral ? undefined : onMissing(placeholder, placeholder === placeholders.at(-1));
+          return found?.advice ?? advice;
+        },
+      );
+  });
+  if (typeof key === 'string') return builders[0] as KeyOfCall;
+  return (args, onMissing) => builders.map((keyOf) => keyOf(args, onMissing));
+}
+
+function parseKeys(key: unknown, where: string): (KeyTemplate | LockKey)[] {
+  if (typeof key !== 'string' && !Array.isArray(key)) {
     throw new LockArgumentError(
       `${where}: the key must be a template, an array of templates or a function of the arguments.`,
       where,
     );
   }
-  const keys = (key as readonly (string | LockKey)[]).map((each) =>
-    each instanceof LockKey ? () => each : compileTemplate(each, method, where, keyWarnings),
-  );
+  const keys: unknown[] = typeof key === 'string' ? [key] : key;
   if (keys.length === 0)
     throw new LockArgumentError(`${where}: the array of keys is empty. Pass at least one key.`, where);
-  return (args) => keys.map((keyOf) => keyOf(args));
+  return keys.map((each) => {
+    if (each instanceof LockKey) return each;
+    if (typeof each === 'string') return KeyTemplate.parse(each, where);
+    throw new LockArgumentError(`${where}: each key must be a template or a lockKey\`…\`.`, where);
+  });
 }
 
-function compileTemplate(
-  key: string,
-  method: Method,
-  where: string,
-  keyWarnings: string[],
-): (args: readonly unknown[]) => LockKey {
-  if (typeof key !== 'string')
-    throw new LockArgumentError(`${where}: each key must be a template or a lockKey\`…\`.`, where);
-  const template = KeyTemplate.parse(key, where);
-  const parameters = parametersOf(method);
-  const isVariadic = parameters?.at(-1)?.rest === true || readsArguments(method);
-  const roots = new Map(
-    template.placeholders.map(({ root }) => [root, rootReader(root, parameters, isVariadic, key, where, keyWarnings)]),
-  );
-  return (args) => template.fill((root) => roots.get(root)?.(args));
+function suggestOptional({ source }: Placeholder): string {
+  return `Give it a value, or <${source.replace(/(?=:|$)/, '?')}> if that is intended.`;
 }
 
 /** @throws LockArgumentError for anything the function throws. */
@@ -70,12 +107,13 @@ export function callKeyFunction(
 }
 
 /**
- * Whether to lock a call, according to the option `when`.
+ * Whether a call skips its lock, according to the option `when`.
  * @throws LockArgumentError for anything the function throws, and if it returns neither true nor false.
  */
-export function callCondition(when: (...args: never[]) => boolean, args: readonly unknown[], where: string): boolean {
+export function isExempt(when: Condition | undefined, args: readonly unknown[], where: string): boolean {
+  if (when === undefined) return false;
   const result: unknown = callUserFunction(() => ignoreRejection(when(...(args as never[]))), 'option "when"', where);
-  if (typeof result === 'boolean') return result;
+  if (typeof result === 'boolean') return !result;
   const what = result instanceof Promise ? 'a promise' : inspect(result, { depth: 0 });
   throw new LockArgumentError(`${where}: option "when" must return true or false synchronously (got ${what}).`, where);
 }
@@ -124,7 +162,7 @@ export function withRouteHint<Key>(
 }
 
 /** Whether a method has the metadata of Nest's route decorators, whatever keys this version of Nest uses. */
-function isRoute(handler: object): boolean {
+export function isRoute(handler: object): boolean {
   const route = (): void => {};
   Get()({}, 'route', { value: route });
   const keys = Reflect.getOwnMetadataKeys(route) as unknown[];
@@ -137,7 +175,7 @@ function rootReader(
   isVariadic: boolean,
   template: string,
   where: string,
-  keyWarnings: string[],
+  keyWarnings: LockWarning[],
 ): (args: readonly unknown[]) => unknown {
   if (/^\d+$/.test(root)) {
     const index = Number(root);
@@ -164,10 +202,10 @@ function rootReader(
     );
   }
   if (mayBeRenamed(root, parameters ?? [])) {
-    keyWarnings.push(
+    const message =
       `${where}: <${root}> of "${template}" may name the wrong argument, because a bundler seems to have renamed ` +
-        'the parameters. Use their positions, as <0>.',
-    );
+      'the parameters. Use their positions, as <0>.';
+    keyWarnings.push({ code: 'PARAMETER_RENAMED', message });
   }
   return parameters?.[index]?.rest ? (args) => args.slice(index) : (args) => args[index];
 }

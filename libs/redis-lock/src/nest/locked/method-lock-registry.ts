@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import { KeyTemplate } from '../../client/key/key-template.js';
 import { LockKey } from '../../client/key/lock-key.js';
 import type { TaskDefinition } from '../../client/tasks/task-definition.js';
+import type { LockWarning } from '../../shared/warnings.js';
 import type { LockService } from '../service/lock.service.js';
 import type { DecoratedMethod } from './decorated-method.js';
 import { addWrittenTemplates } from './template-registry.js';
@@ -13,7 +14,7 @@ export interface MethodLock {
   /** A template, several templates, or a function. */
   readonly key: unknown;
   /** Warnings about the key, collected when the class was defined. The module logs them at startup. */
-  readonly keyWarnings?: readonly string[];
+  readonly keyWarnings?: readonly LockWarning[];
   readonly options: object;
   /** Text that the decorator appends to the template of `key`. */
   readonly suffix?: string;

@@ -1,4 +1,5 @@
-import { parse, type FunctionExpression, type Pattern, type Program } from 'acorn';
+import { parse, type AnyNode, type FunctionExpression, type Pattern, type Program } from 'acorn';
+import { isMissing } from '../../client/key/lock-key.js';
 
 /** One parameter of a method, as its source declares it. */
 export interface Parameter {
@@ -7,6 +8,15 @@ export interface Parameter {
   readonly rest: boolean;
   /** The properties that it reads, if it's a destructured object. */
   readonly fields?: readonly string[];
+  /** Finds the default of the parameter, or of a property below it. A blank default counts as none. */
+  readonly defaultAt?: (path: readonly string[]) => DefaultValue | undefined;
+}
+
+/** What a method uses in place of a value that a call leaves out. */
+export interface DefaultValue {
+  readonly source: string;
+  /** Whether the source is the value itself, and so means the same outside the method. */
+  readonly isLiteral: boolean;
 }
 
 /** Parses the parameters of a function from its source. Returns undefined for native code. */
@@ -16,7 +26,11 @@ export function parametersOf(method: (...args: never[]) => unknown): readonly Pa
   // expression of its own. For a method called `static`, V8 leaves out the name: `(userId) {…}`.
   for (const program of [`({${source}})`, `(${source})`, `({m${source}})`]) {
     const parsed = tryParse(program, 'module') ?? tryParse(program, 'script');
-    if (parsed) return functionIn(parsed)?.params.map(parameterOf);
+    if (parsed)
+      return functionIn(parsed)?.params.map((pattern) => ({
+        ...parameterOf(pattern),
+        defaultAt: (path) => defaultIn(program, pattern, path),
+      }));
   }
   return undefined;
 }
@@ -51,4 +65,29 @@ function parameterOf(pattern: Pattern): Parameter {
     each.type === 'Property' && each.key.type === 'Identifier' ? each.key.name : [],
   );
   return { name: undefined, rest, fields };
+}
+
+/** Follows a path into a parameter's pattern and, where `isValue` is set, into a default. */
+function defaultIn(
+  program: string,
+  node: AnyNode | null | undefined,
+  path: readonly string[],
+  isValue: boolean = false,
+): DefaultValue | undefined {
+  if (!node) return undefined;
+  const source = program.slice(node.start, node.end);
+  if (node.type === 'AssignmentPattern') {
+    const [outer, inner] = [defaultIn(program, node.right, path, true), defaultIn(program, node.left, path)];
+    return outer && inner && outer.source !== inner.source ? { source, isLiteral: false } : (outer ?? inner);
+  }
+  const [first, ...rest] = path;
+  if ('elements' in node) return defaultIn(program, node.elements[Number(first)], rest, isValue);
+  if ('properties' in node) {
+    const properties = node.properties.filter((each) => each.type === 'Property');
+    const found = properties.find(({ key }) => program.slice(key.start, key.end).replace(/['"]/g, '') === first);
+    return defaultIn(program, found?.value, rest, isValue);
+  }
+  const literal = node.type === 'UnaryExpression' ? node.argument : node;
+  const isBlank = /^(undefined|void 0)$/.test(source) || (literal.type === 'Literal' && isMissing(literal.value));
+  return isValue && !isBlank ? { source, isLiteral: literal.type === 'Literal' && first === undefined } : undefined;
 }

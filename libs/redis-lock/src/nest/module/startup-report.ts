@@ -1,4 +1,4 @@
-import { Logger } from '@nestjs/common';
+import { Logger, type Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { checkDirectCallers } from '../locked/direct-callers-check.js';
 import { lockDefaultsOf } from '../locked/lock-defaults.decorator.js';
@@ -9,6 +9,9 @@ import { classesIn } from '../service/discovery.js';
 import type { LockService } from '../service/lock.service.js';
 import { findDirectCaller } from '../locked/direct-callers.js';
 import { duplicateKeyWarnings } from '../idempotent/duplicate-key-warnings.js';
+import type { Warnings } from '../../shared/warnings.js';
+import { writesOwnResponse } from '../handlers/locked-handler.interceptor.js';
+import { isRoute } from '../locked/method-key.js';
 import { isMock } from '../service/mocked-service.js';
 import { warnOfForeignPlaceholders } from './placeholder-warnings.js';
 
@@ -41,7 +44,8 @@ export class StartupReport {
       for (const [name, locks] of methodLocksOf(type)) {
         const own = locks.filter(({ instance }) => instance === this.instance);
         for (const lock of own) {
-          for (const message of lock.keyWarnings ?? []) warnings.warn('PARAMETER_RENAMED', message, { once: message });
+          for (const { code, message } of lock.keyWarnings ?? []) warnings.warn(code, message, { once: message });
+          if (lock.decorator === '@Idempotent') warnOfOwnResponse(warnings, type, name as string);
           const isTask = lock.task !== undefined;
           const options: LockOptions = lock.options;
           const mode = options.mode ?? (options.permits === undefined ? 'lock' : 'semaphore');
@@ -62,6 +66,17 @@ export class StartupReport {
       }
     }
   }
+}
+
+function warnOfOwnResponse(warnings: Warnings, type: Type, name: string): void {
+  // GraphQL marks `@Context()` and `@Info()` as HTTP marks `@Res()` and `@Next()`.
+  if (!writesOwnResponse(type, name) || !isRoute(Reflect.get(type.prototype as object, name) as object)) return;
+  const message =
+    `${formatLocation('@Idempotent', type, name)}: the handler responds through @Res() or @Next(), so a repeated ` +
+    'request, which skips it, never gets a response. Move the work to an @Idempotent method that the handler calls. ' +
+    'Or, if clients send an Idempotency-Key header, return the body and use @IdempotentHandler with ' +
+    '@Res({ passthrough: true }).';
+  warnings.warn('RESPONSE_NOT_REPLAYED', message, { once: message });
 }
 
 /** The options of an instance's decorated locks, including class defaults. */

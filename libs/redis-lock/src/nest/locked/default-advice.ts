@@ -1,0 +1,45 @@
+import { inspect } from 'node:util';
+import type { KeyTemplate, Placeholder } from '../../client/key/key-template.js';
+import { LockKey } from '../../client/key/lock-key.js';
+import type { DefaultValue, Parameter } from './parse-parameters.js';
+
+/** The method's default for the value of a placeholder. A template never sees it, because it reads the arguments. */
+export function defaultOf({ root, path }: Placeholder, parameters: readonly Parameter[]): DefaultValue | undefined {
+  return parameters[positionOf(root, parameters)]?.defaultAt?.(path);
+}
+
+/** Names a default that the key can't see, and offers a key function to paste if one can stand in for all the keys. */
+export function defaultAdvice(
+  { source }: DefaultValue,
+  keys: readonly (KeyTemplate | LockKey)[],
+  parameters: readonly Parameter[],
+): string {
+  const what = `A template can't see the default ${source}. Pass the value in every call and remove the default, or use`;
+  // Other defaults may read `this`, or differ each time, and `lockKey` has no optional values.
+  const canPaste = keys
+    .flatMap((key) => (key instanceof LockKey ? [] : key.placeholders))
+    .every((placeholder) => defaultOf(placeholder, parameters)?.isLiteral ?? !placeholder.isOptional);
+  if (!canPaste) return `${what} a key function that has the same default.`;
+  const all = keys.map((key) => (key instanceof LockKey ? inspect(key.text) : toLockKey(key, parameters))).join(', ');
+  return `${what} this key function: (...args: any[]) => ${keys.length > 1 ? `[${all}]` : all}`;
+}
+
+function toLockKey({ literals, placeholders }: KeyTemplate, parameters: readonly Parameter[]): string {
+  const values = placeholders.map((placeholder) => {
+    const position = positionOf(placeholder.root, parameters);
+    const root =
+      parameters[position]?.name === placeholder.root && parameters[position].rest
+        ? `args.slice(${position})`
+        : `args[${position}]`;
+    const path = placeholder.path.map((name) => (/^[a-z_]\w*$/i.test(name) ? `?.${name}` : `?.['${name}']`));
+    const fallback = defaultOf(placeholder, parameters);
+    const value = root + path.join('') + (fallback ? ` ?? ${fallback.source}` : '');
+    // Unlike `String`, `toString` fails for a missing value.
+    return ['lower', 'uuid'].includes(placeholder.type) ? `\${(${value}).toString().toLowerCase()}` : `\${${value}}`;
+  });
+  return `lockKey\`${literals.map((text, at) => text.replace(/[\\`]|\$(?=\{)/g, '\\$&') + (values[at] ?? '')).join('')}\``;
+}
+
+function positionOf(root: string, parameters: readonly Parameter[]): number {
+  return /^\d+$/.test(root) ? Number(root) : parameters.findIndex(({ name }) => name === root);
+}

@@ -1,0 +1,117 @@
+import { expect, test } from '@jest/globals';
+import { Idempotent } from 'nestjs-redis-lock';
+import { attachLocks } from 'nestjs-redis-lock/testing';
+import { rejection } from '../../support/outcomes.js';
+import { describeWithRedis } from '../../support/redis.js';
+import { NestFixture } from '../support/nest-fixture.js';
+
+type Id = string | null | undefined;
+
+class Orders {
+  private readonly runs: unknown[][] = [];
+
+  @Idempotent('required:<id>')
+  async required(id: Id): Promise<string> {
+    return this.run(id);
+  }
+
+  @Idempotent('conditional:<id>', { when: (id: Id) => id !== undefined })
+  async conditional(id: Id): Promise<string> {
+    return this.run(id);
+  }
+
+  @Idempotent('optional:<user>:<1.id?:int>')
+  async optional(user: string, dto?: { id: Id }): Promise<string> {
+    return this.run(user, dto);
+  }
+
+  @Idempotent('both:<id?>', { when: (id: Id) => id !== undefined })
+  async both(id: Id): Promise<string> {
+    return this.run(id);
+  }
+
+  @Idempotent('scoped:<tenant?>:<id>')
+  async scoped(tenant: Id, id: string): Promise<string> {
+    return this.run(tenant, id);
+  }
+
+  @Idempotent('declared:<tenant?>:<id>', { when: (_: Id, id: Id) => id !== undefined })
+  async declared(tenant: Id, id: Id): Promise<string> {
+    return this.run(tenant, id);
+  }
+
+  private run(...args: unknown[]): string {
+    return `run ${this.runs.push(args)}`;
+  }
+}
+
+class Reports {
+  @Idempotent('report:<region?>')
+  async write(region: string = 'eu'): Promise<string> {
+    return region;
+  }
+}
+
+describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
+  const fixture = NestFixture.use();
+  const start = async (): Promise<Orders> =>
+    (await fixture.module({ providers: [Orders], lock: { warnings: 'throw' } })).get(Orders);
+  const warnings = (): string[] => fixture.logs.of('warn');
+  const warningOf = (method: string): unknown =>
+    expect.stringMatching(`^\\[IDEMPOTENT_VALUE_MISSING\\] @Idempotent on Orders.${method}: .* option "when"`);
+
+  test('throws an error that suggests "when", and not "?"', async () => {
+    const { message } = (await rejection((await start()).required(undefined))) as Error;
+    expect(message).toContain('set the option "when"');
+    expect(message).not.toContain('?');
+  });
+
+  test('runs each call for which "when" is false, and stores nothing', async () => {
+    const orders = await start();
+    expect([await orders.conditional(undefined), await orders.conditional(undefined)]).toEqual(['run 1', 'run 2']);
+    await fixture.expectNothingLocked();
+    expect([await orders.conditional('a'), await orders.conditional('a')]).toEqual(['run 3', 'run 3']);
+    expect(await rejection(orders.conditional(null))).toMatchObject({ code: 'LOCK_ARGUMENT' });
+    expect(warnings()).toEqual([]);
+  });
+
+  test.each([undefined, { id: undefined }, { id: null }, { id: ' ' }])(
+    'warns once, and keeps the key: %j',
+    async (dto) => {
+      const orders = await start();
+      expect(await orders.optional('ann', { id: '5' })).toBe('run 1');
+      expect(warnings()).toEqual([]);
+      expect(await orders.optional('ann', dto)).toBe('run 2');
+      expect(warnings()).toEqual([warningOf('optional')]);
+      expect([await orders.optional('ann', dto), await orders.optional('bob', dto)]).toEqual(['run 2', 'run 3']);
+      expect(warnings()).toHaveLength(1);
+    },
+  );
+
+  test('warns of a missing value that "when" lets through', async () => {
+    const orders = await start();
+    await orders.both(undefined);
+    expect(warnings()).toEqual([]);
+    await orders.both(null);
+    expect(warnings()).toEqual([warningOf('both')]);
+  });
+
+  test('warns of a value before the last only once a call gets a stored result, and not if "when" is set', async () => {
+    const orders = await start();
+    expect([await orders.scoped(null, 'a'), await orders.scoped(null, 'b')]).toEqual(['run 1', 'run 2']);
+    expect([await orders.declared(null, 'a'), await orders.declared(null, 'a')]).toEqual(['run 3', 'run 3']);
+    expect(warnings()).toEqual([]);
+    expect(await orders.scoped(null, 'a')).toBe('run 1');
+    expect(warnings()).toEqual([warningOf('scoped')]);
+  });
+
+  test('names the default instead of "when", if the parameter has one', async () => {
+    expect(await (await fixture.module({ providers: [Reports] })).get(Reports).write()).toBe('eu');
+    expect(warnings()).toEqual([expect.stringContaining('[DEFAULT_NOT_IN_KEY]')]);
+  });
+
+  test('works with a stubbed service', async () => {
+    const orders = attachLocks(new Orders(), { idempotent: async () => 'stub' } as never);
+    expect(await orders.optional('ann')).toBe('stub');
+  });
+});
