@@ -1,4 +1,6 @@
-import { ALONE, isStillOurs, Violation } from './ledger.mjs';
+import { ALONE, ENTERED, isStillOurs, Violation } from './ledger.mjs';
+import { share } from './shared-holds.mjs';
+import { coalesce } from './shared-runs.mjs';
 
 /**
  * @typedef {import('./callers.mjs').Caller} Caller
@@ -9,9 +11,6 @@ import { ALONE, isStillOurs, Violation } from './ledger.mjs';
  * @property {number} ttl
  * @property {{ ttl: number, wait: number }} options
  */
-
-/** In a lock that was held already. */
-const ENTERED = { ...ALONE, isEntered: true };
 
 const PERMITS = 3;
 /** Each reader counts as one of so many, and a writer as all of them. */
@@ -26,8 +25,7 @@ export const DEEDS = {
     const inside = async () => (caller.random() < 0.5 ? again() : Promise.all([again(), again()]));
     return caller.client.run(key, async (lock) => caller.stay(lock, ALONE, inside), options);
   },
-  join: (caller, { key, ttl, options }) =>
-    caller.hold(caller.client.acquire(key, options), ALONE, async (lock) => invite(caller, lock, ttl)),
+  join: share,
   several: (caller, { options }) =>
     caller.random() < 0.3
       ? fanOut(caller, options)
@@ -62,23 +60,13 @@ export const DEEDS = {
   },
   elect,
   idempotent: pay,
+  coalesce,
 };
 
 /** Asks for separate locks at once, so that their commands are batched. @param {Caller} caller @param {Asked['options']} options */
 async function fanOut(caller, options) {
   const keys = ['c', 'd', 'e', 'f', 'g'].filter(() => caller.random() < 0.7);
   await Promise.all(keys.map(async (key) => caller.do(async () => caller.hold(caller.client.acquire(key, options)))));
-}
-
-/** Lets another process into the lock, which may stay longer. @param {Caller} caller @param {LockHandle} lock @param {number} ttl */
-async function invite(caller, lock, ttl) {
-  const { world, name } = caller;
-  // All processes may have left before the next one has started.
-  if (!lock.held || world.stations.length === 0) return;
-  const text = lock.serialize(caller.random() < 0.5 ? { keep: 200 } : {});
-  const other = caller.any(world.stations);
-  world.visit(other, `a guest of ${name}`, async (guest) => guest.hold(guest.client.join(text, { ttl }), ENTERED));
-  await world.sleep(caller.random() * 3);
 }
 
 /** Keeps the key closed after its work. @param {Caller} caller @param {Asked} asked */

@@ -110,6 +110,8 @@ const FAULTS = {
     server.steppedMs += byMs;
     // Leases end early.
     if (byMs > 0) world.doom(server);
+    // Tokens no longer tell whether a cooldown has ended.
+    else world.ledger.forgetRests();
     return `the clock of ${server.machine.name} is set by ${ms(byMs)}`;
   },
   failover(world, { pick, share }) {

@@ -27,6 +27,9 @@ const FREE_MS = 18_000;
 /** What a plain lock gives. */
 export const ALONE = { permits: 1, limit: 1 };
 
+/** In a lock that was held already. */
+export const ENTERED = { ...ALONE, isEntered: true };
+
 /** A broken rule. */
 export class Violation extends Error {
   /** @param {string} kind @param {string} what */
@@ -98,6 +101,10 @@ export class Ledger {
   /** @param {number} token what is lost has a smaller one */
   doom(token) {
     this.doomedBelow = token;
+    this.forgetRests();
+  }
+
+  forgetRests() {
     for (const record of this.#keys.values()) record.restsUntil = 0;
   }
 

@@ -61,7 +61,7 @@ const CYCLE = 8;
 
 /**
  * @typedef {typeof TOPOLOGIES[number]} Topology
- * @typedef {typeof DEEDS[number]} Deed
+ * @typedef {typeof DEEDS[number] | 'coalesce'} Deed
  *
  * @typedef {object} Fault
  * @property {number} at in ms
@@ -113,7 +113,8 @@ export function planOf(seed, topology = topologyOf(seed)) {
     pick: random(),
     share: random(),
   }));
-  return {
+  /** @type {Plan} */
+  const plan = {
     seed,
     topology,
     ms,
@@ -130,6 +131,9 @@ export function planOf(seed, topology = topologyOf(seed)) {
     aheadMs: random() < 0.8 || kinds.includes('failover') ? 0 : 10_000,
     faults: faults.sort((one, other) => one.at - other.at),
   };
+  // Drawn last, so that it doesn't change the rest of the plans whose seeds the tests name.
+  if (random() < 0.25) plan.deeds.push('coalesce');
+  return plan;
 }
 
 /** @param {number} seed @returns {Topology} */

@@ -1,0 +1,73 @@
+import { ALONE, ENTERED, Violation } from './ledger.mjs';
+
+/**
+ * @typedef {import('./callers.mjs').Caller} Caller
+ * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
+ *
+ * @typedef {object} Entry of a caller into a shared hold, in ms of the true time
+ * @property {number} askedAt
+ * @property {number} enteredAt Infinity until the caller knows that it's in
+ *
+ * @typedef {object} SharedHold
+ * @property {number} ttl
+ * @property {Entry[]} entries
+ */
+
+/** Takes a lock and lets other processes into it. @param {Caller} caller @param {import('./deeds.mjs').Asked} asked */
+export async function share(caller, { key, ttl, options }) {
+  await enter(caller, { ttl, entries: [] }, caller.client.acquire(key, options));
+}
+
+/** Works in a shared hold. A guest may invite guests of its own. @param {Caller} caller @param {SharedHold} shared @param {Promise<LockHandle>} entering */
+async function enter(caller, shared, entering) {
+  const { world } = caller;
+  const isGuest = shared.entries.length > 0;
+  const entry = { askedAt: world.scheduler.now, enteredAt: Infinity };
+  shared.entries.push(entry);
+  const lock = await entering;
+  entry.enteredAt = world.scheduler.now;
+  let keeps = false;
+  await caller.stay(lock, isGuest ? ENTERED : ALONE, async () => {
+    // All processes may have left before the next one has started.
+    if (lock.held && world.stations.length > 0 && (!isGuest || caller.random() < 0.3)) {
+      keeps = caller.random() < 0.5;
+      const text = lock.serialize(keeps ? { keep: 200 } : {});
+      for (let count = caller.any([1, 1, 2]); count > 0; count--) invite(caller, shared, text);
+    }
+    await world.sleep(caller.random() * caller.any([3, 3, 15]));
+  });
+  await (keeps ? releaseWithKeep(caller, lock, entry, shared) : lock.release());
+}
+
+/** @param {Caller} caller @param {SharedHold} shared @param {string} text */
+function invite(caller, shared, text) {
+  const { world, name } = caller;
+  const delay = caller.random() < 0.2 ? caller.random() * 20 : 0;
+  world.visit(caller.any(world.stations), `a guest of ${name}`, async (guest) => {
+    if (delay > 0) await world.sleep(delay);
+    await enter(guest, shared, guest.client.join(text, { ttl: shared.ttl }));
+  });
+}
+
+/**
+ * `keep` applies if, and only if, nobody has joined after the caller got in.
+ *
+ * @param {Caller} caller @param {LockHandle} lock @param {Entry} own @param {SharedHold} shared
+ */
+async function releaseWithKeep({ world, name }, lock, own, { entries }) {
+  const { scheduler, ledger } = world;
+  const { key, fencingToken, remaining } = lock;
+  const heldUntil = scheduler.now + remaining;
+  const hasJoined = entries.some(
+    (other) => other !== own && other.askedAt >= own.enteredAt && other.enteredAt < Infinity,
+  );
+  const outcome = await lock.release();
+  world.note(8, () => `${name} releases "${key}" with keep: ${outcome}`);
+  if (fencingToken < ledger.doomedBelow || scheduler.now >= heldUntil) return;
+  const mayHaveJoined = entries.some((other) => other !== own && other.enteredAt > own.askedAt);
+  if (outcome === 'kept' && hasJoined) {
+    world.violated(new Violation('keep', `${name} keeps "${key}" locked, although somebody has joined`));
+  } else if (outcome === 'released' && !mayHaveJoined) {
+    world.violated(new Violation('keep', `${name} doesn't keep "${key}" locked, although nobody has joined`));
+  }
+}

@@ -1,0 +1,39 @@
+import { ALONE, Violation } from './ledger.mjs';
+
+/** What a run throws if it ends well after it has lost its lock. */
+class EndedLate extends Error {}
+
+/**
+ * Shares a run with the other callers of its process. Some runs outlast their lock, and those who only joined them must
+ * not wait for their end.
+ *
+ * @param {import('./callers.mjs').Caller} caller
+ * @param {import('./deeds.mjs').Asked} asked
+ */
+export async function coalesce(caller, { key, options }) {
+  const { world, name } = caller;
+  const mode = caller.any(/** @type {const} */ (['running', 'next']));
+  const limit = caller.any([{ maxHold: 100 }, { ttl: 400, renew: false }, {}]);
+  const calledAt = world.scheduler.now;
+  let isMine = false;
+  const work = async (/** @type {import('nestjs-redis-lock').LockHandle} */ lock) => {
+    isMine = true;
+    const startedAt = world.scheduler.now;
+    await caller.stay(lock, ALONE, async () => world.sleep(caller.random() * (caller.random() < 0.15 ? 600 : 3)));
+    if (!lock.signal.aborted) return startedAt;
+    await world.sleep(10);
+    throw new EndedLate(name);
+  };
+  try {
+    const startedAt = await caller.client.run(key, work, { ...options, ...limit, coalesce: mode });
+    if (!isMine) world.note(9, () => `${name} gets the result of a shared run of "${key}"`);
+    if (mode === 'next' && startedAt < calledAt) {
+      world.violated(new Violation('coalesce', `${name} wants the next run of "${key}", but gets an earlier one`));
+    }
+  } catch (error) {
+    if (!(error instanceof EndedLate)) throw error;
+    if (isMine) return;
+    const what = `${name} waited for the run of ${error.message} after it had lost "${key}"`;
+    world.violated(new Violation('coalesce', what));
+  }
+}
