@@ -93,6 +93,36 @@ describeWithRedisServer('Features built on locks:', () => {
       expect(await first.locks.tryAcquire('key')).not.toBeNull();
     });
 
+    test('a joined lock is renewed, inspected and forced by the other version', async () => {
+      const lock = await first.locks.acquire('key');
+      const joined = await second.locks.join(lock.serialize());
+      await Promise.all([joined.extend('3m'), lock.extend('3m')]);
+      const third = await first.locks.join(joined.serialize());
+      expect([await first.locks.isLocked('key'), await first.locks.tryAcquire('key')]).toEqual([true, null]);
+      expect(await third.release()).toBe('released');
+      // The first release can neither list holders nor force them out.
+      const { locks } = isSince(release, '8f68022') || first.checkout !== release ? first : second;
+      expect((await locks.inspect('key')).holders).toHaveLength(2);
+      expect((await locks.forceRelease('key')).released).toHaveLength(2);
+      await Promise.all([lock.release(), joined.release()]);
+      expect(await servers[0]?.exists('lock:{key}')).toBe(0);
+    });
+
+    test("today's keep ends with a job of either version, and a job's own keep waits for either", async () => {
+      const [now, old] = first.checkout === release ? [second, first] : [first, second];
+      const request = await now.locks.acquire('key');
+      await (await first.locks.join(request.serialize({ keep: '1m' }))).release();
+      expect(await request.release()).toBe('released');
+
+      const lock = await old.locks.acquire('key', { wait: 0 });
+      const job = await now.locks.join(lock.serialize());
+      const text = job.serialize({ keep: '1m' });
+      expect([await job.release(), await lock.release()]).toEqual(['kept', 'released']);
+      expect(await old.locks.tryAcquire('key')).toBeNull();
+      await (await first.locks.join(text)).release();
+      expect(await servers[0]?.exists('lock:{key}')).toBe(0);
+    });
+
     test.each<[string, (version: Version, token: number) => Promise<void>]>([
       ['fence', ({ locks }, token) => locks.fence('key', token)],
       ['fencedSet', ({ library }, token) => library.fencedSet(servers[0]!, 'key', 'value', token)],

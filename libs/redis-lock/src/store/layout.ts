@@ -41,6 +41,12 @@ export const UNTIL_FIELD = '@until';
 /** The field that counts the holds of a joined lock. Such a lock has one field per hold, each with its own expiry. */
 export const HOLDS_FIELD = '@holds';
 
+/**
+ * Ends the expiry of the member that joined a lock last. It isn't a field and doesn't change the number, so the scripts
+ * of earlier releases read the lock as before.
+ */
+export const LAST_JOINED = '.0';
+
 /** Replaces the member that handed the lock off. The key stays locked until a member joins it or it expires. */
 export const HANDED_OFF = '@handed';
 

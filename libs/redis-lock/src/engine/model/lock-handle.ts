@@ -15,8 +15,8 @@ export type ReleaseOutcome = 'released' | 'kept' | 'lost' | 'unknown';
 /** Options of `lock.serialize()`. */
 export interface SerializeOptions {
   /**
-   * How long the key stays locked for other processes to join, if none has joined by the time you release this handle.
-   * Without it, the release frees the key.
+   * How long the key stays locked for other processes to join, if none has joined between the time you got this handle
+   * and its release. Without it, the release frees the key.
    * @default none
    */
   keep?: Duration;

@@ -11,6 +11,7 @@ export interface StoredHold {
   readonly voidAt?: number;
   /** The members that joined the lock, and when each lease ends. Undefined if no member ever joined. */
   readonly others?: ReadonlyMap<string, number>;
+  readonly lastJoined?: string | undefined;
 }
 
 /** The held locks. A timer removes each expired hold, even if its key is never accessed again. */
@@ -63,7 +64,10 @@ export function ownersOf({ member, expiresAt, others }: StoredHold): Map<string,
 }
 
 /** Returns the same hold with other owners, or undefined if there are none. */
-export function withOwners({ token }: StoredHold, owners: ReadonlyMap<string, number>): StoredHold | undefined {
+export function withOwners(
+  { token, lastJoined }: StoredHold,
+  owners: ReadonlyMap<string, number>,
+): StoredHold | undefined {
   const [first, ...others] = owners;
-  return first && { member: first[0], token, expiresAt: first[1], others: new Map(others) };
+  return first && { member: first[0], token, expiresAt: first[1], others: new Map(others), lastJoined };
 }

@@ -128,17 +128,19 @@ export class MemoryLockStore implements LockStore {
     const owners = ownersOf(hold);
     const at = leaseNow();
     const expiresAt = Math.max(owners.get(member) ?? 0, at + leaseMs);
-    owners.set(member, expiresAt).delete(HANDED_OFF_HOLDER);
-    this.holds.put(key, withOwners(hold, owners) as StoredHold);
+    const lastJoined = owners.has(member) ? hold.lastJoined : member;
+    if (!owners.has(member)) owners.delete(HANDED_OFF_HOLDER);
+    this.holds.put(key, withOwners({ ...hold, lastJoined }, owners.set(member, expiresAt)) as StoredHold);
     return { status: 'renewed', remainingMs: expiresAt - at };
   }
 
   async handOff({ key, member, token, keepMs }: HandOffCommand): Promise<boolean> {
     const hold = this.holds.find(key);
-    if (hold?.token === token && hold.member === HANDED_OFF_HOLDER) return true;
-    if (!hold || !owns(hold, member, token) || ownersOf(hold).size > 1) return false;
-    const handedOff = new Map([[HANDED_OFF_HOLDER, leaseNow() + keepMs]]);
-    this.holds.put(key, withOwners(hold, handedOff) as StoredHold);
+    if (hold?.token !== token) return false;
+    const owners = ownersOf(hold);
+    if (!owners.delete(member)) return owners.has(HANDED_OFF_HOLDER);
+    if ((hold.lastJoined ?? member) !== member) return false;
+    this.holds.put(key, withOwners(hold, owners.set(HANDED_OFF_HOLDER, leaseNow() + keepMs)) as StoredHold);
     return true;
   }
 

@@ -13,8 +13,8 @@ export interface JoinStore {
   join?(command: JoinCommand): Promise<RenewReply>;
 
   /**
-   * Ends a hold that no other member has joined, and keeps the key locked until one does. Returns false, and changes
-   * nothing, if another member has already joined or if this member doesn't own the lock.
+   * Ends this member's hold, and keeps the key locked until another member joins. Returns false, and changes nothing,
+   * if this member doesn't own the lock, or if another has joined after it, even one that has left since.
    */
   handOff?(command: HandOffCommand): Promise<boolean>;
 }

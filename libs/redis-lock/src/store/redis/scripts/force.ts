@@ -37,7 +37,8 @@ if ARGV[1] == '' then
   answer[1] = (rest > 0 or isHandedOff == 1) and 1 or 0
   redis.call('DEL', KEYS[lock])
 else
-  if answer[4] and #found == 1 then redis.call('DEL', KEYS[lock]) elseif answer[4] then leave(ARGV[1], '') end
+  local isLast = #found == 1 and isHandedOff == 0
+  if answer[4] and isLast then redis.call('DEL', KEYS[lock]) elseif answer[4] then leave(ARGV[1], '') end
   if isQueued then answer[2] = unqueue() end
 end
 if isQueued and redis.call('EXISTS', KEYS[lock]) == 0 then grant() end

@@ -1,14 +1,14 @@
 import type { RenewReply } from '../../lock-store.js';
-import { BEFORE_TOKEN, HANDED_OFF, HOLDS_FIELD, COOLDOWN_FIELD, UNTIL_FIELD } from '../../layout.js';
+import { BEFORE_TOKEN, HANDED_OFF, HOLDS_FIELD, COOLDOWN_FIELD, LAST_JOINED, UNTIL_FIELD } from '../../layout.js';
 import { CLOCK } from './fragments/clock.js';
-import { SET_EXPIRY } from './fragments/holds.js';
+import { LEAVE } from './fragments/holds.js';
 import { parseRenew } from './replies.js';
 import { defineScript, lua } from './script.js';
 
 /**
  * Makes a member an additional owner of the lock that is held under a token, with a lease of its own. After a hand-off,
- * the member takes the lock over. Joining confirms a grant, and joining again extends the member's lease. The script
- * uses only the lock key.
+ * the member takes the lock over. Joining confirms a grant, and marks the member as the last to have joined. Joining
+ * again only extends the member's lease. The script uses only the lock key.
  *
  * ARGV  1 member, 2 token, 3 lease in ms
  * Reply: the lease in ms, or -1 if the lock isn't held under that token
@@ -16,37 +16,32 @@ import { defineScript, lua } from './script.js';
 export const joinScript = defineScript<readonly [member: string, token: string, leaseMs: number], number, RenewReply>(
   'join',
   ['lock'],
-  lua`${CLOCK}
+  lua`${CLOCK}${LEAVE}
 local own, handedOff = ARGV[1] .. '${BEFORE_TOKEN}' .. ARGV[2], '${HANDED_OFF}${BEFORE_TOKEN}' .. ARGV[2]
-local ends = math.floor(now / 1000) + tonumber(ARGV[3])
-local last, count, isHeld, isOver = ends, 1, false, false
+local before = redis.call('HGET', KEYS[lock], own)
+local ends = math.max(math.floor(now / 1000) + tonumber(ARGV[3]), tonumber(before or 0))
+local isHeld, isOver, previous
 for _, field in ipairs(redis.call('HKEYS', KEYS[lock])) do
-  local value = tonumber(redis.call('HGET', KEYS[lock], field)) or 0
+  local stored = redis.call('HGET', KEYS[lock], field)
+  local value = tonumber(stored) or 0
   if field == '${UNTIL_FIELD}' then
     if now >= value * 1000 then return -1 end
   elseif field ~= '${HOLDS_FIELD}' then
     if field == '${COOLDOWN_FIELD}' or string.match(field, '${BEFORE_TOKEN}(%d+)$') ~= ARGV[2] then return -1 end
-    if value <= now / 1000 then
-      redis.call('HDEL', KEYS[lock], field)
-      isOver = true
-    else
-      isHeld = true
-      if field == own then
-        ends = math.max(ends, value)
-      elseif field ~= handedOff then
-        count = count + 1
-      end
-      if field ~= handedOff then last = math.max(last, value) end
-    end
+    if value > now / 1000 then isHeld = true else isOver = true end
+    if string.find(stored, '${LAST_JOINED}', 1, true) then previous = field end
   end
 end
 if not isHeld then
   if isOver then redis.call('DEL', KEYS[lock]) end
   return -1
 end
-redis.call('HDEL', KEYS[lock], '${UNTIL_FIELD}', handedOff)
-redis.call('HSET', KEYS[lock], own, text(ends), '${HOLDS_FIELD}', count)
-redis.call('PEXPIRE', KEYS[lock], math.ceil(last - now / 1000))
+if not before then
+  redis.call('HDEL', KEYS[lock], '${UNTIL_FIELD}', handedOff)
+  if previous then redis.call('HSET', KEYS[lock], previous, text(tonumber(redis.call('HGET', KEYS[lock], previous)))) end
+end
+redis.call('HSET', KEYS[lock], own, text(ends) .. ((not before or previous == own) and '${LAST_JOINED}' or ''))
+leave('', '')
 return math.ceil(ends - now / 1000)
 `,
   parseRenew,
@@ -54,26 +49,24 @@ return math.ceil(ends - now / 1000)
 );
 
 /**
- * Ends the hold of a lock's only owner, and keeps the key locked until a member joins it under the same token.
+ * Ends the hold of an owner after which no member has joined, and keeps the key locked until one joins under the same
+ * token. Earlier owners keep their holds.
  *
  * ARGV  1 member, 2 token, 3 how long to keep the key locked, in ms
- * Reply: 1, or 0 if the member isn't the only owner
+ * Reply: 1, or 0 if the member isn't an owner, or if another has joined after it, even one that has left
  */
 export const handOffScript = defineScript<readonly [member: string, token: string, keepMs: number], number, boolean>(
   'hand-off',
   ['lock'],
-  lua`${CLOCK}${SET_EXPIRY}
+  lua`${CLOCK}${LEAVE}
 local own, handedOff = ARGV[1] .. '${BEFORE_TOKEN}' .. ARGV[2], '${HANDED_OFF}${BEFORE_TOKEN}' .. ARGV[2]
 local held, void, holds, before = unpack(redis.call('HMGET', KEYS[lock], own, '${UNTIL_FIELD}', '${HOLDS_FIELD}', handedOff))
-if before then return 1 end
-if not held or (void and now >= void * 1000) then return 0 end
-for _, field in ipairs(holds and redis.call('HKEYS', KEYS[lock]) or {}) do
-  local isOther = field ~= own and field ~= '${HOLDS_FIELD}' and field ~= '${UNTIL_FIELD}'
-  if isOther and tonumber(redis.call('HGET', KEYS[lock], field)) > now / 1000 then return 0 end
-end
-redis.call('DEL', KEYS[lock])
-redis.call('HSET', KEYS[lock], handedOff, text(math.floor(now / 1000) + tonumber(ARGV[3])), '${HOLDS_FIELD}', 1)
-lasts(ARGV[3])
+if not held then return before and 1 or 0 end
+if void and now >= void * 1000 then return 0 end
+if holds and (tonumber(held) <= now / 1000 or not string.find(held, '${LAST_JOINED}', 1, true)) then return 0 end
+redis.call('HDEL', KEYS[lock], '${UNTIL_FIELD}')
+redis.call('HSET', KEYS[lock], handedOff, text(math.floor(now / 1000) + tonumber(ARGV[3])))
+leave(ARGV[1], ARGV[2])
 return 1
 `,
   (isHandedOff) => isHandedOff === 1,

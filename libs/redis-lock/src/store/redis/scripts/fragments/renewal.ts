@@ -1,4 +1,4 @@
-import { HOLDS_FIELD, UNTIL_FIELD } from '../../../layout.js';
+import { HOLDS_FIELD, LAST_JOINED, UNTIL_FIELD } from '../../../layout.js';
 import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 
@@ -24,7 +24,8 @@ local function renew(lock, owner, length, writes)
   end
   -- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
   redis.call('PEXPIRE', lock, holds and math.max(length, redis.call('PTTL', lock)) or length)
-  redis.call('HSET', lock, owner, text(math.floor(now / 1000) + length))
+  local mark = holds and string.find(held, '${LAST_JOINED}', 1, true) and '${LAST_JOINED}' or ''
+  redis.call('HSET', lock, owner, text(math.floor(now / 1000) + length) .. mark)
   return length
 end
 `;
