@@ -58,6 +58,18 @@ const proofs: Proof[] = [
     rule: 'a lock that was joined is free once its last member has left',
     patch: { find: "if left then return stayClosed('released') end", put: "redis.call('DEL', KEYS[lock])" },
   },
+  {
+    rule: 'keep applies only if nobody has joined',
+    patch: { find: 'if holds and (tonumber(held)', put: 'if false and (tonumber(held)' },
+  },
+  {
+    rule: 'keep applies to a member that joined last',
+    patch: { find: '(not before or previous == own) and', put: 'false and' },
+  },
+  {
+    rule: 'the callers that joined a run are rejected when it loses its lock',
+    patch: { find: 'unwatchLock = run.onLost(reject)', put: 'unwatchLock = undefined' },
+  },
 ];
 
 describe('Within 300 seeds, the simulation detects a library that lacks this rule:', () => {

@@ -120,6 +120,22 @@ describeWithRedis('@Locked with coalesce', () => {
     return outcomes;
   }
 
+  test('rejects the callers that only joined a run when it loses its lock, without calling onBusy', async () => {
+    const backend = new Backend();
+    @Injectable()
+    class Tokens {
+      @Locked('token', { coalesce: 'running', maxHold: 200, wait: '1m', onBusy: () => 'busy' })
+      async refresh(): Promise<string> {
+        return backend.work('fresh');
+      }
+    }
+    const tokens = (await fixture.module({ providers: [Tokens] })).get(Tokens);
+    const [working, joined] = [rejection(tokens.refresh()), rejection(tokens.refresh())];
+    expect(await joined).toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold', result: undefined });
+    backend.gate.resolve();
+    expect(await working).toMatchObject({ code: 'LOCK_LOST', result: 'fresh' });
+  });
+
   test('enters the method once per node for 60 callers on three nodes, and calls the provider once', async () => {
     const backend = new Backend();
     const outcomes = await sixtyCallers(backend);

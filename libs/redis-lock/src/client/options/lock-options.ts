@@ -96,7 +96,8 @@ export interface RunOptions extends LockOptions {
   /**
    * Lets the calls in this process share one run, and its result or error. With `'running'`, a call joins the run that
    * is waiting or running for the key. With `'next'`, it shares a run that starts after the call, which gets the newest
-   * arguments. `wait` limits the time until the run starts.
+   * arguments. `wait` limits the time until the run starts. If the run loses its lock, the calls that only joined it
+   * reject with LockLostError at once, unless their `onLost` is `'warn'`.
    *
    * The key must name everything that the result depends on. Different `@Locked` methods never share, but all calls of
    * `run` and `tryRun` count as one method, whatever their work. A call inside a transaction never shares a run. It

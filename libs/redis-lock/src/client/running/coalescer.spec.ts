@@ -309,7 +309,57 @@ describe('coalesce', () => {
       calls.push(run('d', RUNNING));
       await fixture.pass(60);
       expect(calls).toEqual([failed('LOCK_LOST'), failed('LOCK_LOST'), { value: 'c' }, { value: 'c' }]);
-      expect(calls[1]?.error).toMatchObject({ result: 'a' });
+      expect(calls[0]?.error).toMatchObject({ result: 'a' });
+    });
+
+    type Ending = [reason: string, options: RunOptions, end: (client: LockClient) => unknown];
+    const endings: Ending[] = [
+      ['maxHold', { maxHold: 500 }, () => undefined],
+      ['expired', { ttl: 500, renew: false }, () => undefined],
+      ['taken', { ttl: 900 }, async () => fixture.store.admin.force({ key: 'order', member: undefined, by: 'ops' })],
+      ['shutdown', {}, async (client) => advanceUntilSettled(client.close())],
+    ];
+
+    describe.each([RUNNING, NEXT])('with %j', (mode) => {
+      test.each(endings)('rejects those that only joined it at once: %s', async (reason, own, end) => {
+        const { client } = fixture.client();
+        const hung = deferred<string>();
+        const options = { ...mode, ...own, wait: '1s' } as const;
+        const work = async (): Promise<string> => hung.promise;
+        const calls = (['run', 'tryRun', 'run'] as const).map((method) =>
+          outcomeOf<unknown>(client[method]('order', work, options)),
+        );
+        await fixture.pass(10);
+        await end(client);
+        await fixture.pass(500);
+        const [working] = calls.splice(mode === RUNNING ? 0 : -1, 1);
+        const lost = { error: expect.objectContaining({ code: 'LOCK_LOST', reason }) };
+        expect([working, ...calls]).toEqual([{}, lost, lost]);
+        const error = new Error('The work failed');
+        hung.reject(error);
+        await fixture.pass(10);
+        expect(working?.error).toBe(error);
+      });
+    });
+
+    test("still gives its result to the callers with onLost: 'warn'", async () => {
+      const { run } = callsOf(fixture.client().client);
+      const warn = { ...RUNNING, maxHold: 50, onLost: 'warn' } as const;
+      const calls = [run('a', warn), run('b', warn), run('c', RUNNING)];
+      await fixture.pass(60);
+      expect(calls).toEqual([{}, {}, failed('LOCK_LOST')]);
+      await fixture.pass(60);
+      expect(calls).toEqual([{ value: 'a' }, { value: 'a' }, failed('LOCK_LOST')]);
+    });
+
+    test('gives all callers the result in the error, if only the release finds the loss', async () => {
+      const { client, link } = fixture.client();
+      link.release = async () => ({ status: 'lost' });
+      const { run } = callsOf(client);
+      const calls = [run('a', RUNNING), run('b', RUNNING)];
+      await fixture.pass(110);
+      const lost = { error: { code: 'LOCK_LOST', result: 'a' } };
+      expect(calls).toMatchObject([lost, lost]);
     });
   });
 

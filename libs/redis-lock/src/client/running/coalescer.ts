@@ -110,12 +110,15 @@ export class Coalescer {
     this.engine.monitor.onCoalesced(key, settings);
     run.callers.add(caller);
     let unwatchSignal: (() => void) | undefined;
+    let unwatchLock: (() => void) | undefined;
     const outcome = new Promise<T>((resolve, reject) => {
       (run.outcome as Promise<T>).then(resolve, reject);
       unwatchSignal = watchSignal(key, settings, reject);
+      if (settings.onLost !== 'warn') unwatchLock = run.onLost(reject);
     }).finally(() => {
       run.callers.delete(caller);
       unwatchSignal?.();
+      unwatchLock?.();
     });
     return { outcome };
   }

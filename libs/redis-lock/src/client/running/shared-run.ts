@@ -48,6 +48,14 @@ export class SharedRun {
     outcome.then(end, end);
   }
 
+  /**
+   * Calls back if the lock is lost before the work has ended, which it may never do. A later loss is part of the
+   * outcome. Returns a function that cancels this.
+   */
+  onLost(listener: (error: Error) => void): (() => void) | undefined {
+    return this.lock?.onLost((error) => this.hasWorkEnded || listener(error));
+  }
+
   /** Whether a new call may join this run, which has started. */
   canAdmit(caller: RunCaller): boolean {
     // Work that has released its lock early has left its scope, so its own calls couldn't be distinguished from other
