@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { expect, jest, test } from '@jest/globals';
 import { Inject, Injectable, Scope, type Provider } from '@nestjs/common';
 import { REQUEST } from '@nestjs/core';
@@ -13,7 +14,7 @@ import {
   type RevocationReason,
 } from 'nestjs-redis-lock';
 import { describeWithRedis } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
+import { deferred, waitFor } from '../../support/wait-for.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
 
 @Injectable()
@@ -53,6 +54,44 @@ describeWithRedis('@Leader', () => {
     await app.close();
     expect(first.calls).toEqual(['elected inside feed', 'shutdown']);
     expect((await elected(second)).fencingToken).toBeGreaterThan(term.fencingToken);
+  });
+
+  test.each(['while it starts', 'once it has started'])('stops the work if the term ends %s', async (when) => {
+    @Injectable()
+    @Leader('mail')
+    class Poller implements ElectionCallbacks {
+      readonly connected = deferred<void>();
+      state: 'idle' | 'starting' | 'polling' | 'stopped' = 'idle';
+      isRevoked = false;
+
+      async onElected({ signal }: Leadership): Promise<void> {
+        try {
+          this.state = 'starting';
+          await this.connected.promise;
+          this.state = 'polling';
+          if (!signal.aborted) await once(signal, 'abort');
+        } finally {
+          this.state = 'stopped';
+        }
+      }
+
+      onRevoked(): void {
+        this.isRevoked = true;
+      }
+    }
+    const app = await fixture.module({ providers: [Poller] });
+    const first = app.get(Poller);
+    if (when === 'once it has started') first.connected.resolve();
+    await waitFor(() => first.state === (when === 'while it starts' ? 'starting' : 'polling'));
+    const second = (await fixture.module({ providers: [Poller] })).get(Poller);
+    second.connected.resolve();
+    await waitFor(async () => (await locksOf(app).inspect('mail')).waiters.some(({ listening }) => listening));
+
+    await locksOf(app).forceRelease('mail');
+    await waitFor(() => first.isRevoked && second.state === 'polling');
+    first.connected.resolve();
+    await waitFor(() => first.state === 'stopped');
+    expect(second.state).toBe('polling');
   });
 
   test.each<[string, Provider[]]>([

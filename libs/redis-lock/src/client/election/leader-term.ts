@@ -24,9 +24,9 @@ export interface ElectionCallbacks {
    */
   onElected(leadership: Leadership): unknown;
   /**
-   * Called when the term has ended, right after `leadership.signal` has aborted. If the lease couldn't be renewed, this
-   * happens before the lease can have expired in Redis. If the leader resigns or is stopped, the lock is released only
-   * once this callback and `onElected` have finished.
+   * Called when the term has ended, right after `leadership.signal` has aborted, even if `onElected` is still running.
+   * If the lease couldn't be renewed, this happens before the lease can have expired in Redis. If the leader resigns or
+   * is stopped, the lock is released only once this callback and `onElected` have finished.
    */
   onRevoked?(reason: RevocationReason, leadership: Leadership): unknown;
 }

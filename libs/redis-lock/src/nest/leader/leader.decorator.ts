@@ -25,7 +25,8 @@ const LEADER = 'nestjs-redis-lock:leader';
 /**
  * Makes a singleton provider a candidate in a leader election, from the application's bootstrap until its shutdown. The
  * node that wins calls the provider's `onElected`, and its optional `onRevoked` when the term ends. To resign, or to
- * compute the key at runtime, use `locks.elect`.
+ * compute the key at runtime, use `locks.elect`. Stop your work in `onElected`, as below: a term can end while that hook
+ * is still starting it, and `onRevoked` then runs too early.
  *
  * @throws LockArgumentError when the class is defined, if the key or an option is invalid; at startup, if the provider
  * isn't a singleton or has no `onElected`.
@@ -34,7 +35,14 @@ const LEADER = 'nestjs-redis-lock:leader';
  * @Injectable()
  * @Leader('feed', { ttl: '10s' })
  * export class Feed implements ElectionCallbacks {
- *   async onElected({ signal }: Leadership): Promise<void> { … }
+ *   async onElected({ signal }: Leadership): Promise<void> {
+ *     try {
+ *       await this.consumer.start();
+ *       if (!signal.aborted) await once(signal, 'abort'); // from node:events
+ *     } finally {
+ *       await this.consumer.stop();
+ *     }
+ *   }
  * }
  * ```
  */
