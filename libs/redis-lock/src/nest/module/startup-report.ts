@@ -10,7 +10,7 @@ import type { LockService } from '../service/lock.service.js';
 import { findDirectCaller } from '../locked/direct-callers.js';
 import { duplicateKeyWarnings } from '../idempotent/duplicate-key-warnings.js';
 import type { Warnings } from '../../shared/warnings.js';
-import { writesOwnResponse } from '../handlers/locked-handler.interceptor.js';
+import { writesOwnResponse } from '../http/http-response.js';
 import { isRoute } from '../locked/method-key.js';
 import { isMock } from '../service/mocked-service.js';
 import { warnOfForeignPlaceholders } from './placeholder-warnings.js';
