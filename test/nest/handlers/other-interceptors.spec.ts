@@ -1,9 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { ApolloDriver } from '@nestjs/apollo';
-import { applyDecorators, Controller, Injectable, Post, StreamableFile } from '@nestjs/common';
+import { applyDecorators, Controller, Injectable, NotFoundException, Post, StreamableFile } from '@nestjs/common';
 import { APP_INTERCEPTOR } from '@nestjs/core';
 import { GraphQLModule, Query, Resolver } from '@nestjs/graphql';
 import { currentLock, IdempotentHandler, LockBusyError, Locked, LockedHandler } from 'nestjs-redis-lock';
+import { AsyncResource } from 'node:async_hooks';
 import { PassThrough } from 'node:stream';
 import { catchError, defer, EMPTY, of, retry, Subject, take, throwError, type Observable } from 'rxjs';
 import { recordEvents } from '../../support/outcomes.js';
@@ -248,6 +249,23 @@ describeWithRedis('A lock beside another interceptor', () => {
     work.leave.resolve();
     await fixture.expectNothingLocked();
     expect(work.heldAtEnd).toEqual([true]);
+  });
+
+  test.each<[string, number, MethodDecorator]>([
+    ['@LockedHandler', 201, LockedHandler(KEY, { wait: 0 })],
+    ['@LockedHandler', 404, LockedHandler(KEY, { wait: 0 })],
+    ['@IdempotentHandler', 404, IdempotentHandler('secret')],
+  ])('%s can be called in the async context of an earlier request that got a %i', async (_, status, lock) => {
+    // As the callbacks of a pooled connection run in the context of the request that opened it.
+    let connection: AsyncResource | undefined;
+    const pooled: Intercept = (next) => (connection ??= new AsyncResource('pool')).runInAsyncScope(() => next.handle());
+    let calls = 0;
+    const { send } = await serve(arrange(lock, 'inside', pooled), () => {
+      if (++calls === 1 && status === 404) throw new NotFoundException();
+      return 'done';
+    });
+    expect((await send()).status).toBe(status);
+    expect(await send()).toMatchObject({ status: 201, text: 'done' });
   });
 
   test('a handler can call itself', async () => {

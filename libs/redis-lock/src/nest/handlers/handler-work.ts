@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import type { ExecutionContext, NestInterceptor } from '@nestjs/common';
 import { concatMap, defer, finalize, isObservable, map, Observable, of, tap } from 'rxjs';
 import { copyIdentity, type Method } from '../locked/decorated-method.js';
 import { LockAbortedError } from '../../shared/lock.errors.js';
@@ -13,6 +14,23 @@ const works = new AsyncLocalStorage<ReadonlyMap<Method, HandlerWork | undefined>
 function runWith<T>(handler: Method, work: HandlerWork | undefined, next: () => T): T {
   return works.run(new Map(works.getStore()).set(handler, work), next);
 }
+
+/** The work of each request, oldest attempt first. */
+const worksByRequest = new WeakMap<ExecutionContext, HandlerWork[]>();
+
+/**
+ * Gives the handler the work of its own request. An inner interceptor with a queue or a connection pool may call it in
+ * the async context of another request.
+ */
+export const RESTORE_WORK: NestInterceptor = {
+  intercept: (context, next) => {
+    const own = (worksByRequest.get(context) ?? []).map((work) => {
+      const inherited = works.getStore()?.get(work.handler);
+      return [work.handler, inherited?.context === context ? inherited : work] as const;
+    });
+    return works.run(new Map(own), () => next.handle());
+  },
+};
 
 /** Wraps a handler so that it reports to its {@link HandlerWork}, and returns the wrapper. */
 export function trackHandler(descriptor: PropertyDescriptor): Method {
@@ -41,7 +59,8 @@ export class HandlerWork {
   private release: (() => Promise<unknown>) | undefined;
 
   constructor(
-    private readonly handler: Method,
+    readonly handler: Method,
+    readonly context: ExecutionContext,
     private readonly callLate: CallLate,
   ) {}
 
@@ -51,6 +70,7 @@ export class HandlerWork {
 
   /** Subscribes to the inner interceptors and the handler. Awaits the promises that they emit, as Nest would later. */
   run(next: () => Observable<unknown>): Observable<unknown> {
+    worksByRequest.set(this.context, [...(worksByRequest.get(this.context) ?? []), this]);
     return new Observable((subscriber) => runWith(this.handler, this, () => next().subscribe(subscriber))).pipe(
       map((value) => (isThenable(value) ? this.track(value) : value)),
       concatMap((value) => (isThenable(value) ? value : of(value))),

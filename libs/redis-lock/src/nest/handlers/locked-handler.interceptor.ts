@@ -12,6 +12,8 @@ import { KeyTemplate } from '../../client/key/key-template.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
+import { RESTORE_WORK } from './handler-work.js';
+import { INNERMOST } from '../http/inline-interceptor.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
@@ -30,6 +32,8 @@ export function lockedHandlerInterceptor(
 
   @Injectable()
   class LockedHandlerInterceptor implements NestInterceptor {
+    readonly [INNERMOST] = RESTORE_WORK;
+
     constructor(@InjectLockService(instance) private readonly locks: LockService) {}
 
     intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {

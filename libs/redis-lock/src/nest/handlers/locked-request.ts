@@ -38,7 +38,7 @@ export class LockedRequest {
       await Promise.allSettled([this.work.released]);
       return lock.acquire(signal);
     };
-    this.work = new HandlerWork(handler, (kind, call) => invokeLocked(kind, { ...lock, acquire, call }));
+    this.work = new HandlerWork(handler, context, (kind, call) => invokeLocked(kind, { ...lock, acquire, call }));
     this.isGraphql = context.getType<string>() === 'graphql';
     this.response = context.getType() === 'http' ? rawResponse(context.switchToHttp().getResponse()) : undefined;
   }

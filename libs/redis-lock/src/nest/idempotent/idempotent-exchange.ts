@@ -137,13 +137,13 @@ export class IdempotentExchange {
   }
 
   private async runHandler(lock: LockHandle, identity: RequestIdentity): Promise<StoredResponse> {
-    const { method, next, options, subscriber, warn } = this.deps;
+    const { method, context, next, options, subscriber, warn } = this.deps;
     const { response, raw } = this;
     const { maxBytes = DEFAULT_MAX_BYTES } = options;
     const before = response.getHeaders();
     const ownScope = (): LockScope | undefined => findScope(({ handle }) => handle === lock);
     this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined, this.notices);
-    const work = new HandlerWork(method, (_, call) => call());
+    const work = new HandlerWork(method, context, (_, call) => call());
     const handled = lastValueFrom(
       work.run(() => next.handle()),
       { defaultValue: undefined },

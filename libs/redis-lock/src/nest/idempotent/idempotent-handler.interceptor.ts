@@ -12,6 +12,8 @@ import type { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
+import { RESTORE_WORK } from '../handlers/handler-work.js';
+import { INNERMOST } from '../http/inline-interceptor.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import { methodName, formatLocation, type Method } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
@@ -34,6 +36,8 @@ export function idempotentHandlerInterceptor(
 
   @Injectable()
   class IdempotentHandlerInterceptor implements NestInterceptor {
+    readonly [INNERMOST] = RESTORE_WORK;
+
     constructor(@InjectLockService(instance) private readonly locks: LockService) {}
 
     intercept(context: ExecutionContext, handler: CallHandler): Observable<unknown> {
