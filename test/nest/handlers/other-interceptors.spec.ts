@@ -107,7 +107,7 @@ describeWithRedis('A lock beside another interceptor', () => {
   });
 
   test.each(CASES)('a lost lock fails the request if one %s %s', async (place, _, intercept) => {
-    const { send, server } = await serve(arrange(LockedHandler(KEY), place, intercept), async () => {
+    const { send, server } = await serve(arrange(LockedHandler(KEY, { ttl: '300ms' }), place, intercept), async () => {
       await server.locks.forceRelease(KEY);
       await waitFor(() => currentLock().lost);
     });
