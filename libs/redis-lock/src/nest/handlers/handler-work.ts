@@ -1,7 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { ExecutionContext, NestInterceptor } from '@nestjs/common';
+import { UseInterceptors, type ExecutionContext, type NestInterceptor } from '@nestjs/common';
+import { INTERCEPTORS_METADATA } from '@nestjs/common/constants.js';
 import { concatMap, defer, finalize, isObservable, map, Observable, of, tap } from 'rxjs';
-import { copyIdentity, type Method } from '../locked/decorated-method.js';
+import { copyIdentity, type DecoratedMethod, type Method } from '../locked/decorated-method.js';
 import { LockAbortedError } from '../../shared/lock.errors.js';
 import { isThenable } from '../../shared/thenable.js';
 
@@ -22,7 +23,7 @@ const worksByRequest = new WeakMap<ExecutionContext, HandlerWork[]>();
  * Gives the handler the work of its own request. An inner interceptor with a queue or a connection pool may call it in
  * the async context of another request.
  */
-export const RESTORE_WORK: NestInterceptor = {
+const RESTORE_WORK: NestInterceptor = {
   intercept: (context, next) => {
     const own = (worksByRequest.get(context) ?? []).map((work) => {
       const inherited = works.getStore()?.get(work.handler);
@@ -31,6 +32,17 @@ export const RESTORE_WORK: NestInterceptor = {
     return works.run(new Map(own), () => next.handle());
   },
 };
+
+/**
+ * Adds {@link RESTORE_WORK} to a handler whose interceptor isn't the innermost. Call it when Nest creates that
+ * interceptor: all decorators have been applied by then, and no route has been built.
+ */
+export function restoreWorkInside(interceptor: object, { target, name }: DecoratedMethod): void {
+  const value = Reflect.get(target, name) as Method;
+  const all = (Reflect.getMetadata(INTERCEPTORS_METADATA, value) ?? []) as unknown[];
+  if (all.at(-1) === interceptor.constructor || all.includes(RESTORE_WORK)) return;
+  UseInterceptors(RESTORE_WORK)(target, name as string, { value });
+}
 
 /** Wraps a handler so that it reports to its {@link HandlerWork}, and returns the wrapper. */
 export function trackHandler(descriptor: PropertyDescriptor): Method {

@@ -3,7 +3,6 @@ import { KeyTemplate } from '../../client/key/key-template.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { lockedHandlerInterceptor } from './locked-handler.interceptor.js';
 import { hasHandlerKindWith, HANDLER_ROOTS, REQUEST_ROOTS } from './request-key.js';
-import { trackHandler } from './handler-work.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { checkOptions, type LockedOptions } from '../locked/locked.decorator.js';
 import { addMethodLock } from '../locked/method-lock-registry.js';
@@ -49,8 +48,7 @@ export function LockedHandler(key: string | readonly string[], options: LockedHa
       : parseHandlerTemplate(key as string, where);
     const { instance, ...checked } = checkOptions(options, where, ['instance']);
     addMethodLock(method, { key, options: checked, instance, hasClassDefaults: true });
-    const interceptor = lockedHandlerInterceptor(trackHandler(descriptor), templates, checked, instance);
-    UseInterceptors(interceptor)(target, name, descriptor);
+    UseInterceptors(lockedHandlerInterceptor(method, templates, checked, instance))(target, name, descriptor);
   };
 }
 

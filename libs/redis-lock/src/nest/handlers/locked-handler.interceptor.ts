@@ -12,29 +12,29 @@ import { KeyTemplate } from '../../client/key/key-template.js';
 import type { LockKey } from '../../client/key/lock-key.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
-import { RESTORE_WORK } from './handler-work.js';
-import { INNERMOST } from '../http/inline-interceptor.js';
 import { InjectLockService } from '../service/lock-service-token.js';
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
+import { restoreWorkInside, trackHandler } from './handler-work.js';
 import { LockedRequest } from './locked-request.js';
 import { fillFromHandler } from './request-key.js';
-import { methodName, type Method } from '../locked/decorated-method.js';
+import { methodName, type DecoratedMethod } from '../locked/decorated-method.js';
 
-/** The interceptor of one `@LockedHandler`. */
+/** Wraps the handler, and returns the interceptor of one `@LockedHandler`. */
 export function lockedHandlerInterceptor(
-  handler: Method,
+  method: DecoratedMethod,
   templates: KeyTemplate | readonly KeyTemplate[],
   options: Omit<LockOptions, 'signal'>,
   instance: string | undefined,
 ): Type<NestInterceptor> {
+  const handler = trackHandler(method.descriptor);
   const configFor = withClassDefaults(options);
 
   @Injectable()
   class LockedHandlerInterceptor implements NestInterceptor {
-    readonly [INNERMOST] = RESTORE_WORK;
-
-    constructor(@InjectLockService(instance) private readonly locks: LockService) {}
+    constructor(@InjectLockService(instance) private readonly locks: LockService) {
+      restoreWorkInside(this, method);
+    }
 
     intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
       const fill = (template: KeyTemplate): LockKey => fillFromHandler(template, context);

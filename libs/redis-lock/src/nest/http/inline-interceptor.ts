@@ -75,9 +75,6 @@ export abstract class InlineInterceptor {
   }
 }
 
-/** The property in which an interceptor names a link to run inside the interceptors that follow it, if there are any. */
-export const INNERMOST = Symbol.for('nestjs-redis-lock.innermost-interceptor');
-
 /** A handler's interceptors, without links for the inline ones. */
 interface Plan {
   /** What Nest builds the chain from. */
@@ -89,7 +86,7 @@ interface Plan {
 /** A plan is kept on Nest's list of interceptors, where the patch of another copy of the library finds it too. */
 const PLAN = Symbol.for('nestjs-redis-lock.interceptor-plan');
 
-type InterceptorList = (NestInterceptor & { readonly [INNERMOST]?: NestInterceptor })[] & { readonly [PLAN]?: Plan };
+type InterceptorList = NestInterceptor[] & { readonly [PLAN]?: Plan };
 
 const PASS_THROUGH: NestInterceptor = { intercept: (_, next) => next.handle() };
 
@@ -121,7 +118,7 @@ async function patchIfKnown(prototype: Consumer, consumer: Consumer): Promise<vo
   };
 }
 
-function createPlan(interceptors: InterceptorList, handler: object, type: string | undefined): Plan {
+function createPlan(interceptors: NestInterceptor[], handler: object, type: string | undefined): Plan {
   const plan: Plan = { links: [], around: [] };
   for (const interceptor of interceptors) {
     if (!isInline(interceptor)) {
@@ -134,7 +131,6 @@ function createPlan(interceptors: InterceptorList, handler: object, type: string
       plan.links.push(joinLinks(plan.links.pop() ?? PASS_THROUGH, interceptor));
     }
   }
-  plan.links.push(...new Set(interceptors.slice(0, -1).flatMap((each) => each[INNERMOST] ?? [])));
   // The router prepares for a chain on each request unless its own list is empty.
   if (type === 'http' && plan.links.length === 0) interceptors.length = 0;
   Object.defineProperty(interceptors, PLAN, { value: plan });

@@ -3,7 +3,6 @@ import { idempotentHandlerInterceptor } from './idempotent-handler.interceptor.j
 import { KEY_HEADER } from './idempotency-key.js';
 import type { IdempotentRequest } from './request-identity.js';
 import { writesOwnResponse } from '../http/http-response.js';
-import { trackHandler } from '../handlers/handler-work.js';
 import { fillFromRequest } from '../handlers/request-key.js';
 import { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
@@ -72,8 +71,13 @@ export function IdempotentHandler(scope: IdempotencyScope, options: IdempotentHa
     // This default overrides the `wait` of the class: a client that repeats a request gets its 409 at once.
     const lockOptions = { ...checked, wait: checked.wait ?? 0 };
     addMethodLock(method, { key: scope, suffix: ':<>', options: lockOptions, instance, hasClassDefaults: true });
-    const keyOf = compileScope(scope, where);
-    const interceptor = idempotentHandlerInterceptor(trackHandler(descriptor), keyOf, required, lockOptions, instance);
+    const interceptor = idempotentHandlerInterceptor(
+      method,
+      compileScope(scope, where),
+      required,
+      lockOptions,
+      instance,
+    );
     UseInterceptors(interceptor)(target, name, descriptor);
   };
 }

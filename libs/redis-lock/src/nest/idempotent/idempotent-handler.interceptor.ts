@@ -12,33 +12,33 @@ import type { LockKey } from '../../client/key/lock-key.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
-import { RESTORE_WORK } from '../handlers/handler-work.js';
-import { INNERMOST } from '../http/inline-interceptor.js';
 import { InjectLockService } from '../service/lock-service-token.js';
-import { methodName, formatLocation, type Method } from '../locked/decorated-method.js';
+import { methodName, formatLocation, type DecoratedMethod } from '../locked/decorated-method.js';
 import type { LockService } from '../service/lock.service.js';
+import { restoreWorkInside, trackHandler } from '../handlers/handler-work.js';
 import { KEY_HEADER, parseKeyHeader } from './idempotency-key.js';
 import { IdempotentExchange } from './idempotent-exchange.js';
 import type { IdempotentRequest } from './request-identity.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 
-/** The interceptor of one `@IdempotentHandler`. */
+/** Wraps the handler, and returns the interceptor of one `@IdempotentHandler`. */
 export function idempotentHandlerInterceptor(
-  method: Method,
+  decorated: DecoratedMethod,
   keyOf: (request: IdempotentRequest, clientKey: string) => LockKey,
   isRequired: boolean,
   options: Omit<IdempotentOptions, 'signal'>,
   instance: string | undefined,
 ): Type<NestInterceptor> {
+  const method = trackHandler(decorated.descriptor);
   const configFor = withClassDefaults(options);
   // The latest attempt of each request, so that an interceptor's retry isn't blocked by the request's own lock.
   const attempts = new WeakMap<object, { readonly exchange: IdempotentExchange; readonly value?: unknown }>();
 
   @Injectable()
   class IdempotentHandlerInterceptor implements NestInterceptor {
-    readonly [INNERMOST] = RESTORE_WORK;
-
-    constructor(@InjectLockService(instance) private readonly locks: LockService) {}
+    constructor(@InjectLockService(instance) private readonly locks: LockService) {
+      restoreWorkInside(this, decorated);
+    }
 
     intercept(context: ExecutionContext, handler: CallHandler): Observable<unknown> {
       const where = formatLocation('@IdempotentHandler', context.getClass(), context.getHandler().name);

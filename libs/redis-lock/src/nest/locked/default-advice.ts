@@ -34,6 +34,7 @@ function toLockKey({ literals, placeholders }: KeyTemplate, parameters: readonly
     const path = placeholder.path.map((name) => (/^[a-z_]\w*$/i.test(name) ? `?.${name}` : `?.['${name}']`));
     const fallback = defaultOf(placeholder, parameters);
     const value = root + path.join('') + (fallback ? ` ?? ${fallback.source}` : '');
+    if (placeholder.type === 'int') return `\${Number(${value})}`;
     // Unlike `String`, `toString` fails for a missing value.
     return ['lower', 'uuid'].includes(placeholder.type) ? `\${(${value}).toString().toLowerCase()}` : `\${${value}}`;
   });

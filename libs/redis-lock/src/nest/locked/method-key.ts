@@ -61,14 +61,18 @@ export function compileMethodKey(
       const what = `a call that leaves out <${placeholder.source}> of "${source}" gets another key than one that passes its default`;
       keyWarnings.push({ code: 'DEFAULT_NOT_IN_KEY', message: `${where}: ${what}. ${advice}` });
     }
-    return (args, onMissing = suggestOptional) =>
+    return (args, onMissing) =>
       template.fill(
         (root) => roots.get(root)?.(args),
         undefined,
         (placeholder) => {
           const found = defaults.get(placeholder);
-          const advice = found?.isLiteral ? undefined : onMissing(placeholder, placeholder === placeholders.at(-1));
-          return found?.advice ?? advice;
+          if (found?.isLiteral) return found.advice;
+          return (
+            onMissing?.(placeholder, placeholder === placeholders.at(-1)) ??
+            found?.advice ??
+            suggestOptional(placeholder)
+          );
         },
       );
   });
