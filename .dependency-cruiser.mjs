@@ -6,7 +6,8 @@
  */
 export const LAYERS = {
   nest: ['module', 'leader', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'service', 'http'],
-  client: ['transactions', 'tasks', 'election', 'idempotency', 'permits', 'inspecting', 'running', 'options', 'key'],
+  client: ['tasks', 'election', 'idempotency', 'permits', 'inspecting', 'running', 'options', 'key'],
+  transactions: ['typeorm', 'watching', 'holding'],
   thread: [],
   engine: ['waiting', 'holding', 'observing', 'commands', 'model'],
   store: ['redlock', 'redis', 'memory', 'pass-through', 'port'],

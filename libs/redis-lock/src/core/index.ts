@@ -15,8 +15,8 @@ export type { LockDetails, LockHolding, LockWaiter } from '../client/inspecting/
 export type { LockPage } from '../client/inspecting/list-locks.js';
 export type { ForceReleaseOptions, ListOptions } from '../client/options/admin-options.js';
 export { currentLock } from '../client/current-lock.js';
-export { holdLocks } from '../client/transactions/hold-locks.js';
-export { holdLocksUntilCommit } from '../client/transactions/hold-locks-until-commit.js';
+export { holdLocks } from '../transactions/holding/hold-locks.js';
+export { holdLocksUntilCommit } from '../transactions/hold-locks-until-commit.js';
 export type { Duration } from '../shared/duration.js';
 export { Election, type ElectionOptions } from '../client/election/election.js';
 export type { GuardOptions } from '../client/tasks/guarded-task.js';

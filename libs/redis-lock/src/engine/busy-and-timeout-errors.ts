@@ -2,9 +2,9 @@ import { LockBusyError, LockTimeoutError, LockUnavailableError, type LockError }
 import { ALREADY_HELD_REMEDY, type LockHolder, type TimeoutCause } from '../shared/holder-messages.js';
 import type { HeldReply } from '../store/lock-store.js';
 import type { Hold } from './holding/hold.js';
-import { labelOf, type KeyName } from './model/key-name.js';
+import type { KeyName } from './model/key-name.js';
 import type { LockSettings } from './model/settings.js';
-import type { PoolWaiters } from './pool-waiters.js';
+import type { Retainer } from './holding/retainer.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { LockRequest } from './waiting/request.js';
 
@@ -62,7 +62,7 @@ export function queueTimeoutError(
   queue: KeyQueue,
   request: LockRequest,
   waitedMs: number,
-  pool: PoolWaiters,
+  retainer: Retainer,
 ): LockError {
   const unreachable = queue.unreachableFor(request);
   const holder = queue.holderFor(request);
@@ -71,34 +71,14 @@ export function queueTimeoutError(
     const premature = !unreachable || known?.premature || (known?.late && request.settings.waitMs < HEALTHY_MS);
     return noReplyError(request.key.text, waitedMs, unreachable?.cause, premature);
   }
-  const cause = pool.explainTimeout(request.key);
-  const likeliest = cause?.isCertain ? cause : (explainKeptByTransaction(queue.hold) ?? cause);
   return lockTimeoutError(
     request,
     request.enclosingHolds?.() ?? [],
     waitedMs,
     holder,
     queue.countWaiters(request),
-    likeliest,
+    retainer.explainTimeout(request.key, queue.hold),
   );
-}
-
-/**
- * Explains a timeout by a transaction that keeps the lock: the caller may be part of that transaction without the
- * library knowing. May also log a warning.
- */
-export function explainKeptByTransaction(hold: Hold | undefined): TimeoutCause | undefined {
-  if (!hold?.keptBy || hold.keptBy === 'callback') return undefined;
-  const text =
-    'A transaction that this process started by hand keeps the lock until it ends. If this call is part of that ' +
-    'transaction, wrap the transaction in holdLocks().';
-  // No call can re-enter such a lock, and a 429 wouldn't show why.
-  if (hold.keptBy === 'statement') {
-    hold.owner.warnings.warn('KEPT_BY_TRANSACTION', `Lock "${hold.key.text}": a call timed out. ${text}`, {
-      once: labelOf(hold.key),
-    });
-  }
-  return { text, isCertain: false };
 }
 
 /** What a caller was waiting for. */

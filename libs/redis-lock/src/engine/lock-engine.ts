@@ -11,7 +11,7 @@ import { Releases } from './commands/releases.js';
 import { withRetries } from './commands/retries.js';
 import type { Hold } from './holding/hold.js';
 import { HoldKeeper } from './holding/hold-keeper.js';
-import { holdsAround, isInsideLockOf, presumedTransactions } from './holding/scope-context.js';
+import { holdsAround, isInsideLockOf, retainerContext } from './holding/scope-context.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import { joinLease, type HandedOffLock } from './holding/joining.js';
 import { labelOf, type KeyName } from './model/key-name.js';
@@ -30,8 +30,7 @@ import { PermanentErrorLog } from './permanent-error-log.js';
 import { time } from '../shared/time.js';
 import { Shutdown } from './shutdown.js';
 import type { LockScope } from './holding/lock-scope.js';
-import { Enlistment, guardsRows } from './holding/enlistment.js';
-import { PoolWaiters } from './pool-waiters.js';
+import type { Retainer } from './holding/retainer.js';
 import { BackgroundReleases } from './holding/background-releases.js';
 
 /**
@@ -52,11 +51,11 @@ export class LockEngine {
   readonly shutdown: Shutdown;
   readonly background = new BackgroundReleases();
   private readonly permanentErrors: PermanentErrorLog;
-  private readonly poolWaiters: PoolWaiters;
 
   constructor(
     private readonly options: EngineOptions,
     private readonly events: LockEventEmitter,
+    private readonly retainer: Retainer,
   ) {
     const { store, settings, warnings, observers, standby } = options;
     const deadlines = new Deadlines();
@@ -76,13 +75,20 @@ export class LockEngine {
     this.health = new EngineHealth(store, withCommandTimeout, () => this.keeper.renewalLag());
     this.monitor = createMonitor(observers, { store, deadlines, settings, warnings, client: this.health });
     const openInbox = (): void => inbox.open();
-    this.keeper = new HoldKeeper({ ...this.deps, events, warnings, monitor: this.monitor, openInbox, standby });
-    this.reentry = new Reentry(this.keeper);
+    this.keeper = new HoldKeeper({
+      ...this.deps,
+      events,
+      warnings,
+      monitor: this.monitor,
+      openInbox,
+      standby,
+      retainer,
+    });
+    this.reentry = new Reentry(this.keeper, retainer);
     const { queues, keeper, monitor, background } = this;
     const reportRefusal = (request: ObservedRequest, error: LockError, waitedMs: number): unknown =>
       this.reportRefusal(request, error, waitedMs);
-    this.poolWaiters = new PoolWaiters(warnings);
-    this.requests = new PendingRequests({ queues, keeper, monitor, reportRefusal, poolWaiters: this.poolWaiters });
+    this.requests = new PendingRequests({ queues, keeper, monitor, reportRefusal, retainer });
     this.shutdown = new Shutdown({ settings, keeper, releases, background, requests: this.requests });
   }
 
@@ -140,31 +146,20 @@ export class LockEngine {
     this.requests.add(request);
     const scope = isNested && this.options.settings.enabled ? this.reentry.scopeFor(key, settings) : undefined;
     const handle = scope ? this.reenter(request, scope) : this.requests.enqueue(request);
-    return this.isInTransaction(settings) ? this.enlist(request, handle) : handle;
+    return this.mayBeRetained() ? this.throughRetainer(request, handle) : handle;
   }
 
-  private isInTransaction(settings: LockSettings): boolean {
-    return presumedTransactions().length > 0 && this.options.settings.enabled && guardsRows(settings);
+  private mayBeRetained(): boolean {
+    return retainerContext() !== undefined && this.options.settings.enabled;
   }
 
-  /**
-   * Ties a lock to the caller's transaction. If a parallel call in that transaction gets the lock first, the caller
-   * re-enters it.
-   */
-  private async enlist(request: LockRequest, acquiring: Promise<ScopeHandle>): Promise<ScopeHandle> {
+  /** Shows the request to the retainer, and makes it again if the retainer restarts it. */
+  private async throughRetainer(request: LockRequest, acquiring: Promise<ScopeHandle>): Promise<ScopeHandle> {
     const { key, settings, quiet } = request;
-    const transactions = presumedTransactions();
-    this.poolWaiters.add(request, transactions);
-    if (settings.reentrant) for (const { waiters } of transactions) waiters.add(key.text, request);
     try {
-      const handle = await acquiring;
-      Enlistment.of(handle.scope).enter(settings);
-      return handle;
+      return await this.retainer.onAcquire(request, acquiring);
     } catch (error) {
       if (!request.isRestarted) throw error;
-    } finally {
-      this.poolWaiters.delete(request, transactions);
-      for (const { waiters } of transactions) waiters.delete(key.text, request);
     }
     const waitMs = settings.waitMs && Math.max(1, request.remainingMs);
     return this.acquire(key, { firstRequestedAt: request.started, ...settings, waitMs }, quiet);
@@ -182,8 +177,8 @@ export class LockEngine {
     try {
       const lease = await joinLease(this.deps, handedOff, settings);
       const handle = this.keeper.startHold({ ...request, report, started }, lease, fencingToken, now());
-      if (this.isInTransaction(settings)) Enlistment.of(handle.scope).enter(settings);
-      return handle;
+      if (!this.mayBeRetained()) return handle;
+      return await this.retainer.onAcquire({ ...request, restart: () => undefined }, Promise.resolve(handle));
     } catch (error) {
       throw isLockError(error) ? this.reportRefusal({ ...request, report }, error, elapsedSince(started)) : error;
     }

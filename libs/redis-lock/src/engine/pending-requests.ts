@@ -5,7 +5,7 @@ import type { Lease } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import type { ObservedRequest, Monitor } from './observing/monitor.js';
-import type { PoolWaiters } from './pool-waiters.js';
+import type { Retainer } from './holding/retainer.js';
 import { queueTimeoutError, toRefusalError, errorIfCannotQueue } from './busy-and-timeout-errors.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { KeyQueues } from './waiting/key-queues.js';
@@ -15,7 +15,7 @@ interface Deps {
   readonly queues: KeyQueues;
   readonly keeper: HoldKeeper;
   readonly monitor: Monitor;
-  readonly poolWaiters: PoolWaiters;
+  readonly retainer: Retainer;
   /** Reports an acquisition that ended without a lock. */
   readonly reportRefusal: (request: ObservedRequest, error: LockError, waitedMs: number) => void;
 }
@@ -61,7 +61,7 @@ export class PendingRequests implements Iterable<LockRequest> {
           queue.remove(request);
           fail(error);
         },
-        createTimeoutError: (waitedMs) => queueTimeoutError(queue, request, waitedMs, this.deps.poolWaiters),
+        createTimeoutError: (waitedMs) => queueTimeoutError(queue, request, waitedMs, this.deps.retainer),
       };
       queue.add(request);
     });

@@ -2,15 +2,11 @@ import { LockArgumentError, LockBusyError, type LockError } from '../shared/lock
 import type { Hold } from './holding/hold.js';
 import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { Mutex } from './holding/mutex.js';
+import type { Retainer } from './holding/retainer.js';
 import { findScopeToEnter } from './holding/scope-context.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import type { KeyName } from './model/key-name.js';
-import {
-  explainKeptByTransaction,
-  lockTimeoutError,
-  tooManyWaitersError,
-  noReplyError,
-} from './busy-and-timeout-errors.js';
+import { lockTimeoutError, tooManyWaitersError, noReplyError } from './busy-and-timeout-errors.js';
 import type { LockSettings } from './model/settings.js';
 import { covers, deadlockReason } from './model/shares.js';
 import type { LockRequest } from './waiting/request.js';
@@ -18,7 +14,10 @@ import type { LockScope } from './holding/lock-scope.js';
 
 /** Lets callers re-enter locks that they already hold. */
 export class Reentry {
-  constructor(private readonly keeper: HoldKeeper) {}
+  constructor(
+    private readonly keeper: HoldKeeper,
+    private readonly retainer: Retainer,
+  ) {}
 
   /**
    * Returns the nearest scope around the caller that covers the share it wants, or undefined if the caller has to
@@ -102,7 +101,7 @@ export class Reentry {
         waitedMs,
         holder,
         Math.max(1, mutex.waiterCount),
-        explainKeptByTransaction(hold),
+        this.retainer.explainTimeout(key, hold),
       );
     await mutex.enter(request, createTimeoutError);
   }

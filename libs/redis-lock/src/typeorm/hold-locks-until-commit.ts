@@ -1,5 +1,5 @@
 import type { DataSource } from 'typeorm';
-import { holdLocksUntilCommit as holdLocksOf } from '../client/transactions/hold-locks-until-commit.js';
+import { holdLocksUntilCommit as holdLocksOf } from '../transactions/hold-locks-until-commit.js';
 
 /**
  * Makes every transaction of a data source, however it's opened, hold the locks that are acquired inside it until it

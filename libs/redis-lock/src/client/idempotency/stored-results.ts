@@ -8,7 +8,7 @@ import type { LockKey } from '../key/lock-key.js';
 import type { ClientSettings } from '../../engine/model/settings.js';
 import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
-import { isRolledBack, recordAfterCommit, onWorkReturned } from '../../engine/holding/after-commit.js';
+import { isRolledBack, recordAfterCommit, onWorkReturned } from '../../transactions/holding/after-commit.js';
 import type { Hold } from '../../engine/holding/hold.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { findScope, findScopeToEnter } from '../../engine/holding/scope-context.js';

@@ -1,5 +1,6 @@
 import { isQueuing, type LockSettings } from '../../engine/model/settings.js';
-import { presumedTransactions, runningScopes } from '../../engine/holding/scope-context.js';
+import { runningScopes } from '../../engine/holding/scope-context.js';
+import { callerTransactions } from '../../transactions/holding/context.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockEngine } from '../../engine/lock-engine.js';
 import { elapsedSince, now } from '../../shared/clock.js';
@@ -127,7 +128,7 @@ export class Coalescer {
 /** Whether a call may share a run. If not, it's an ordinary call. */
 export function canCoalesce(key: LockKey, { reentrant, signal }: LockSettings): boolean {
   // A rollback would undo work whose result the other callers have already received.
-  if (presumedTransactions().length > 0 || signal?.aborted) return false;
+  if (callerTransactions().presumed.length > 0 || signal?.aborted) return false;
   return !reentrant || !runningScopes().some(({ hold }) => hold.key.text === key.text);
 }
 

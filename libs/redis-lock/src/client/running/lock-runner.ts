@@ -7,6 +7,7 @@ import type { LockSettings } from '../../engine/model/settings.js';
 import { LockArgumentError, LockLostError, LockShutdownError } from '../../shared/lock.errors.js';
 import type { Warnings } from '../../shared/warnings.js';
 import type { Holders, LockStore } from '../../store/lock-store.js';
+import { TransactionRetainer } from '../../transactions/transaction-retainer.js';
 import { LockKey, type LockKeys } from '../key/lock-key.js';
 import { SeveralKeys } from './several-keys.js';
 import { Coalescer, canCoalesce, type StartedRun } from './coalescer.js';
@@ -52,7 +53,7 @@ export class LockRunner {
     this.warnings = deps.warnings;
     this.tasks = new TaskRegistry(deps.warnings);
     this.events = new LockEventEmitter(deps.warnings);
-    this.engine = new LockEngine(deps, this.events);
+    this.engine = new LockEngine(deps, this.events, new TransactionRetainer(deps.warnings));
     this.tryDefaults = { ...deps.settings.lock, waitMs: 0, optional: true };
     this.warnings.emitTo((warning) => this.events.emitSafely('warning', warning));
     // If no listener is attached by then, early warnings are kept for Nest, whose providers start to listen later.

@@ -1,6 +1,6 @@
 import { asCall } from '../../engine/model/lock-handle.js';
 import { isRetryable } from '../../engine/commands/retries.js';
-import { recordAfterCommit, onWorkReturned } from '../../engine/holding/after-commit.js';
+import { recordAfterCommit, onWorkReturned } from '../../transactions/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';

@@ -9,12 +9,12 @@ import type { ReleaseOutcome } from '../model/lock-handle.js';
 import type { EngineDeps } from '../commands/engine-deps.js';
 import type { ObservedRequest, Monitor } from '../observing/monitor.js';
 import type { ForcedNotice } from '../../store/lock-store.js';
-import { Enlistment } from './enlistment.js';
 import { Hold, type HoldOwner, type Lease, type Successors } from './hold.js';
 import type { RenewalLag } from './renewal-lag.js';
 import { LeaseCommands } from './lease-commands.js';
 import { LockScope } from './lock-scope.js';
 import { OverlapWarnings } from './overlap-warnings.js';
+import type { Retainer } from './retainer.js';
 import { ScopeHandle } from './scope-handle.js';
 import type { Standby } from './standby.js';
 import { Watchdog } from './watchdog.js';
@@ -34,6 +34,7 @@ export interface HoldKeeperDeps extends EngineDeps {
   /** Opens the client's inbox, unless it's already open. */
   readonly openInbox: () => void;
   readonly standby: Standby | undefined;
+  readonly retainer: Retainer;
 }
 
 /** Manages the locks that this process holds, from their acquisition until they're released or lost. */
@@ -90,11 +91,16 @@ export class HoldKeeper implements HoldOwner {
     scope.running = false;
     this.overlaps.check(scope);
     hold.entries--;
-    if (!scope.isCall) Enlistment.beforeRelease(scope);
-    if (Enlistment.find(scope)?.end(() => this.openScope(hold, scope.parent).scope)) return Promise.resolve('kept');
+    if (!scope.isUnused && this.deps.retainer.retain(scope, this.reopen)) return Promise.resolve('kept');
     scope.parent?.getNestedMutex().leave();
     if (hold.entries > 0) return Promise.resolve(hold.checkLoss() ? 'lost' : 'released');
     return this.release(hold);
+  };
+
+  private readonly reopen = (ended: LockScope): LockScope => {
+    const { scope } = this.openScope(ended.hold, ended.parent);
+    ended.passTo(scope);
+    return scope;
   };
 
   /** Stops renewing leases. Call it after {@link loseAll}. */

@@ -231,10 +231,6 @@ export class Hold {
   entries = 0;
   /** Whether the hold ends with a call. If not, the application keeps its handle. */
   isCall = false;
-  /**
-   * How the hold is tied to the transaction that keeps it. Only with a callback are later calls sure to re-enter it.
-   */
-  keptBy: 'callback' | 'mark' | 'statement' | undefined;
   minHoldMs: number;
   /** How long the key stays locked after the release, for other processes to join, in ms. */
   keepMs = 0;

@@ -23,8 +23,10 @@ export class LockScope {
   nested: LockScope | undefined;
   /** See LockHandle.misuse. */
   misuse: Error | undefined;
-  /** Whether the scope only replaces one that has ended, to keep the lock until a transaction ends. */
+  /** Whether the scope only replaces one that has ended, because a `Retainer` keeps the lock. */
   isKept = false;
+  /** Whether the scope is released before any work was done under it. */
+  isUnused = false;
   enteredAt = nextStep();
 
   constructor(

@@ -1,6 +1,5 @@
 import { LockArgumentError, type LockLostError } from '../../shared/lock.errors.js';
 import { LockHandle, type ReleaseOutcome, type SerializeOptions } from '../model/lock-handle.js';
-import { Enlistment } from './enlistment.js';
 import type { Hold } from './hold.js';
 import type { LeaseCommands } from './lease-commands.js';
 import { runInScope } from './scope-context.js';
@@ -82,10 +81,10 @@ export class ScopeHandle extends LockHandle {
     this.scope.multiKeyHandle = all;
   }
 
-  /** Releases a lock under which no work was done, so `minHold` doesn't apply and no transaction keeps it. */
+  /** Releases a lock under which no work was done, so `minHold` doesn't apply and nothing retains it. */
   releaseUnused(): Promise<ReleaseOutcome> {
     const { hold } = this.scope;
-    Enlistment.cancel(this.scope);
+    this.scope.isUnused = true;
     if (hold.entries === 1) hold.minHoldMs = 0;
     return this.release();
   }

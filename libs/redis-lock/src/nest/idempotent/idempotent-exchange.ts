@@ -21,7 +21,7 @@ import { GRACE_MS, ResponseRecorder } from './response-recorder.js';
 import { checkHeldBack, type HttpResponse } from './response-writes.js';
 import { ownHeaders } from './stored-headers.js';
 import { snapshotOf, toStoredResponse, type Outcome, type StoredResponse } from './stored-response.js';
-import { isRolledBack, onWorkReturned } from '../../engine/holding/after-commit.js';
+import { isRolledBack, onWorkReturned } from '../../transactions/holding/after-commit.js';
 import { findScope, runningScopes } from '../../engine/holding/scope-context.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 

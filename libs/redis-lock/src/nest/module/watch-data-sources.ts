@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { DiscoveryService, type ModulesContainer } from '@nestjs/core';
-import { watchDataSource } from '../../client/transactions/typeorm/watch-data-source.js';
-import type { DataSourceLike } from '../../client/transactions/typeorm/typeorm-types.js';
+import { watchDataSource } from '../../transactions/typeorm/watch-data-source.js';
+import type { DataSourceLike } from '../../transactions/typeorm/typeorm-types.js';
 import { LockService } from '../service/lock.service.js';
 
 /** Watches the TypeORM data sources that the application's providers currently have. */

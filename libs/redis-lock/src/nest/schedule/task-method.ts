@@ -2,7 +2,7 @@ import { currentTask, findTask, runsByLock, type CurrentTask } from '../../clien
 import type { TaskDefinition } from '../../client/tasks/task-definition.js';
 import type { CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { TaskRunner } from '../../client/tasks/task-runner.js';
-import { markWorkReturned } from '../../engine/holding/after-commit.js';
+import { markWorkReturned } from '../../transactions/holding/after-commit.js';
 import { findScope } from '../../engine/holding/scope-context.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';

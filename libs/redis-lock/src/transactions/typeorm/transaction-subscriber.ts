@@ -1,8 +1,8 @@
-import { addMark, openTransactions } from '../../../engine/holding/scope-context.js';
-import { Transaction } from '../../../engine/holding/transaction.js';
+import { addMark, callerTransactions } from '../holding/context.js';
+import { Transaction } from '../holding/transaction.js';
 import type { SqlDatabase } from './sql-database.js';
 import { enlistStatement } from './enlist-statement.js';
-import { runTransaction } from '../hold-locks.js';
+import { runTransaction } from '../holding/hold-locks.js';
 import { HookCheck } from './hook-check.js';
 import { RunnerMark } from './runner-mark.js';
 import { classify } from './sql-parsing.js';
@@ -47,7 +47,7 @@ export class TransactionSubscriber {
   beforeTransactionStart({ queryRunner }: TransactionEvent): void {
     this.hookCheck.hasReported.transaction = true;
     if (this.findActive(queryRunner)) return;
-    const innermost = openTransactions().at(-1);
+    const innermost = callerTransactions().open.at(-1);
     const isAnnounced = innermost?.database === this.database && !innermost.hasConnection;
     const watched = this.begin(queryRunner, isAnnounced ? innermost : undefined);
     // With a callback, the mark only hides older ones, which a watched transaction can do without.

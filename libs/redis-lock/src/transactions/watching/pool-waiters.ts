@@ -1,21 +1,21 @@
-import type { TimeoutCause } from '../shared/holder-messages.js';
-import type { Warnings } from '../shared/warnings.js';
-import { MultiMap } from '../shared/multi-map.js';
-import { labelOf, type KeyName } from './model/key-name.js';
-import type { Database, Transaction } from './holding/transaction.js';
-import type { LockRequest } from './waiting/request.js';
+import type { TimeoutCause } from '../../shared/holder-messages.js';
+import type { Warnings } from '../../shared/warnings.js';
+import { MultiMap } from '../../shared/multi-map.js';
+import { labelOf, type KeyName } from '../../engine/model/key-name.js';
+import type { Database, Transaction } from '../holding/transaction.js';
+import type { RetainerRequest } from '../../engine/holding/retainer.js';
 
 const REMEDY = 'Take the lock before the transaction begins: put @Locked above the outermost @Transactional.';
 
 /** The callers that wait inside a database transaction. Each holds a connection, which the lock's holder may need. */
 export class PoolWaiters {
-  private readonly byTransaction = new MultiMap<Transaction, LockRequest>();
+  private readonly byTransaction = new MultiMap<Transaction, RetainerRequest>();
   private readonly byDatabase = new MultiMap<Database | undefined, Transaction>();
-  private readonly byKey = new Map<string, MultiMap<Transaction, LockRequest>>();
+  private readonly byKey = new Map<string, MultiMap<Transaction, RetainerRequest>>();
 
   constructor(private readonly warnings: Warnings) {}
 
-  add(request: LockRequest, transactions: readonly Transaction[]): void {
+  add(request: RetainerRequest, transactions: readonly Transaction[]): void {
     for (const transaction of transactions) {
       this.byTransaction.add(transaction, request);
       this.byDatabase.add(transaction.database, transaction);
@@ -25,7 +25,7 @@ export class PoolWaiters {
     for (const innermost of transactions.slice(-1)) onKey.add(innermost, request);
   }
 
-  delete(request: LockRequest, transactions: readonly Transaction[]): void {
+  delete(request: RetainerRequest, transactions: readonly Transaction[]): void {
     const onKey = this.byKey.get(request.key.text);
     for (const transaction of transactions) {
       this.byTransaction.delete(transaction, request);

@@ -1,16 +1,40 @@
-import type { LockSettings } from '../model/settings.js';
-import { modeOf } from '../model/shares.js';
-import { Footprint, type Effect } from './statement-footprint.js';
-import type { LockScope } from './lock-scope.js';
-import { openMarks, openTransactions, presumedTransactions } from './scope-context.js';
-import { nextStep } from './logical-clock.js';
+import type { Hold } from '../../engine/holding/hold.js';
+import { labelOf } from '../../engine/model/key-name.js';
+import type { TimeoutCause } from '../../shared/holder-messages.js';
+import type { LockSettings } from '../../engine/model/settings.js';
+import { modeOf } from '../../engine/model/shares.js';
+import { Footprint, type Effect } from './footprint.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { callerTransactions } from './context.js';
+import { nextStep } from '../../engine/holding/logical-clock.js';
 import type { Database, Transaction } from './transaction.js';
-import { warnOfEarlyRelease } from './transaction-warnings.js';
+import { warnOfEarlyRelease } from './warnings.js';
 
 /** Each write of a transaction is compared with this many of its `releasedReaders` at most. */
 const MAX_READERS = 16;
 
 const enlistments = new WeakMap<LockScope, Enlistment>();
+/** How a hold is tied to the transaction that keeps it. Only with a callback are later calls sure to re-enter it. */
+const keptBy = new WeakMap<Hold, 'callback' | 'mark' | 'statement'>();
+
+/**
+ * Explains a timeout by a transaction that keeps the lock: the caller may be part of that transaction without the
+ * library knowing. May also log a warning.
+ */
+export function explainKeptByTransaction(hold: Hold | undefined): TimeoutCause | undefined {
+  const tie = hold && keptBy.get(hold);
+  if (!hold || !tie || tie === 'callback') return undefined;
+  const text =
+    'A transaction that this process started by hand keeps the lock until it ends. If this call is part of that ' +
+    'transaction, wrap the transaction in holdLocks().';
+  // No call can re-enter such a lock, and a 429 wouldn't show why.
+  if (tie === 'statement') {
+    hold.owner.warnings.warn('KEPT_BY_TRANSACTION', `Lock "${hold.key.text}": a call timed out. ${text}`, {
+      once: labelOf(hold.key),
+    });
+  }
+  return { text, isCertain: false };
+}
 
 /** Whether transactions matter to a lock. A semaphore limits concurrency, and guards no rows. */
 export function guardsRows({ silent, share }: LockSettings): boolean {
@@ -54,12 +78,6 @@ export class Enlistment {
     return enlistments.get(scope);
   }
 
-  /** Removes the enlistment of a scope under which no work was done, so that no transaction keeps the lock. */
-  static cancel(scope: LockScope): void {
-    for (const { entered } of enlistments.get(scope)?.presumed ?? []) entered.delete(scope);
-    enlistments.delete(scope);
-  }
-
   /**
    * Ties a handle to a later transaction in which it's released. No statement has done so, because `acquire` sets no
    * async context.
@@ -67,17 +85,17 @@ export class Enlistment {
   static beforeRelease(scope: LockScope): void {
     const { hold, enteredAt, isKept } = scope;
     if (isKept || hold.settings.internal || !hold.owner.isEnabled || !guardsRows(hold.settings)) return;
-    for (const transaction of openTransactions()) {
+    for (const transaction of callerTransactions().open) {
       if (transaction.beganAt > enteredAt) Enlistment.of(scope).footprint.add(transaction, 'query');
     }
   }
 
   /** Ties a scope that has just been entered to the transactions around its caller. */
   enter({ onLost }: LockSettings): void {
-    this.callbackTransactions = openTransactions();
-    this.presumed = presumedTransactions();
+    this.callbackTransactions = callerTransactions().open;
+    this.presumed = callerTransactions().presumed;
     for (const { entered } of this.presumed) entered.add(this.scope);
-    const newest = openMarks().at(-1);
+    const newest = callerTransactions().openMarks.at(-1);
     const started = newest?.isPrivate ? newest.transaction : undefined;
     if (started) started.isStarterKnown = true;
     this.enclosing = started ? [started, ...this.callbackTransactions] : this.callbackTransactions;
@@ -113,7 +131,7 @@ export class Enlistment {
    * Handles the end of the scope. Returns whether a transaction keeps the lock.
    * @param reopen enters the hold again, as a replacement for the scope.
    */
-  end(reopen: () => LockScope): boolean {
+  end(reopen: (scope: LockScope) => LockScope): boolean {
     const { scope, bypassed } = this;
     const { hold, parent } = scope;
     this.endedAt = nextStep();
@@ -124,12 +142,13 @@ export class Enlistment {
     if (bypassed && !this.isIn(bypassed)) warnOfEarlyRelease(scope, bypassed, 'passed');
     const keeper = this.keepingTransactions.findLast((each) => !this.isKeptByParent(each));
     if (keeper) {
-      hold.keptBy = this.callbackTransactions.includes(keeper)
+      const tie = this.callbackTransactions.includes(keeper)
         ? 'callback'
         : this.presumed.includes(keeper)
           ? 'mark'
           : 'statement';
-      keeper.keep(this.passTo(reopen()));
+      keptBy.set(hold, tie);
+      keeper.keep(this.passTo(reopen(scope)));
       return true;
     }
     if (hold.entries === 0 && !this.hasWarned) this.warnIfReleasedEarly();
@@ -193,7 +212,6 @@ export class Enlistment {
   }
 
   private passTo(scope: LockScope): LockScope {
-    this.scope.passTo(scope);
     const { footprint, enclosing, callbackTransactions, hasWarned } = this;
     const lastNestedCall = footprint.hasStatements ? this : this.lastNestedCall;
     Object.assign(Enlistment.of(scope), { footprint, enclosing, callbackTransactions, hasWarned, lastNestedCall });

@@ -1,4 +1,4 @@
-import type { Database } from '../../../engine/holding/transaction.js';
+import type { Database } from '../holding/transaction.js';
 import { comparedColumns, isPlainRead, normalizeLevel, readTables } from './sql-parsing.js';
 import type { DataSourceLike, QueryRunnerLike } from './typeorm-types.js';
 

@@ -1,5 +1,5 @@
-import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
-import { Warnings, type Notices } from '../../../shared/warnings.js';
+import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
+import { Warnings, type Notices } from '../../shared/warnings.js';
 import type { EntityManagerLike } from './typeorm-types.js';
 
 /**

@@ -1,5 +1,5 @@
-import { LockArgumentError } from '../../shared/lock.errors.js';
-import { holdLocksInAdapter, type ClsAdapterLike } from './cls-adapter.js';
+import { LockArgumentError } from '../shared/lock.errors.js';
+import { holdLocksInAdapter, type ClsAdapterLike } from './holding/cls-adapter.js';
 import { holdLocksInDataSource } from './typeorm/watch-data-source.js';
 import type { DataSourceLike } from './typeorm/typeorm-types.js';
 

@@ -1,7 +1,7 @@
-import type { Enlistment } from '../../../engine/holding/enlistment.js';
-import { nextStep } from '../../../engine/holding/logical-clock.js';
-import type { Transaction } from '../../../engine/holding/transaction.js';
-import { warnOfEarlyRelease, warnOfStaleSnapshot } from '../../../engine/holding/transaction-warnings.js';
+import type { Enlistment } from '../holding/enlistment.js';
+import { nextStep } from '../../engine/holding/logical-clock.js';
+import type { Transaction } from '../holding/transaction.js';
+import { warnOfEarlyRelease, warnOfStaleSnapshot } from '../holding/warnings.js';
 import type { SqlDatabase } from './sql-database.js';
 import { enlistStatement } from './enlist-statement.js';
 import { isPlainRead, readTables, writtenTable, type Statement } from './sql-parsing.js';

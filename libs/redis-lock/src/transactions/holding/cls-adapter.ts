@@ -1,7 +1,8 @@
-import { Enlistment } from '../../engine/holding/enlistment.js';
-import { openTransactions, runningScopes } from '../../engine/holding/scope-context.js';
+import { Enlistment } from './enlistment.js';
+import { runningScopes } from '../../engine/holding/scope-context.js';
+import { callerTransactions } from './context.js';
 import { nextStep } from '../../engine/holding/logical-clock.js';
-import { Transaction } from '../../engine/holding/transaction.js';
+import { Transaction } from './transaction.js';
 import { runTransaction } from './hold-locks.js';
 
 type Work = (...args: unknown[]) => unknown;
@@ -47,7 +48,7 @@ function withLockHolding(adapter: AdapterOptions): AdapterOptions {
     try {
       return await adapter.wrapWithNestedTransaction?.(...args);
     } catch (error) {
-      const transaction = openTransactions().findLast((each) => own.has(each));
+      const transaction = callerTransactions().open.findLast((each) => own.has(each));
       transaction?.rolledBackTo(savepoint);
       throw error;
     }

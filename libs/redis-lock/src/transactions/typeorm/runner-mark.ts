@@ -1,5 +1,5 @@
-import type { Mark } from '../../../engine/holding/transaction-marks.js';
-import type { Transaction } from '../../../engine/holding/transaction.js';
+import type { Mark } from '../holding/marks.js';
+import type { Transaction } from '../holding/transaction.js';
 import type { QueryRunnerLike } from './typeorm-types.js';
 import type { WatchedTransaction } from './watched-transaction.js';
 

@@ -1,6 +1,6 @@
 import type { LockMisuseCode } from '../../shared/warning-codes.js';
-import { labelOf } from '../model/key-name.js';
-import type { LockScope } from './lock-scope.js';
+import { labelOf } from '../../engine/model/key-name.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
 import type { Transaction } from './transaction.js';
 
 const HOLD = 'or call holdLocksUntilCommit(dataSource)';

@@ -1,5 +1,5 @@
-import { runInTransaction } from '../../engine/holding/scope-context.js';
-import { Transaction } from '../../engine/holding/transaction.js';
+import { runInTransaction } from './context.js';
+import { Transaction } from './transaction.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 
 /**

@@ -1,7 +1,8 @@
-import { Enlistment, guardsRows } from '../../../engine/holding/enlistment.js';
-import type { LockScope } from '../../../engine/holding/lock-scope.js';
-import { openMarks, runningScopes } from '../../../engine/holding/scope-context.js';
-import type { Database, Transaction } from '../../../engine/holding/transaction.js';
+import { Enlistment, guardsRows } from '../holding/enlistment.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { runningScopes } from '../../engine/holding/scope-context.js';
+import { callerTransactions } from '../holding/context.js';
+import type { Database, Transaction } from '../holding/transaction.js';
 import { isPlainRead } from './sql-parsing.js';
 
 const NONE: readonly Enlistment[] = [];
@@ -20,7 +21,9 @@ export function enlistStatement(
   const effect = isSelect ? (isPlainRead(sql) ? 'read' : 'query') : 'write';
   for (const guard of guards) guard.onStatement(database, transaction, effect, sql);
   if (transaction) {
-    transaction.isStarterKnown ||= openMarks().some((mark) => mark.isPrivate && mark.transaction === transaction);
+    transaction.isStarterKnown ||= callerTransactions().openMarks.some(
+      (mark) => mark.isPrivate && mark.transaction === transaction,
+    );
   }
   return guards;
 }

@@ -1,9 +1,9 @@
 import { runOutsideContext } from '../../shared/async-context.js';
 import { Enlistment } from './enlistment.js';
-import type { LockScope } from './lock-scope.js';
-import { nextStep } from './logical-clock.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { nextStep } from '../../engine/holding/logical-clock.js';
 import type { Transaction } from './transaction.js';
-import { warnOfEarlyRecord, warnOfMissingRecord } from './transaction-warnings.js';
+import { warnOfEarlyRecord, warnOfMissingRecord } from './warnings.js';
 
 /** Records that work is done, or that a rollback has undone it. */
 type Recorder = (isCommitted: boolean) => Promise<void>;

@@ -1,13 +1,8 @@
 import { MultiMap } from '../../shared/multi-map.js';
-import type { Hold } from './hold.js';
-import type { LockScope } from './lock-scope.js';
-import { nextStep } from './logical-clock.js';
-
-/** A caller that waits for a lock inside a transaction. */
-interface Waiter {
-  /** Makes the caller request the lock again from the start. */
-  restart(): void;
-}
+import type { Hold } from '../../engine/holding/hold.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import type { RetainerRequest } from '../../engine/holding/retainer.js';
+import { nextStep } from '../../engine/holding/logical-clock.js';
 
 /** A database whose statements the library sees. */
 export interface Database {
@@ -43,7 +38,7 @@ export class Transaction {
   /**
    * The callers that wait for a lock inside this transaction, by key. They would wait forever for a lock that it keeps.
    */
-  readonly waiters = new MultiMap<string, Waiter>();
+  readonly waiters = new MultiMap<string, RetainerRequest>();
   /** The running scopes that were acquired inside this transaction. */
   readonly entered = new Set<LockScope>();
   /** The locks inside this transaction that ended after reading on another connection, with the SQL of those reads. */

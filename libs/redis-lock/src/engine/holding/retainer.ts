@@ -1,0 +1,37 @@
+import type { TimeoutCause } from '../../shared/holder-messages.js';
+import type { KeyName } from '../model/key-name.js';
+import type { LockSettings } from '../model/settings.js';
+import type { Hold } from './hold.js';
+import type { LockScope } from './lock-scope.js';
+
+/**
+ * Can keep a hold after its call has ended, and let its own callers in. It marks those callers with a
+ * {@link RetainerContext}.
+ */
+export interface Retainer {
+  /** Sees a caller with such a context acquire a lock. Settles like `acquiring`. */
+  onAcquire<Handle extends { readonly scope: LockScope }>(
+    request: RetainerRequest,
+    acquiring: Promise<Handle>,
+  ): Promise<Handle>;
+  /**
+   * Called when a scope has ended. Returns whether the retainer keeps the hold.
+   * @param reopen replaces the scope with a new one, which the retainer must release.
+   */
+  retain(scope: LockScope, reopen: (scope: LockScope) => LockScope): boolean;
+  /** Names its part in a timeout. The hold is that of this process, if there is one. */
+  explainTimeout(key: KeyName, hold: Hold | undefined): TimeoutCause | undefined;
+}
+
+/** The retainer's part of the async context. */
+export interface RetainerContext {
+  /** The kept scopes that code in this context may re-enter: all of them, or those on one key. */
+  keptScopes(key?: string): Iterable<LockScope>;
+}
+
+export interface RetainerRequest {
+  readonly key: KeyName;
+  readonly settings: LockSettings;
+  /** Makes the caller ask again, because the retainer now keeps the lock that it waits for. */
+  restart(): void;
+}
