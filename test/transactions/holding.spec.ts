@@ -8,8 +8,9 @@ import { NestFixture } from '../nest/support/nest-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import { deferred } from '../support/wait-for.js';
-import { addInvoice, DatabaseFixture, Invoice, nextNumber, upTo } from './support/database.js';
-import { EACH_OPENER, OPENERS, rolledBack } from './support/openers.js';
+import { addInvoice, DatabaseFixture, Invoice, nextNumber, pay, upTo } from './support/database.js';
+import { deadlock } from './support/deadlock.js';
+import { EACH_OPENER, isGuessed, OPENERS, rolledBack } from './support/openers.js';
 
 describeWithRedis('holdLocksUntilCommit', () => {
   describeWithMariadb('on MariaDB', () => {
@@ -26,7 +27,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
     };
     const invoices = (count: number) => ({ numbers: upTo(count), warnings: [] });
 
-    describe.each(EACH_OPENER)('in %s', (_, open) => {
+    describe.each(EACH_OPENER)('in %s', (name, open) => {
       test('later and parallel calls re-enter, and other transactions wait for the commit', async () => {
         const nodes = [await node(), await node()];
         await Promise.all(
@@ -38,7 +39,8 @@ describeWithRedis('holdLocksUntilCommit', () => {
             });
           }),
         );
-        expect(await outcome()).toEqual(invoices(48));
+        const notices = isGuessed(name) ? nodes.map(() => 'TRANSACTION_GUESSED') : [];
+        expect(await outcome()).toEqual({ numbers: upTo(48), warnings: notices });
       });
 
       test('calls that start in the same step, outside the transaction, wait for the commit', async () => {
@@ -134,7 +136,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
         await Promise.all(upTo(30).map(async () => one.source.query('SELECT 1')));
         await add(one, manager);
       });
-      expect(await outcome()).toEqual(invoices(2));
+      expect(await outcome()).toEqual({ numbers: [1, 2], warnings: ['TRANSACTION_GUESSED'] });
     });
 
     test('a transaction that begins under a lock and commits after it keeps the lock', async () => {
@@ -210,6 +212,55 @@ describeWithRedis('holdLocksUntilCommit', () => {
       await connection.promise().query('ROLLBACK');
       await runner.release();
       expect(await outcome()).toEqual(invoices(0));
+    });
+
+    test('a deadlock in a savepoint releases the locks, although TypeORM never sends a ROLLBACK', async () => {
+      const one = await node();
+      const runner = one.source.createQueryRunner();
+      await runner.startTransaction();
+      await add(one, runner.manager);
+      const failing = runner.manager.transaction(async (manager) => deadlock(manager, database.admin));
+      await expect(failing).rejects.toMatchObject({ errno: 1213 });
+      expect([runner.isTransactionActive, await fixture.lockedKeys()]).toEqual([true, []]);
+      // Another attempt on this runner is in no transaction either.
+      await runner.manager.transaction(async (manager) => add(one, manager)).catch(() => undefined);
+      expect([await fixture.lockedKeys(), await database.numbers()]).toEqual([[], [1]]);
+      await runner.release();
+    });
+
+    test('a savepoint that has disappeared for another reason releases the locks too', async () => {
+      const one = await node();
+      const runner = one.source.createQueryRunner();
+      await runner.startTransaction();
+      await add(one, runner.manager);
+      await runner.startTransaction();
+      await (await runner.connect()).promise().query('ROLLBACK');
+      await expect(runner.rollbackTransaction()).rejects.toThrow(/SAVEPOINT/);
+      expect(await fixture.lockedKeys()).toEqual([]);
+      await runner.release();
+    });
+
+    test.each([
+      ['a query runner', 'own', []],
+      ['a query runner without connect()', 'undone', [expect.stringMatching(/GUESSED.*await runner.connect\(\)/)]],
+    ] as const)('a job that starts beside %s gets the result %j', async (opener, result, notices) => {
+      const { source, locks } = await node();
+      const [stored, asked] = [deferred(), deferred()];
+      const [, got] = await Promise.all([
+        rolledBack(
+          async (work) => OPENERS[opener](source, work),
+          async (manager) => {
+            await locks.idempotent('payment', async () => pay(manager, 'undone')).then(() => stored.resolve());
+            await asked.promise;
+          },
+        ),
+        stored.promise.then(async () => {
+          const asking = locks.idempotent('payment', () => 'own');
+          asked.resolve();
+          return asking;
+        }),
+      ]);
+      expect([got, fixture.logs.of('warn')]).toEqual([result, notices]);
     });
 
     test('a timeout names a transaction that was started elsewhere, and that the call may be part of', async () => {

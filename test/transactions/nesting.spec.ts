@@ -6,10 +6,11 @@ import { NestFixture } from '../nest/support/nest-fixture.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import { DatabaseFixture, upTo } from './support/database.js';
 import { execute, isCorrect, programs } from './support/nesting.js';
+import { unreleased } from './support/openers.js';
 
 const CASES = 60;
 
-describeWithRedis('Locks, transactions, idempotent calls and rollbacks, nested at random', () => {
+describeWithRedis('Locks, transactions, idempotent calls, rollbacks, retries and deadlocks, nested at random', () => {
   describeWithMariadb('on MariaDB', () => {
     const fixture = NestFixture.use();
     const database = DatabaseFixture.use(fixture);
@@ -19,6 +20,7 @@ describeWithRedis('Locks, transactions, idempotent calls and rollbacks, nested a
       async (holdsLocks) => {
         const source = { poolSize: 60 };
         const sources = [await database.node({ holdsLocks, source }), await database.node({ holdsLocks, source })];
+        const unwatched = await database.source(source);
         const seen = { cases: 0, correct: 0, warned: 0 };
         const property = fc.asyncProperty(programs, async (program) => {
           await database.clear();
@@ -30,10 +32,14 @@ describeWithRedis('Locks, transactions, idempotent calls and rollbacks, nested a
           const name = `case${seen.cases++}`;
           await Promise.all(
             [one!, one!, other!].map(async (locks, index) =>
-              execute(program, sources[index >> 1]!.source, locks, `${name}-${index}`, keys),
+              execute(program, { source: sources[index >> 1]!.source, unwatched }, locks, `${name}-${index}`, keys),
             ),
           );
-          const warned = database.warned();
+          const locked = (await one!.list()).locks.map(({ key }) => key);
+          for (const runner of unreleased.splice(0)) await runner.release();
+          expect(locked).toEqual([]);
+          // Entering by a guess is right here, and must not excuse wrong rows.
+          const warned = database.warned().filter((code) => code !== 'TRANSACTION_GUESSED');
           const numbers = await database.numbers();
           const stored = await Promise.all([...keys].map(async (key) => one!.idempotent(key, () => '')));
           await Promise.all(apps.map(async (app) => app.close()));

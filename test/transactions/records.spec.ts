@@ -10,8 +10,9 @@ import { NestFixture, PLATFORMS, type Platform } from '../nest/support/nest-fixt
 import { rejection } from '../support/outcomes.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { DatabaseFixture, pay, upTo } from './support/database.js';
-import { Declined, EACH_OPENER, OPENERS, rolledBack, type Opener } from './support/openers.js';
+import { addInvoice, DatabaseFixture, pay, upTo } from './support/database.js';
+import { deadlock } from './support/deadlock.js';
+import { Declined, EACH_OPENER, EACH_RETRIER, isGuessed, OPENERS, rolledBack, type Opener } from './support/openers.js';
 
 describeWithRedis('What is recorded as done', () => {
   describeWithMariadb('in a transaction on MariaDB', () => {
@@ -24,7 +25,7 @@ describeWithRedis('What is recorded as done', () => {
       const once = async ({ locks }: Node, manager: EntityManager, name: string) =>
         locks.idempotent('payment', async () => pay(manager, name));
 
-      test.each(EACH_OPENER)('in %s is dropped by a rollback, and kept by a commit', async (_, open) => {
+      test.each(EACH_OPENER)('in %s is dropped by a rollback, and kept by a commit', async (name, open) => {
         const one = await node();
         await rolledBack(
           async (work) => open(one.source, work),
@@ -35,7 +36,7 @@ describeWithRedis('What is recorded as done', () => {
         });
         expect(await once(one, one.source.manager, 'later')).toBe('first');
         expect(await database.payments()).toEqual(['first']);
-        expect(database.warned()).toEqual([]);
+        expect(database.warned()).toEqual(isGuessed(name) ? ['TRANSACTION_GUESSED'] : []);
       });
 
       test('is stored before the lock ends, so callers on two nodes run the work once', async () => {
@@ -140,28 +141,39 @@ describeWithRedis('What is recorded as done', () => {
 
       test('is dropped if a deadlock rolls the transaction back, although the application commits', async () => {
         const one = await node();
-        await database.admin.query("INSERT INTO payment VALUES (1, 'a'), (2, 'b')");
-        const other = database.admin.createQueryRunner();
-        await other.startTransaction();
-        // InnoDB rolls back the transaction that has written less.
-        await other.query(
-          `INSERT INTO invoice (number) VALUES ${upTo(50)
-            .map((each) => `(${each})`)
-            .join()}`,
-        );
-        await other.query('SELECT * FROM payment WHERE id = 1 FOR UPDATE');
         await one.source.transaction(async (manager) => {
           await once(one, manager, 'undone');
-          await manager.query('SELECT * FROM payment WHERE id = 2 FOR UPDATE');
-          const [error] = await Promise.all([
-            rejection(manager.query('SELECT * FROM payment WHERE id = 1 FOR UPDATE')),
-            other.query('SELECT * FROM payment WHERE id = 2 FOR UPDATE'),
-          ]);
-          expect(error).toMatchObject({ errno: 1213 });
+          expect(await rejection(deadlock(manager, database.admin))).toMatchObject({ errno: 1213 });
         });
-        await other.rollbackTransaction();
-        await other.release();
         expect(await once(one, one.source.manager, 'second')).toBe('second');
+      });
+
+      test('is dropped if a write conflict rolls the transaction back, although the application commits', async () => {
+        const one = await node();
+        await addInvoice(database.admin.manager);
+        await one.source.transaction(async (manager) => {
+          await manager.query('SET innodb_snapshot_isolation = ON');
+          await manager.query('SELECT * FROM invoice');
+          await once(one, manager, 'undone');
+          await database.admin.query('UPDATE invoice SET number = 2');
+          expect(await rejection(manager.query('UPDATE invoice SET number = 3'))).toMatchObject({ errno: 1020 });
+        });
+        expect(await once(one, one.source.manager, 'second')).toBe('second');
+        expect(await database.payments()).toEqual(['second']);
+      });
+
+      test.each(EACH_RETRIER)('under %s is that of the attempt that commits', async (_, retry) => {
+        const source = await database.source();
+        const { locks } = await node({ holdsLocks: false });
+        const lockedAtStart: boolean[] = [];
+        await retry(source, async (manager) => {
+          const attempt = lockedAtStart.push(await fixture.isLocked('payment'));
+          await locks.idempotent('payment', async () => pay(manager, `attempt ${attempt}`));
+          if (attempt === 1) await locks.idempotent('first only', () => 'undone');
+        });
+        expect([lockedAtStart, await database.payments()]).toEqual([[false, false], ['attempt 2']]);
+        const stored = ['payment', 'first only'].map(async (key) => locks.idempotent(key, () => 'none'));
+        expect(await Promise.all(stored)).toEqual(['attempt 2', 'none']);
       });
 
       test('under holdLocks is dropped if the work or an outer holdLocks throws', async () => {

@@ -18,8 +18,8 @@ class Invoices {
   }
 
   @Locked('invoice')
-  async read(manager: EntityManager, sql: string): Promise<unknown> {
-    return manager.query(sql);
+  async send(manager: EntityManager, ...statements: string[]): Promise<void> {
+    for (const sql of statements) await manager.query(sql);
   }
 
   @Locked('invoice')
@@ -29,6 +29,8 @@ class Invoices {
 }
 
 const EARLIER_READ = 'SELECT * FROM payment';
+const READ = 'SELECT * FROM invoice';
+const WRITE = 'UPDATE invoice SET number = 1';
 
 describeWithRedis('A data source without any set-up', () => {
   describeWithMariadb('on MariaDB', () => {
@@ -47,7 +49,7 @@ describeWithRedis('A data source without any set-up', () => {
         }
         expect(fixture.logs.of('warn')).toEqual([
           expect.stringMatching(
-            /^\[RELEASED_BEFORE_COMMIT] Invoices\.add: .*above @Transactional.*holdLocksUntilCommit/,
+            /^\[RELEASED_BEFORE_COMMIT] Invoices\.add: .*above @Transactional.*@LockedHandler.*holdLocksUntilCommit/,
           ),
         ]);
         expect(await database.numbers()).toEqual([1, 2]);
@@ -166,6 +168,44 @@ describeWithRedis('A data source without any set-up', () => {
         expect(database.warned()).toEqual([]);
       });
 
+      test.each([
+        ['an atomic update', [WRITE]],
+        ['a read', [READ]],
+        ['a read after the write', [WRITE, READ]],
+        ['a locking read', [`${READ} FOR UPDATE`, WRITE]],
+        ['a read of another table', [EARLIER_READ, WRITE]],
+      ])('%s inside a transaction, whose snapshot is older than the lock', async (_, statements) => {
+        const { app, source } = await node();
+        await source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          await app.get(Invoices).send(manager, ...statements);
+        });
+        expect(database.warned()).toEqual([]);
+      });
+
+      test.each([
+        ['READ COMMITTED', [`${READ} FOR UPDATE`, READ, WRITE]],
+        ['SERIALIZABLE', [READ, WRITE]],
+      ] as const)('rows that the database itself locks under %s', async (level, statements) => {
+        const { app, source } = await node();
+        await source.transaction(level, async (manager) => app.get(Invoices).send(manager, ...statements));
+        expect(database.warned()).toEqual([]);
+      });
+
+      test('log rows, which TypeORM reads again after it has inserted them', async () => {
+        const { app, source } = await node();
+        const insert = (id: number) => [`INSERT INTO invoice VALUES (${id}, 1)`, `${READ} WHERE id = ${id}`];
+        await source.transaction(async (manager) => app.get(Invoices).send(manager, ...insert(1), ...insert(2)));
+        expect(database.warned()).toEqual([]);
+      });
+
+      test('a handle from before transaction(), around an atomic update', async () => {
+        const { source, locks } = await node();
+        const lock = await locks.acquire('invoice');
+        await source.transaction(async (manager) => [await manager.query(WRITE), await lock.release()]);
+        expect(database.warned()).toEqual([]);
+      });
+
       test('a transaction that starts before the lock and commits under it', async () => {
         const { source, locks } = await node();
         const runner = source.createQueryRunner();
@@ -192,11 +232,11 @@ describeWithRedis('A data source without any set-up', () => {
     });
 
     describe('a snapshot that is older than the lock', () => {
-      const readThenLock = async (before: string, under = 'SELECT * FROM invoice', source = {}) => {
+      const readThenLock = async (before: string, under = READ, source = {}) => {
         const parts = await node({ holdsLocks: true, source });
         await parts.source.transaction(async (manager) => {
           await manager.query(before);
-          await parts.app.get(Invoices).read(manager, under);
+          await parts.app.get(Invoices).send(manager, under, WRITE);
         });
         return database.warned();
       };
@@ -237,6 +277,7 @@ describeWithRedis('A data source without any set-up', () => {
           await locks.run('invoice', async () => {
             await manager.query('INSERT INTO invoice VALUES (7, 1)');
             await manager.query(sql);
+            for (const table of ['invoice', 'payment']) await manager.query(`DELETE FROM ${table}`);
           });
         });
         expect(database.warned()).toEqual(expected);
@@ -256,17 +297,18 @@ describeWithRedis('A data source without any set-up', () => {
           await source.query(`SET SESSION TRANSACTION ISOLATION LEVEL ${level}`);
           await source.transaction(async (manager) => {
             await manager.query(EARLIER_READ);
-            await app.get(Invoices).read(manager, 'SELECT * FROM invoice');
+            await app.get(Invoices).send(manager, READ, WRITE);
           });
           return database.warned();
         };
         expect(await readAt('READ COMMITTED')).toEqual([]);
         expect(await readAt('REPEATABLE READ')).toEqual(['STALE_SNAPSHOT']);
-        expect(queries.map((query) => query.split(' ')[0]).slice(5)).toEqual([
+        expect(queries.map((query) => query.split(' ')[0]).slice(6)).toEqual([
           'SET',
           'START',
           'SELECT',
           'SELECT',
+          'UPDATE',
           'COMMIT',
         ]);
       });
@@ -288,6 +330,86 @@ describeWithRedis('A data source without any set-up', () => {
         });
         expect(await rejection(failing)).toMatchObject({ warning: 'STALE_SNAPSHOT' });
         expect(await database.numbers()).toEqual([]);
+      });
+    });
+
+    test('a read under the lock, and a write by the transaction after it: warns', async () => {
+      const { app, source } = await node();
+      await source.transaction(async (manager) => {
+        await manager.query(EARLIER_READ);
+        await app.get(Invoices).send(manager, READ);
+        expect(database.warned()).toEqual([]);
+        await manager.query(WRITE);
+      });
+      expect(database.warned()).toEqual(['STALE_SNAPSHOT', 'RELEASED_BEFORE_COMMIT']);
+    });
+
+    test.each([
+      ['slave', [expect.stringMatching(/^\[STALE_SNAPSHOT].*from a replica/)]],
+      ['master', []],
+    ] as const)('a read from the %s that is then saved logs %j, and never throws', async (defaultMode, warnings) => {
+      const server = { url: database.url };
+      const replication = { master: server, slaves: [server], defaultMode };
+      const { source, locks } = await node({ source: { replication }, lock: { warnings: 'throw' } });
+      const invoices = source.getRepository(Invoice);
+      await addInvoice(database.admin.manager);
+      await locks.run('report', async () => invoices.find());
+      await locks.run('invoice', async () => invoices.save({ ...(await invoices.findOneByOrFail({})), number: 2 }));
+      expect([fixture.logs.of('warn'), await database.numbers()]).toEqual([warnings, [2]]);
+    });
+
+    test.each([
+      ['run', 'RELEASED_BEFORE_COMMIT'],
+      ['idempotent', 'RECORDED_BEFORE_COMMIT'],
+    ] as const)("warnings: 'throw' only logs if the work of %s has committed", async (method, code) => {
+      const { source, locks } = await node({ lock: { warnings: 'throw' } });
+      const [written, returned] = [deferred(), deferred()];
+      let background: Promise<unknown> | undefined;
+      const result = await locks[method]('invoice', async () => {
+        background = source.transaction(async (manager) => {
+          await addInvoice(manager).then(written.resolve);
+          await returned.promise;
+        });
+        await written.promise;
+        return pay(source.manager, 'paid');
+      });
+      returned.resolve();
+      await background;
+      expect([result, await database.numbers(), database.warned()]).toEqual(['paid', [1], [code]]);
+    });
+
+    describe('the watcher', () => {
+      test("reads the SQL in the driver's options", async () => {
+        const { source, locks } = await node();
+        const query = async (manager: EntityManager, sql: string) => manager.query({ sql, timeout: 50_000 } as never);
+        expect(await query(source.manager, 'SELECT 1 AS one')).toEqual([{ one: 1 }]);
+        await source.transaction(async (manager) =>
+          locks.run('invoice', async () => [await query(manager, READ), await query(manager, WRITE)]),
+        );
+        expect(database.warned()).toEqual(['RELEASED_BEFORE_COMMIT']);
+      });
+
+      test('logs a fault of its own once, and lets the query run', async () => {
+        const { app, source } = await node();
+        const broken = [{ tableName: undefined }];
+        Object.assign(source, { entityMetadatas: broken });
+        await app.get(Invoices).send(source.manager, 'INSERT INTO invoice VALUES (1, 7)', READ);
+        await source.transaction(async (manager) => app.get(Invoices).send(manager, WRITE, READ, WRITE, READ));
+        expect([await database.numbers(), database.warned()]).toEqual([[1], ['WATCHER_FAILED']]);
+      });
+
+      test.each([false, true])('is off with watchTransactions: false. holdLocksUntilCommit: %s', async (holdsLocks) => {
+        const { app, source } = await node({ holdsLocks, lock: { watchTransactions: false } });
+        await source.transaction(async (manager) => {
+          await manager.query(EARLIER_READ);
+          await app.get(Invoices).add(manager);
+          expect(await fixture.isLocked('invoice')).toBe(holdsLocks);
+        });
+        expect([source.subscribers.length, Object.hasOwn(source.manager, 'transaction'), database.warned()]).toEqual([
+          Number(holdsLocks),
+          holdsLocks,
+          [],
+        ]);
       });
     });
 

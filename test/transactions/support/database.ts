@@ -59,6 +59,7 @@ export class DatabaseFixture {
       server = await (type === 'mariadb' ? startMariadb() : startPostgres());
       fixture.url = server.url;
       fixture.admin = await fixture.create({ synchronize: true }).initialize();
+      await fixture.admin.query('CREATE TABLE contested (id int PRIMARY KEY)');
     }, 120_000);
     beforeEach(async () => fixture.clear());
     afterAll(async () => {

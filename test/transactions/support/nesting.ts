@@ -1,14 +1,20 @@
+import { expect } from '@jest/globals';
 import fc from 'fast-check';
 import type { LockService } from 'nestjs-redis-lock';
 import type { DataSource, EntityManager } from 'typeorm';
 import { addInvoice, pay } from './database.js';
-import { OPENERS, rolledBack, type Level } from './openers.js';
+import { deadlock } from './deadlock.js';
+import { OPENERS, RETRIERS, rolledBack, type Level } from './openers.js';
 
 /** What a request does. An invoice is always added under the lock. */
 export type Step =
   | { kind: 'read' | 'invoice' }
   | { kind: 'lock' | 'idempotent' | 'parallel'; body: Step[] }
-  | { kind: 'transaction'; opener: keyof typeof OPENERS; level: Level | undefined; rollsBack: boolean; body: Step[] };
+  | { kind: 'transaction'; opener: keyof typeof OPENERS; level: Level | undefined; end: End; body: Step[] }
+  | { kind: 'retried'; retrier: keyof typeof RETRIERS; body: Step[] };
+
+/** A deadlock happens in a savepoint, after the body. */
+type End = 'commit' | 'rollback' | 'deadlock';
 
 export const programs: fc.Arbitrary<Step[]> = fc.letrec<{ step: Step; body: Step[] }>((tie) => ({
   body: fc.array(tie('step'), { minLength: 1, maxLength: 3 }),
@@ -22,7 +28,15 @@ export const programs: fc.Arbitrary<Step[]> = fc.letrec<{ step: Step; body: Step
         kind: fc.constant('transaction'),
         opener: fc.constantFrom(...(Object.keys(OPENERS) as (keyof typeof OPENERS)[])),
         level: fc.constantFrom(undefined, 'READ COMMITTED', 'REPEATABLE READ'),
-        rollsBack: fc.constantFrom(false, false, true),
+        end: fc.constantFrom('commit', 'commit', 'commit', 'rollback', 'deadlock'),
+        body: tie('body'),
+      }),
+    },
+    {
+      weight: 2,
+      arbitrary: fc.record({
+        kind: fc.constant('retried'),
+        retrier: fc.constantFrom(...(Object.keys(RETRIERS) as (keyof typeof RETRIERS)[])),
         body: tie('body'),
       }),
     },
@@ -34,6 +48,7 @@ export function isCorrect(program: Step[], holdsLocks: boolean): boolean {
   interface Open {
     hasSnapshots: boolean;
     hasRead: boolean;
+    holdsLocks: boolean;
     /** Whether the lock was taken before the transaction, or has been held since before its first read. */
     isLocked: boolean;
   }
@@ -46,12 +61,12 @@ export function isCorrect(program: Step[], holdsLocks: boolean): boolean {
       case 'invoice':
       case 'lock':
         if (open && !open.isLocked) {
-          if (!holdsLocks || (open.hasSnapshots && open.hasRead)) return false;
+          if (!open.holdsLocks || (open.hasSnapshots && open.hasRead)) return false;
           open.isLocked = true;
         }
         return step.kind !== 'lock' || all(step.body, true);
       case 'idempotent':
-        return (holdsLocks || !open) && all(step.body);
+        return (open?.holdsLocks ?? true) && all(step.body);
       case 'parallel':
         // Parallel calls share the lock around them, so it doesn't keep them apart.
         return all(step.body, open ? isLocked : false);
@@ -59,8 +74,10 @@ export function isCorrect(program: Step[], holdsLocks: boolean): boolean {
         return all(
           step.body,
           isLocked,
-          open ?? { hasSnapshots: step.level !== 'READ COMMITTED', hasRead: false, isLocked },
+          open ?? { hasSnapshots: step.level !== 'READ COMMITTED', hasRead: false, isLocked, holdsLocks },
         );
+      case 'retried':
+        return all(step.body, isLocked, open ?? { hasSnapshots: false, hasRead: false, isLocked, holdsLocks: true });
     }
   };
   return program.every((step) => check(step, false));
@@ -69,7 +86,7 @@ export function isCorrect(program: Step[], holdsLocks: boolean): boolean {
 /** Runs a program. Each idempotent call adds a payment that is named after its key, and notes that key. */
 export async function execute(
   program: Step[],
-  source: DataSource,
+  { source, unwatched }: { source: DataSource; unwatched: DataSource },
   locks: LockService,
   name: string,
   keys: Set<string>,
@@ -102,12 +119,37 @@ export async function execute(
         const work = async (inner: EntityManager) => inTurn(step.body, inner, path);
         const open = async (body: (inner: EntityManager) => Promise<unknown>) =>
           isOpen ? savepoint(manager, path, body) : OPENERS[step.opener](source, body, step.level);
-        return step.rollsBack ? rolledBack(open, work) : open(work);
+        // The library can't see the savepoints of a driver that it doesn't watch.
+        if (step.end === 'commit' || manager.dataSource === unwatched) return open(work);
+        if (step.end === 'rollback' || isOpen) return rolledBack(open, work);
+        return deadlocked(source, unwatched, step.opener, step.level, work);
       }
+      case 'retried':
+        if (isOpen) return inTurn(step.body, manager, path);
+        return RETRIERS[step.retrier](unwatched, async (inner) => inTurn(step.body, inner, path), 'READ COMMITTED');
     }
   };
   await ownTurn();
   await inTurn(program, source.manager, name);
+}
+
+/** Runs work in a transaction that a deadlock then ends. */
+async function deadlocked(
+  source: DataSource,
+  other: DataSource,
+  opener: keyof typeof OPENERS,
+  level: Level | undefined,
+  work: (inner: EntityManager) => Promise<unknown>,
+): Promise<void> {
+  const failing = OPENERS[opener](
+    source,
+    async (manager) => {
+      await work(manager);
+      await savepoint(manager, 'last', async (inner) => deadlock(inner, other));
+    },
+    level,
+  );
+  await expect(failing).rejects.toThrow(/deadlock|savepoint/i);
 }
 
 /** Leaves the caller's step, as a request does before it reaches a service. */

@@ -1,8 +1,12 @@
+import { holdLocks, holdLocksUntilCommit } from 'nestjs-redis-lock';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 
 export type Level = 'READ COMMITTED' | 'REPEATABLE READ' | 'SERIALIZABLE';
 type Work = (manager: EntityManager) => Promise<unknown>;
 export type Opener = (source: DataSource, work: Work, level?: Level) => Promise<unknown>;
+
+/** The runners that `finish` has left open. */
+export const unreleased: QueryRunner[] = [];
 
 async function finish(runner: QueryRunner, work: Work): Promise<unknown> {
   try {
@@ -13,7 +17,9 @@ async function finish(runner: QueryRunner, work: Work): Promise<unknown> {
     await runner.rollbackTransaction();
     throw error;
   } finally {
-    await runner.release();
+    // As Vendure does. A runner whose savepoint has gone stays active.
+    if (!runner.isTransactionActive) await runner.release();
+    else unreleased.push(runner);
   }
 }
 
@@ -66,6 +72,11 @@ export const OPENERS: Record<keyof typeof WAYS, Opener> = WAYS;
 
 export const EACH_OPENER: [string, Opener][] = Object.entries(OPENERS);
 
+/** Whether the calls in such a transaction are recognized only by a mark that can reach other work too. */
+export function isGuessed(opener: string): boolean {
+  return opener !== 'transaction()' && opener !== 'a query runner';
+}
+
 export class Declined extends Error {}
 
 /** Rolls back once the work is done. */
@@ -79,3 +90,22 @@ export async function rolledBack(run: (work: Work) => Promise<unknown>, work: Wo
     if (!(error instanceof Declined)) throw error;
   }
 }
+
+/** Calls the work again after a conflict at the first commit, as MongoDB's driver does. */
+async function retrying(source: DataSource, work: Work, level?: Level): Promise<unknown> {
+  await rolledBack(async (body) => WAYS['transaction()'](source, body, level), work);
+  return WAYS['transaction()'](source, work, level);
+}
+
+/** The ways to hold locks under such a driver. Give them a data source that no application watches. */
+export const RETRIERS = {
+  'an adapter that retries': async (source, work, level) => {
+    const wrapWithTransaction = async (_: unknown, body: Work) => retrying(source, body, level);
+    const adapter = holdLocksUntilCommit({ optionsFactory: () => ({ wrapWithTransaction }) });
+    return adapter.optionsFactory().wrapWithTransaction({}, work);
+  },
+  'holdLocks with attempts': async (source, work, level) =>
+    holdLocks(async (_, attempt) => retrying(source, attempt(work), level)),
+} satisfies Record<string, Opener>;
+
+export const EACH_RETRIER: [string, Opener][] = Object.entries(RETRIERS);

@@ -27,6 +27,8 @@ export const WARNING_CODES = {
   RECORDED_BEFORE_COMMIT: 'misuse',
   POOL_EXHAUSTED: 'notice',
   KEPT_BY_TRANSACTION: 'notice',
+  TRANSACTION_GUESSED: 'notice',
+  WATCHER_FAILED: 'notice',
 
   // Idempotent calls
   DUPLICATE_IDEMPOTENT_KEY: 'misuse',

@@ -5,15 +5,20 @@ import type { KeyName } from '../engine/model/key-name.js';
 import type { TimeoutCause } from '../shared/holder-messages.js';
 import type { Warnings } from '../shared/warnings.js';
 import { callerTransactions } from './holding/context.js';
-import { Enlistment, explainKeptByTransaction, guardsRows } from './holding/enlistment.js';
+import { Enlistment, guardsRows } from './holding/enlistment.js';
+import { explainKeptByHand, noticeIfGuessed, onKept } from './holding/started-by-hand.js';
+import { onRelease, replay } from './watching/lost-updates.js';
+import { onCallEnded } from './watching/nested-calls.js';
 import { PoolWaiters } from './watching/pool-waiters.js';
+import { isWatched, unwatchedClients } from './watching/watch-option.js';
 
 /** Connects the engine of one client to database transactions. */
 export class TransactionRetainer implements Retainer {
-  private readonly poolWaiters: PoolWaiters;
+  private readonly poolWaiters: PoolWaiters | undefined;
 
-  constructor(warnings: Warnings) {
-    this.poolWaiters = new PoolWaiters(warnings);
+  constructor(warnings: Warnings, watchTransactions = true) {
+    if (watchTransactions) this.poolWaiters = new PoolWaiters(warnings);
+    else unwatchedClients.add(warnings);
   }
 
   /** Ties a lock to the caller's transactions. If a parallel call in one gets the lock first, the caller re-enters it. */
@@ -24,25 +29,49 @@ export class TransactionRetainer implements Retainer {
     const { key, settings } = request;
     const { presumed } = callerTransactions();
     if (presumed.length === 0 || !guardsRows(settings)) return acquiring;
-    this.poolWaiters.add(request, presumed);
+    this.poolWaiters?.add(request, presumed);
     if (settings.reentrant) for (const { waiters } of presumed) waiters.add(key.text, request);
     try {
       const handle = await acquiring;
       Enlistment.of(handle.scope).enter(settings);
+      if (handle.scope.parent) noticeIfGuessed(handle.scope.parent);
       return handle;
     } finally {
-      this.poolWaiters.delete(request, presumed);
+      this.poolWaiters?.delete(request, presumed);
       for (const { waiters } of presumed) waiters.delete(key.text, request);
     }
   }
 
   retain(scope: LockScope, reopen: (scope: LockScope) => LockScope): boolean {
-    if (!scope.isCall) Enlistment.beforeRelease(scope);
-    return Enlistment.find(scope)?.end(reopen) ?? false;
+    if (!scope.isCall && !scope.isKept) this.enlistHandle(scope);
+    const enlistment = Enlistment.find(scope);
+    const keeper = enlistment?.end();
+    const successor = keeper && reopen(scope);
+    if (enlistment) {
+      scope.isFinal = enlistment.hasCommitted;
+      onCallEnded(enlistment, successor);
+    }
+    if (successor) {
+      enlistment?.passTo(successor);
+      onKept(scope, keeper);
+      keeper.keep(successor);
+    } else if (scope.hold.entries === 0 && !scope.hold.isLost) onRelease(scope);
+    return successor !== undefined;
   }
 
   explainTimeout(key: KeyName, hold: Hold | undefined): TimeoutCause | undefined {
-    const cause = this.poolWaiters.explainTimeout(key);
-    return cause?.isCertain ? cause : (explainKeptByTransaction(hold) ?? cause);
+    const cause = this.poolWaiters?.explainTimeout(key);
+    return cause?.isCertain ? cause : ((hold && explainKeptByHand(hold)) ?? cause);
+  }
+
+  /** Ties a handle to a later transaction in which it's released. No statement has, because `acquire` sets no context. */
+  private enlistHandle(scope: LockScope): void {
+    const { hold, enteredAt } = scope;
+    for (const transaction of callerTransactions().open) {
+      if (transaction.beganAt < enteredAt || hold.settings.internal || !hold.owner.isEnabled) continue;
+      if (!guardsRows(hold.settings)) continue;
+      Enlistment.of(scope).footprint.add(transaction, 'query');
+      if (isWatched(scope)) replay(transaction, scope);
+    }
   }
 }

@@ -9,6 +9,7 @@ import type { ClientSettings } from '../../engine/model/settings.js';
 import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { isRolledBack, recordAfterCommit, onWorkReturned } from '../../transactions/holding/after-commit.js';
+import { noticeIfGuessed } from '../../transactions/holding/started-by-hand.js';
 import type { Hold } from '../../engine/holding/hold.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { findScope, findScopeToEnter } from '../../engine/holding/scope-context.js';
@@ -122,7 +123,9 @@ export class StoredResults {
   private findUncommitted(key: string): string | undefined {
     const own = findScopeToEnter(key, ({ hold }) => hold.key.text === key && this.uncommitted.has(hold));
     const result = own && this.uncommitted.get(own.hold);
-    return result && !isRolledBack(result.scope) ? result.storedText : undefined;
+    if (!result || isRolledBack(result.scope)) return undefined;
+    noticeIfGuessed(own);
+    return result.storedText;
   }
 
   /**

@@ -60,7 +60,7 @@ export class ScopeHandle extends LockHandle {
   }
 
   override get misuse(): Error | undefined {
-    return this.scope.misuse;
+    return this.scope.isFinal ? undefined : this.scope.misuse;
   }
 
   override inScope<T>(work: () => T): T {

@@ -9,6 +9,7 @@ import type { RedisLockModuleOptions } from '../service/module-options.js';
 import { LockInstances } from './lock-instances.js';
 import { RedisLockLastModule } from './shutdown.modules.js';
 import { LockStartup } from './lock-startup.js';
+import { watchDataSourcesEarly } from './watch-data-sources.js';
 
 /**
  * Adds the providers of an instance to a module.
@@ -35,6 +36,7 @@ export function withLockProviders(
       inject: [ModulesContainer, LockInstances, token],
       useFactory: async (modules: ModulesContainer, instances: LockInstances, locks: LockService) => {
         await instances.add(locks, name);
+        watchDataSourcesEarly(modules, locks);
         return new LockStartup(modules, instances, locks, name);
       },
     },

@@ -9,7 +9,7 @@ import {
 } from '@nestjs/common';
 import { ModulesContainer } from '@nestjs/core';
 import { now } from '../../shared/clock.js';
-import { watchDataSources, watchDataSourcesEarly } from './watch-data-sources.js';
+import { watchDataSources } from './watch-data-sources.js';
 import { LockInstances } from './lock-instances.js';
 import { IS_NEST_10 } from '../../compat/nest-10.js';
 
@@ -64,7 +64,6 @@ export class RedisLockLastModule extends OutermostModule implements BeforeApplic
   ) {
     super();
     setDistance(modules, RedisLockLastModule, Infinity);
-    watchDataSourcesEarly(modules);
   }
 
   /** Waits for the work that the first wait skipped, while the HTTP servers can still send its results. */

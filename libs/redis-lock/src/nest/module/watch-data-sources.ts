@@ -7,9 +7,9 @@ import { LockService } from '../service/lock.service.js';
 /** Watches the TypeORM data sources that the application's providers currently have. */
 export function watchDataSources(modules: ModulesContainer): void {
   const providers = providersOf(modules);
-  const dataSources = providers.flatMap(({ instance }) => watchIn(instance));
-  const locks = providers.map(({ instance }): unknown => instance).find(isLockService);
+  const locks = providers.map(({ instance }): unknown => instance).find(isWatching);
   if (!locks) return;
+  const dataSources = providers.flatMap(({ instance }) => watchIn(instance));
   for (const dataSource of dataSources) watchDataSource(dataSource).hookCheck.warnings = locks.warnings;
 }
 
@@ -17,7 +17,8 @@ export function watchDataSources(modules: ModulesContainer): void {
  * Watches each provider's data sources as soon as it's created, because a test that only compiles its module runs no
  * hooks. Without Nest's undocumented `settlementSignal`, watching begins with `init()`.
  */
-export function watchDataSourcesEarly(modules: ModulesContainer): void {
+export function watchDataSourcesEarly(modules: ModulesContainer, locks: unknown): void {
+  if (!isWatching(locks)) return;
   for (const wrapper of providersOf(modules)) {
     void wrapper.settlementSignal?.asPromise?.().then(() => watchIn(wrapper.instance));
   }
@@ -28,8 +29,8 @@ export function canWatchEarly(modules: ModulesContainer): boolean {
   return providersOf(modules).some(({ settlementSignal }) => typeof settlementSignal?.asPromise === 'function');
 }
 
-function isLockService(provider: unknown): provider is LockService {
-  return isInspectable(provider) && provider instanceof LockService;
+function isWatching(provider: unknown): provider is LockService {
+  return isInspectable(provider) && provider instanceof LockService && provider.deps.watchTransactions !== false;
 }
 
 function providersOf(modules: ModulesContainer): ReturnType<DiscoveryService['getProviders']> {

@@ -8,6 +8,7 @@ import {
 import { resolveClientDeps } from '../../create-lock-client.js';
 import { LockClient } from '../../client/lock-client.js';
 import type { LockOptions } from '../../client/options/lock-options.js';
+import { flag } from '../../client/options/parsers.js';
 import { time } from '../../shared/time.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import type { RedisLockModuleOptions } from './module-options.js';
@@ -38,7 +39,9 @@ export class LockService
       );
     }
     const defaultLogger = new Logger(name === undefined ? 'RedisLock' : `RedisLock ${name}`);
-    super(resolveClientDeps(options, owner, { name, defaultLogger, extra: ['http'], own }));
+    const watchTransactions = flag(options?.watchTransactions ?? true, 'watchTransactions', owner);
+    const extra = ['http', 'watchTransactions'];
+    super({ ...resolveClientDeps(options, owner, { name, defaultLogger, extra, own }), watchTransactions });
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { LockClientConfig, LockClientOptions } from '../../create-lock-client.js';
+import type { OrText } from '../../shared/env-values.js';
 import type { HttpAnswers } from '../http/error-responses.js';
 
 /** Options of `RedisLockModule.forRoot`: those of a lock client, plus what Nest adds. */
@@ -10,13 +11,22 @@ export interface RedisLockModuleOptions extends LockClientOptions {
    * @default true
    */
   http?: boolean | HttpAnswers;
+  /**
+   * Whether the module watches the application's TypeORM data sources, and warns if an update under one of this
+   * instance's locks can be lost. `holdLocksUntilCommit` works either way.
+   * @default true
+   */
+  watchTransactions?: boolean;
 }
 
 /**
  * {@link RedisLockModuleOptions} as they come from the environment: a number, duration or boolean may be a string, and
  * any option may be undefined. `forRoot` and `forRootAsync` accept these, and validate them at startup.
  */
-export interface RedisLockModuleConfig extends LockClientConfig, Pick<RedisLockModuleOptions, 'http'> {}
+export interface RedisLockModuleConfig extends LockClientConfig, Pick<RedisLockModuleOptions, 'http'> {
+  /** See {@link RedisLockModuleOptions.watchTransactions}. */
+  watchTransactions?: OrText<boolean> | undefined;
+}
 
 /** The interface of a class that you pass to `forRootAsync` as `useClass` or `useExisting`. */
 export interface RedisLockOptionsFactory {

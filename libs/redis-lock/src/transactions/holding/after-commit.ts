@@ -3,7 +3,7 @@ import { Enlistment } from './enlistment.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { nextStep } from '../../engine/holding/logical-clock.js';
 import type { Transaction } from './transaction.js';
-import { warnOfEarlyRecord, warnOfMissingRecord } from './warnings.js';
+import { logOnce, reportMisuse } from './warnings.js';
 
 /** Records that work is done, or that a rollback has undone it. */
 type Recorder = (isCommitted: boolean) => Promise<void>;
@@ -11,6 +11,11 @@ type Recorder = (isCommitted: boolean) => Promise<void>;
 const PARTLY_COMMITTED =
   "recorded nothing, because its transaction was rolled back. Part of its work had committed on its own, and a retry repeats that part. If that's " +
   'all of the work, call it in locks.detached().';
+
+const RECORDED_EARLY =
+  'can record its work as done while its database transaction is still open, so after a rollback a retry would skip ' +
+  "the work. Begin the transaction inside the call, or call holdLocksUntilCommit(dataSource). If a rollback doesn't " +
+  'undo the work, call it in locks.detached().';
 
 /**
  * Records the work that has just succeeded under a lock, once no transaction can undo it, and before the lock ends. If
@@ -22,14 +27,19 @@ export async function recordAfterCommit(scope: LockScope, record: Recorder): Pro
   if (!enlistment) return record(true);
   onWorkReturned(scope);
   if (isRolledBack(scope)) {
-    if (hasCommitted(enlistment)) warnOfMissingRecord(scope, PARTLY_COMMITTED);
+    if (enlistment.hasCommitted) logOnce(scope, 'RESULT_NOT_RECORDED', PARTLY_COMMITTED);
     return record(false);
   }
   const awaited = transactionToAwait(enlistment);
   if (!awaited) return record(true);
   awaited.whenSettled(async () =>
-    runOutsideContext(async () => recordAfterCommit(scope, record)).catch((error: unknown) =>
-      warnOfMissingRecord(scope, `couldn't record its work after the commit, so it may run again. ${String(error)}`),
+    runOutsideContext(async () => recordAfterCommit(scope, record)).catch(
+      (error: unknown) =>
+        void logOnce(
+          scope,
+          'RESULT_NOT_RECORDED',
+          `couldn't record its work after the commit, so it may run again. ${String(error)}`,
+        ),
     ),
   );
 }
@@ -44,9 +54,8 @@ export function onWorkReturned(scope: LockScope): void {
   markWorkReturned(scope);
   if (!enlistment || transactionToAwait(enlistment)) return;
   for (const transaction of transactionsThatCanUndo(enlistment)) {
-    if (transaction.isSettled) continue;
-    enlistment.hasWarned = true;
-    warnOfEarlyRecord(scope, transaction);
+    const error = !transaction.isSettled && reportMisuse(scope, transaction, 'RECORDED_BEFORE_COMMIT', RECORDED_EARLY);
+    if (error) throw error;
   }
 }
 
@@ -59,7 +68,7 @@ export function markWorkReturned(scope: LockScope): void {
 /** Whether a rollback has undone the work under a lock. */
 export function isRolledBack(scope: LockScope): boolean {
   const enlistment = Enlistment.find(scope);
-  return enlistment !== undefined && transactionsThatCanUndo(enlistment).some((each) => hasUndone(each, enlistment));
+  return enlistment !== undefined && transactionsThatCanUndo(enlistment).some((each) => enlistment.isUndoneBy(each));
 }
 
 /**
@@ -85,14 +94,4 @@ function transactionToAwait(enlistment: Enlistment): Transaction | undefined {
   return (
     open.find(({ holdsLocks }) => holdsLocks) ?? enlistment.keepingTransactions.find(({ isSettled }) => !isSettled)
   );
-}
-
-/** Whether a rollback has undone the work. A rollback that began and ended inside the work doesn't count. */
-function hasUndone(transaction: Transaction, { scope, returnedAt = 0 }: Enlistment): boolean {
-  return transaction.hasRolledBack(scope.enteredAt) || transaction.hasRolledBack(returnedAt);
-}
-
-function hasCommitted(enlistment: Enlistment): boolean {
-  const { footprint } = enlistment;
-  return footprint.hasCommitted || footprint.changed.some((each) => each.isCommitted && !hasUndone(each, enlistment));
 }

@@ -3,7 +3,7 @@ import { runningScopes } from '../../engine/holding/scope-context.js';
 import { callerTransactions } from './context.js';
 import { nextStep } from '../../engine/holding/logical-clock.js';
 import { Transaction } from './transaction.js';
-import { runTransaction } from './hold-locks.js';
+import { attemptsOf, runTransaction } from './hold-locks.js';
 
 type Work = (...args: unknown[]) => unknown;
 type Wrap = (options: unknown, work: Work, ...rest: unknown[]) => unknown;
@@ -31,10 +31,11 @@ export function holdLocksInAdapter(adapter: ClsAdapterLike): void {
 function withLockHolding(adapter: AdapterOptions): AdapterOptions {
   const own = new WeakSet<Transaction>();
   const wrapWithTransaction: Wrap = async (options, work, ...rest) => {
-    const transaction = new Transaction({ holdsLocks: true });
+    const transaction = new Transaction({ holdsLocks: true, hasCallback: true });
     own.add(transaction);
+    const attempt = attemptsOf(transaction);
     const result = await runTransaction(transaction, async () =>
-      adapter.wrapWithTransaction(options, withLockCheck(work, transaction), ...rest),
+      adapter.wrapWithTransaction(options, (...args) => attempt(() => work(...args)), ...rest),
     );
     // The adapter's statements aren't visible, so the enclosing locks learn only here that part of their work is final.
     for (const scope of runningScopes()) {
@@ -54,17 +55,4 @@ function withLockHolding(adapter: AdapterOptions): AdapterOptions {
     }
   };
   return { ...adapter, wrapWithTransaction, ...(adapter.wrapWithNestedTransaction && { wrapWithNestedTransaction }) };
-}
-
-/** Verifies the transaction's locks between the work and the commit. */
-function withLockCheck(work: Work, transaction: Transaction): Work {
-  return (...args) => {
-    const result = work(...args);
-    // A synchronous driver, such as better-sqlite3, throws if it gets a promise.
-    if (typeof (result as Partial<PromiseLike<unknown>> | null | undefined)?.then !== 'function') return result;
-    return Promise.resolve(result).then(async (value) => {
-      await transaction.verify();
-      return value;
-    });
-  };
 }

@@ -1,70 +1,41 @@
-import type { Hold } from '../../engine/holding/hold.js';
-import { labelOf } from '../../engine/model/key-name.js';
-import type { TimeoutCause } from '../../shared/holder-messages.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { runningScopes } from '../../engine/holding/scope-context.js';
 import type { LockSettings } from '../../engine/model/settings.js';
 import { modeOf } from '../../engine/model/shares.js';
-import { Footprint, type Effect } from './footprint.js';
-import type { LockScope } from '../../engine/holding/lock-scope.js';
+import type { Effect } from '../sql-parsing.js';
 import { callerTransactions } from './context.js';
-import { nextStep } from '../../engine/holding/logical-clock.js';
-import type { Database, Transaction } from './transaction.js';
-import { warnOfEarlyRelease } from './warnings.js';
-
-/** Each write of a transaction is compared with this many of its `releasedReaders` at most. */
-const MAX_READERS = 16;
+import { Footprint } from './footprint.js';
+import type { Transaction } from './transaction.js';
 
 const enlistments = new WeakMap<LockScope, Enlistment>();
-/** How a hold is tied to the transaction that keeps it. Only with a callback are later calls sure to re-enter it. */
-const keptBy = new WeakMap<Hold, 'callback' | 'mark' | 'statement'>();
-
-/**
- * Explains a timeout by a transaction that keeps the lock: the caller may be part of that transaction without the
- * library knowing. May also log a warning.
- */
-export function explainKeptByTransaction(hold: Hold | undefined): TimeoutCause | undefined {
-  const tie = hold && keptBy.get(hold);
-  if (!hold || !tie || tie === 'callback') return undefined;
-  const text =
-    'A transaction that this process started by hand keeps the lock until it ends. If this call is part of that ' +
-    'transaction, wrap the transaction in holdLocks().';
-  // No call can re-enter such a lock, and a 429 wouldn't show why.
-  if (tie === 'statement') {
-    hold.owner.warnings.warn('KEPT_BY_TRANSACTION', `Lock "${hold.key.text}": a call timed out. ${text}`, {
-      once: labelOf(hold.key),
-    });
-  }
-  return { text, isCertain: false };
-}
 
 /** Whether transactions matter to a lock. A semaphore limits concurrency, and guards no rows. */
 export function guardsRows({ silent, share }: LockSettings): boolean {
   return !silent && modeOf(share) !== 'semaphore';
 }
 
-/**
- * Links a scope to the database transactions that it takes part in. Scopes that never meet a transaction have no
- * enlistment.
- */
+/** The locks that guard a statement which the caller is about to send, innermost first. */
+export function guardsOf(transaction: Transaction | undefined): readonly LockScope[] {
+  const running = runningScopes();
+  if (running.length === 0 && !transaction?.entered.size) return running;
+  const scopes = [...running];
+  // `acquire` sets no context, so its handle guards whatever the transaction around it sends.
+  for (const scope of transaction?.entered ?? []) {
+    if (!scope.running) transaction?.entered.delete(scope);
+    else if (!scope.isCall && !scope.hold.settings.internal) scopes.push(scope);
+  }
+  return scopes.filter(({ hold }) => hold.owner.isEnabled && guardsRows(hold.settings));
+}
+
+/** Links a scope to the transactions that it takes part in. A scope that never meets a database has none. */
 export class Enlistment {
   footprint = new Footprint();
-  /**
-   * The transactions in which the scope was entered, outermost first: that of a private mark, then those with a
-   * callback.
-   */
+  /** The transactions in which the scope was entered, outermost first. */
   enclosing: readonly Transaction[] = [];
   /** The step at which the work returned, if that work is to be recorded. */
   returnedAt: number | undefined;
-  /** Whether a warning has already reported that the lock doesn't outlast its transaction. */
-  hasWarned = false;
-  /** The transactions in whose callbacks the scope was entered. */
-  private callbackTransactions: readonly Transaction[] = [];
-  /** Those transactions, and all that the caller's marks point to. */
-  private presumed: readonly Transaction[] = [];
-  private endedAt = Infinity;
-  /** The last call that re-entered the lock through this scope and sent statements. */
-  private lastNestedCall: Enlistment | undefined;
-  /** A transaction of the previous nested call, whose uncommitted changes this call's statements couldn't see. */
-  private bypassed: Transaction | undefined;
+  /** The one of {@link enclosing} that only a mark points to. */
+  private marked: Transaction | undefined;
 
   private constructor(readonly scope: LockScope) {}
 
@@ -78,48 +49,29 @@ export class Enlistment {
     return enlistments.get(scope);
   }
 
-  /**
-   * Ties a handle to a later transaction in which it's released. No statement has done so, because `acquire` sets no
-   * async context.
-   */
-  static beforeRelease(scope: LockScope): void {
-    const { hold, enteredAt, isKept } = scope;
-    if (isKept || hold.settings.internal || !hold.owner.isEnabled || !guardsRows(hold.settings)) return;
-    for (const transaction of callerTransactions().open) {
-      if (transaction.beganAt > enteredAt) Enlistment.of(scope).footprint.add(transaction, 'query');
-    }
-  }
-
   /** Ties a scope that has just been entered to the transactions around its caller. */
   enter({ onLost }: LockSettings): void {
-    this.callbackTransactions = callerTransactions().open;
-    this.presumed = callerTransactions().presumed;
-    for (const { entered } of this.presumed) entered.add(this.scope);
-    const newest = callerTransactions().openMarks.at(-1);
+    const { open, openMarks, presumed } = callerTransactions();
+    for (const { entered } of presumed) entered.add(this.scope);
+    const newest = openMarks.at(-1);
     const started = newest?.isPrivate ? newest.transaction : undefined;
     if (started) started.isStarterKnown = true;
-    this.enclosing = started ? [started, ...this.callbackTransactions] : this.callbackTransactions;
+    if (started && !open.includes(started)) this.marked = started;
+    this.enclosing = started ? [started, ...open] : open;
     for (const { holdsLocks, requiredHolds } of this.enclosing) {
       if (holdsLocks && onLost === 'throw') requiredHolds.add(this.scope.hold);
     }
   }
 
   /** Records a statement that is sent under the scope, inside or outside a transaction. */
-  onStatement(database: Database, transaction: Transaction | undefined, effect: Effect, sql: string): void {
+  onStatement(transaction: Transaction | undefined, effect: Effect): void {
     if (transaction && !this.footprint.has(transaction)) this.join(transaction);
-    this.footprint.add(transaction, effect, sql);
-    for (const other of this.previousNestedCall?.footprint.transactions ?? []) {
-      if (!other.isSettled && other.database === database && !this.isIn(other)) this.bypassed = other;
-    }
+    this.footprint.add(transaction, effect);
   }
 
-  /** Whether another holder of the lock may have committed changes since a step. */
-  mayHaveChangedSince(step: number, transaction: Transaction): boolean {
-    const { parent, enteredAt } = this.scope;
-    if (!parent) return step < enteredAt;
-    const previous = this.previousNestedCall;
-    const isChanged = previous && !previous.isIn(transaction) && step < previous.committedAt;
-    return isChanged || Enlistment.of(parent).mayHaveChangedSince(step, transaction);
+  /** Whether the scope certainly takes part in a transaction. */
+  isIn(transaction: Transaction): boolean {
+    return this.footprint.has(transaction) || (transaction !== this.marked && this.enclosing.includes(transaction));
   }
 
   /** The transactions that the lock has to outlast. The last one is the easiest for later calls to find. */
@@ -127,45 +79,28 @@ export class Enlistment {
     return [...this.footprint.transactions, ...this.enclosing].filter((each) => each.holdsLocks && each.isOpen);
   }
 
-  /**
-   * Handles the end of the scope. Returns whether a transaction keeps the lock.
-   * @param reopen enters the hold again, as a replacement for the scope.
-   */
-  end(reopen: (scope: LockScope) => LockScope): boolean {
-    const { scope, bypassed } = this;
-    const { hold, parent } = scope;
-    this.endedAt = nextStep();
-    for (const { entered } of this.presumed) entered.delete(scope);
-    if (parent && this.footprint.hasStatements) Enlistment.of(parent).lastNestedCall = this;
-    if (hold.checkLoss()) return false;
-    this.enclosing = this.enclosing.filter((each) => !this.isWrongMark(each));
-    if (bypassed && !this.isIn(bypassed)) warnOfEarlyRelease(scope, bypassed, 'passed');
-    const keeper = this.keepingTransactions.findLast((each) => !this.isKeptByParent(each));
-    if (keeper) {
-      const tie = this.callbackTransactions.includes(keeper)
-        ? 'callback'
-        : this.presumed.includes(keeper)
-          ? 'mark'
-          : 'statement';
-      keptBy.set(hold, tie);
-      keeper.keep(this.passTo(reopen(scope)));
-      return true;
-    }
-    if (hold.entries === 0 && !this.hasWarned) this.warnIfReleasedEarly();
-    return false;
+  /** Whether some of the work has committed. */
+  get hasCommitted(): boolean {
+    const { footprint } = this;
+    return footprint.hasCommitted || footprint.changed.some((each) => each.isCommitted && !this.isUndoneBy(each));
   }
 
-  private warnIfReleasedEarly(): void {
-    const { scope, footprint } = this;
-    const open = footprint.transactions.filter(({ isSettled }) => !isSettled);
-    for (const each of open) warnOfEarlyRelease(scope, each, each.beganAt < scope.enteredAt ? 'inside' : 'unawaited');
-    if (open.length > 0 || footprint.hasWritten || footprint.readsOutsideTransaction.length === 0) return;
-    // An entity listener has no manager, so it uses another connection to read the rows that its transaction is about
-    // to write.
-    for (const { releasedReaders } of this.presumed) {
-      if (releasedReaders.length < MAX_READERS)
-        releasedReaders.push({ scope, reads: footprint.readsOutsideTransaction });
-    }
+  /** Whether a rollback has undone the work. A rollback that began and ended inside the work doesn't count. */
+  isUndoneBy(transaction: Transaction): boolean {
+    return transaction.hasRolledBack(this.scope.enteredAt) || transaction.hasRolledBack(this.returnedAt ?? 0);
+  }
+
+  /** Returns the transaction that has to keep the lock, now that the scope has ended. */
+  end(): Transaction | undefined {
+    if (this.scope.hold.checkLoss()) return undefined;
+    if (this.isWronglyMarked()) this.enclosing = this.enclosing.slice(1);
+    return this.keepingTransactions.findLast((each) => !this.isKeptByParent(each));
+  }
+
+  /** Continues in the scope that replaces this one. */
+  passTo(successor: LockScope): void {
+    const { footprint, enclosing, marked } = this;
+    Object.assign(Enlistment.of(successor), { footprint, enclosing, marked });
   }
 
   private join(transaction: Transaction): void {
@@ -176,30 +111,11 @@ export class Enlistment {
     if (transaction.holdsLocks && hold.settings.onLost === 'throw') transaction.requiredHolds.add(hold);
   }
 
-  /**
-   * Whether a mark points to the wrong transaction. Code that has started several transactions carries the mark of the
-   * last one, whichever of them a call uses.
-   */
-  private isWrongMark(marked: Transaction): boolean {
-    const { footprint, scope } = this;
-    const isOther = ({ database, beganAt }: Transaction): boolean =>
-      database === marked.database && beganAt < scope.enteredAt;
-    return !this.isIn(marked) && footprint.transactions.some(isOther);
-  }
-
-  private isIn(transaction: Transaction): boolean {
-    return this.footprint.has(transaction) || this.callbackTransactions.includes(transaction);
-  }
-
-  /** The nested call that ran before this one, if this is a nested call. */
-  private get previousNestedCall(): Enlistment | undefined {
-    return this.scope.parent && enlistments.get(this.scope.parent)?.lastNestedCall;
-  }
-
-  /** The step from which all changes of this scope were visible to others. */
-  private get committedAt(): number {
-    const settled = this.footprint.transactions.filter(({ isSettled }) => isSettled);
-    return Math.max(this.endedAt, ...settled.map(({ settledAt }) => settledAt));
+  /** Code that has started several transactions carries the mark of the last one, whichever of them a call uses. */
+  private isWronglyMarked(): boolean {
+    const { footprint, marked, scope } = this;
+    if (!marked || marked !== this.enclosing[0] || footprint.has(marked)) return false;
+    return footprint.transactions.some((each) => each.database === marked.database && each.beganAt < scope.enteredAt);
   }
 
   /** Whether the parent scope was entered in the same transaction, and so keeps the lock until the transaction ends. */
@@ -209,12 +125,5 @@ export class Enlistment {
     if (transaction.scopesOf(hold.key.text).includes(parent)) return true;
     const keepers = enlistments.get(parent)?.keepingTransactions;
     return parent.running && parent.enteredAt > transaction.beganAt && keepers?.includes(transaction) === true;
-  }
-
-  private passTo(scope: LockScope): LockScope {
-    const { footprint, enclosing, callbackTransactions, hasWarned } = this;
-    const lastNestedCall = footprint.hasStatements ? this : this.lastNestedCall;
-    Object.assign(Enlistment.of(scope), { footprint, enclosing, callbackTransactions, hasWarned, lastNestedCall });
-    return scope;
   }
 }

@@ -1,10 +1,5 @@
+import type { Effect } from '../sql-parsing.js';
 import type { Transaction } from './transaction.js';
-
-/** What a statement does to rows. A `query` may change some, as a locking read or the call of a function does. */
-export type Effect = 'read' | 'query' | 'write';
-
-/** How many reads outside a transaction are remembered. */
-const MAX_READS = 8;
 
 /** Records in which transactions the work under a lock has read and written. */
 export class Footprint {
@@ -13,8 +8,6 @@ export class Footprint {
   hasWritten = false;
   /** Whether the work has written something that no open transaction can undo. */
   hasCommitted = false;
-  /** The first reads outside a transaction, as SQL. */
-  readonly readsOutsideTransaction: string[] = [];
   /** The transactions that the work has used, and whether it has done more than read in each. */
   private readonly used = new Map<Transaction, boolean>();
 
@@ -31,12 +24,11 @@ export class Footprint {
     return this.used.has(transaction);
   }
 
-  add(transaction: Transaction | undefined, effect: Effect, sql = ''): void {
+  add(transaction: Transaction | undefined, effect: Effect): void {
     this.hasStatements = true;
     this.hasWritten ||= effect === 'write';
     if (transaction) this.used.set(transaction, effect !== 'read' || this.used.get(transaction) === true);
     else if (effect === 'write') this.hasCommitted = true;
-    else if (this.readsOutsideTransaction.length < MAX_READS) this.readsOutsideTransaction.push(sql);
   }
 
   /** Drops the transactions that began after a step and have ended. A leader's work can start any number of them. */

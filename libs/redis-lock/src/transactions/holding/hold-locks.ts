@@ -1,6 +1,7 @@
 import { runInTransaction } from './context.js';
 import { Transaction } from './transaction.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
+import { isThenable } from '../../shared/thenable.js';
 
 /**
  * Holds every lock that's acquired inside `work` until `work` has settled. Wrap it around a database transaction, and
@@ -9,7 +10,9 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
  *
  * Idempotent results and the success of tasks are stored once `work` has returned. If it throws, they aren't.
  * @param work gets a function to await right before the commit. That function checks with Redis, and throws
- * LockLostError if a lock was lost, unless its `onLost` is `'warn'`. A later loss is logged and emitted as `lost`.
+ * LockLostError if a lock was lost, unless its `onLost` is `'warn'`. A later loss is logged and emitted as `lost`. If
+ * your driver retries the transaction's callback, as MongoDB's does, wrap that callback in the second argument instead.
+ * Each attempt then starts as after a rollback, and ends with that check.
  * @throws the work's error, unchanged. LockArgumentError if `work` isn't a function.
  * @example
  * ```ts
@@ -19,13 +22,43 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
  *     await verify();
  *   }),
  * );
+ * await holdLocks((_, attempt) => session.withTransaction(attempt(() => orders.buy(session, userId))));
  * ```
  */
-export async function holdLocks<T>(work: (verify: () => Promise<void>) => T | PromiseLike<T>): Promise<T> {
+export async function holdLocks<T>(
+  work: (
+    verify: () => Promise<void>,
+    attempt: <Args extends unknown[], Result>(
+      callback: (...args: Args) => PromiseLike<Result>,
+    ) => (...args: Args) => Promise<Result>,
+  ) => T | PromiseLike<T>,
+): Promise<T> {
   if (typeof work !== 'function') throw new LockArgumentError('holdLocks: the work must be a function.', 'holdLocks');
-  const transaction = new Transaction({ holdsLocks: true, mayBeSavepoint: true });
+  const transaction = new Transaction({ holdsLocks: true, hasCallback: true, mayBeSavepoint: true });
+  const run = attemptsOf(transaction);
+  const attempt =
+    <Args extends unknown[], Result>(callback: (...args: Args) => PromiseLike<Result>) =>
+    async (...args: Args): Promise<Result> =>
+      run(async () => callback(...args)) as Promise<Result>;
   // Resolved inside, because some ORMs return a thenable that only starts then.
-  return runTransaction(transaction, async () => work(async () => transaction.verify()));
+  return runTransaction(transaction, async () => work(async () => transaction.verify(), attempt));
+}
+
+/**
+ * Returns a function that runs a transaction's callback, and verifies its locks before the commit. If a driver calls the
+ * callback again, it has rolled the previous attempt back.
+ * @internal
+ */
+export function attemptsOf(transaction: Transaction): (callback: () => unknown) => unknown {
+  let isRetry = false;
+  const run = (callback: () => unknown): unknown => {
+    const result = callback();
+    // A synchronous driver, such as better-sqlite3, throws if it gets a promise.
+    if (!isThenable(result)) return result;
+    isRetry = true;
+    return Promise.resolve(result).then(async (value) => transaction.verify().then(() => value));
+  };
+  return (callback) => (isRetry ? transaction.restart().then(() => run(callback)) : run(callback));
 }
 
 /**

@@ -13,6 +13,8 @@ export interface Database {
 export interface TransactionOptions {
   /** Whether the transaction keeps the locks of finished calls until it ends. If not, it's only watched. */
   readonly holdsLocks: boolean;
+  /** Whether it runs a callback, in whose context all of its calls find it. */
+  readonly hasCallback: boolean;
   readonly database?: Database;
   /** Whether this may be only a savepoint, which the enclosing transaction can still roll back. */
   readonly mayBeSavepoint?: boolean;
@@ -21,12 +23,15 @@ export interface TransactionOptions {
 /** A database transaction, and the locks and records that wait for its end. */
 export class Transaction {
   readonly holdsLocks: boolean;
+  readonly hasCallback: boolean;
   readonly database: Database | undefined;
   readonly mayBeSavepoint: boolean;
   readonly beganAt = nextStep();
   /** The step at which the transaction committed or rolled back. */
   settledAt = Infinity;
   isCommitted = false;
+  /** Whether it's too late to prevent the commit. */
+  isCommitting = false;
   /**
    * Whether the transaction can still keep a lock. This stays true after it has settled, until its records are stored.
    */
@@ -39,10 +44,8 @@ export class Transaction {
    * The callers that wait for a lock inside this transaction, by key. They would wait forever for a lock that it keeps.
    */
   readonly waiters = new MultiMap<string, RetainerRequest>();
-  /** The running scopes that were acquired inside this transaction. */
+  /** The scopes that were acquired inside this transaction. Some may have ended. */
   readonly entered = new Set<LockScope>();
-  /** The locks inside this transaction that ended after reading on another connection, with the SQL of those reads. */
-  readonly releasedReaders: { readonly scope: LockScope; readonly reads: readonly string[] }[] = [];
   /** The locks whose loss must prevent the commit. */
   readonly requiredHolds = new Set<Hold>();
   /** A warning that is set to `'throw'`. It prevents the commit. */
@@ -52,8 +55,9 @@ export class Transaction {
   private readonly records: (() => Promise<void>)[] = [];
   private ending: Promise<void> | undefined;
 
-  constructor({ holdsLocks, database, mayBeSavepoint = false }: TransactionOptions) {
+  constructor({ holdsLocks, hasCallback, database, mayBeSavepoint = false }: TransactionOptions) {
     this.holdsLocks = holdsLocks;
+    this.hasCallback = hasCallback;
     this.database = database;
     this.mayBeSavepoint = mayBeSavepoint;
   }
@@ -123,6 +127,14 @@ export class Transaction {
     if (this.byKey.size > 0 || this.records.length > 0) this.ending ??= this.finish();
     else if (!this.ending) this.isOpen = false;
     return this.ending;
+  }
+
+  /** Ends an attempt that the driver has rolled back, so that the next one starts without its locks and records. */
+  async restart(): Promise<void> {
+    this.rolledBackTo(this.beganAt);
+    this.requiredHolds.clear();
+    await this.finish();
+    this.isOpen = true;
   }
 
   private async finish(): Promise<void> {

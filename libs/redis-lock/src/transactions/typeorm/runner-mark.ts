@@ -1,20 +1,20 @@
 import type { Mark } from '../holding/marks.js';
 import type { Transaction } from '../holding/transaction.js';
 import type { QueryRunnerLike } from './typeorm-types.js';
-import type { WatchedTransaction } from './watched-transaction.js';
+import type { RunnerTransaction } from './runner-transaction.js';
 
 /** The mark of a query runner, or of one transaction that is starting on it. */
 export class RunnerMark implements Mark {
   constructor(
     private readonly runner: QueryRunnerLike,
-    private readonly transactions: WeakMap<QueryRunnerLike, WatchedTransaction>,
-    private readonly starting?: WatchedTransaction,
+    private readonly transactions: WeakMap<QueryRunnerLike, RunnerTransaction>,
+    private readonly starting?: RunnerTransaction,
     readonly isPrivate = false,
   ) {}
 
   get transaction(): Transaction | undefined {
-    const watched = this.starting ?? this.transactions.get(this.runner);
-    return watched?.hasStarted && watched.transaction.isOpen ? watched.transaction : undefined;
+    const current = this.starting ?? this.transactions.get(this.runner);
+    return current?.hasStarted && current.transaction.isOpen ? current.transaction : undefined;
   }
 
   get isExpired(): boolean {

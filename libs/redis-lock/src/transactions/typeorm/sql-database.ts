@@ -1,5 +1,5 @@
 import type { Database } from '../holding/transaction.js';
-import { comparedColumns, isPlainRead, normalizeLevel, readTables } from './sql-parsing.js';
+import { comparedColumns, isPlainRead, normalizeLevel, readTables } from '../sql-parsing.js';
 import type { DataSourceLike, QueryRunnerLike } from './typeorm-types.js';
 
 /** A database whose plain reads come from a snapshot under `REPEATABLE READ`. */
@@ -27,7 +27,7 @@ const DEFAULT_POOL_SIZE = 10;
 
 /** A connection of mysql2 or pg. */
 interface DriverConnection {
-  query(sql: string, callback: (error: unknown, result?: object[] | { rows: object[] }) => void): unknown;
+  query(sql: string, callback: (error: unknown, result?: object[] | { rows?: object[] } | null) => void): unknown;
 }
 
 /** What the library knows about the database of a TypeORM data source. */
@@ -43,6 +43,11 @@ export class SqlDatabase implements Database {
     const { poolSize, extra } = this.dataSource.options ?? {};
     const size = Number(extra?.connectionLimit ?? extra?.max ?? poolSize ?? DEFAULT_POOL_SIZE);
     return this.dialect && size > 0 ? size : undefined;
+  }
+
+  /** TypeORM calls each runner that only reads a `slave`, also if it has no replicas. */
+  isReplica(runner: QueryRunnerLike): boolean {
+    return Boolean(this.dataSource.options?.replication?.slaves?.length) && runner.getReplicationMode?.() === 'slave';
   }
 
   /** Whether a statement that touches rows takes the transaction's snapshot, if there is none yet. */
@@ -68,8 +73,8 @@ export class SqlDatabase implements Database {
     const connection = (await runner.connect()) as DriverConnection;
     if (!dialect || defaultLevels.has(connection)) return defaultLevels.get(connection);
     const [row] = await new Promise<object[]>((resolve) => {
-      connection.query(dialect.defaultLevelSql, (_error, result = []) =>
-        resolve(Array.isArray(result) ? result : result.rows),
+      connection.query(dialect.defaultLevelSql, (_error, result) =>
+        resolve(Array.isArray(result) ? result : (result?.rows ?? [])),
       );
     });
     const level = row && normalizeLevel(String(Object.values(row).at(-1)));

@@ -1,16 +1,22 @@
 import { addMark, callerTransactions } from '../holding/context.js';
 import { Transaction } from '../holding/transaction.js';
 import type { SqlDatabase } from './sql-database.js';
-import { enlistStatement } from './enlist-statement.js';
+import { Enlistment, guardsOf } from '../holding/enlistment.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { nextStep } from '../../engine/holding/logical-clock.js';
+import { StatementWatcher } from './statement-watcher.js';
 import { runTransaction } from '../holding/hold-locks.js';
 import { HookCheck } from './hook-check.js';
 import { RunnerMark } from './runner-mark.js';
-import { classify } from './sql-parsing.js';
+import { classify, effectOf } from '../sql-parsing.js';
 import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-types.js';
-import { WatchedTransaction } from './watched-transaction.js';
+import { RunnerTransaction } from './runner-transaction.js';
 
-/** MySQL has rolled the whole transaction back, although the application may continue and commit. */
-const ER_LOCK_DEADLOCK = 1213;
+/**
+ * The errors with which MySQL rolls a whole transaction back, although the application may go on and commit: a
+ * deadlock, and a write conflict under MariaDB's `innodb_snapshot_isolation`.
+ */
+const ENDING_ERRORS: readonly unknown[] = [1213, 1020];
 
 /**
  * A TypeORM subscriber that follows every transaction of one data source. The hooks before a query or a transaction run
@@ -20,17 +26,19 @@ export class TransactionSubscriber {
   /** Whether transactions keep their locks. If not, they're only watched. */
   holdsLocks = false;
   readonly hookCheck = new HookCheck();
-  private readonly open = new WeakMap<QueryRunnerLike, WatchedTransaction>();
-  /** MySQL sets the isolation level before the transaction. */
-  private readonly nextLevels = new WeakMap<QueryRunnerLike, string>();
+  private readonly open = new WeakMap<QueryRunnerLike, RunnerTransaction>();
+  private readonly watcher: StatementWatcher;
+  private hasWatcherFailed = false;
   /** The runners that were created since the last `await`. */
   private readonly justCreated: QueryRunnerLike[] = [];
 
-  constructor(private readonly database: SqlDatabase) {}
+  constructor(private readonly database: SqlDatabase) {
+    this.watcher = new StatementWatcher(database);
+  }
 
   /** Runs a call of `transaction()` in a context of its own, because hooks can't wrap a context around its work. */
   runCallbackTransaction<T>(call: () => Promise<T>): Promise<T> {
-    return runTransaction(this.newTransaction(), call);
+    return runTransaction(this.newTransaction(true), call);
   }
 
   /** A helper that connects before it starts the transaction leaves only this mark with its caller. */
@@ -46,29 +54,30 @@ export class TransactionSubscriber {
 
   beforeTransactionStart({ queryRunner }: TransactionEvent): void {
     this.hookCheck.hasReported.transaction = true;
-    if (this.findActive(queryRunner)) return;
+    // Once the server has ended a transaction, TypeORM's further levels are savepoints in none.
+    if (this.findActive(queryRunner) || this.open.get(queryRunner)?.depth) return;
     const innermost = callerTransactions().open.at(-1);
     const isAnnounced = innermost?.database === this.database && !innermost.hasConnection;
-    const watched = this.begin(queryRunner, isAnnounced ? innermost : undefined);
+    const current = this.begin(queryRunner, isAnnounced ? innermost : undefined);
     // With a callback, the mark only hides older ones, which a watched transaction can do without.
     if (isAnnounced && !this.holdsLocks) return;
     const isPrivate = this.holdsLocks && !this.justCreated.includes(queryRunner);
-    addMark(new RunnerMark(queryRunner, this.open, watched, isPrivate));
+    addMark(new RunnerMark(queryRunner, this.open, current, isPrivate));
   }
 
   afterTransactionStart({ queryRunner }: TransactionEvent): void {
-    const watched = this.findActive(queryRunner);
-    if (!watched) return;
-    watched.hasStarted = true;
-    watched.depth++;
+    const current = this.open.get(queryRunner);
+    if (!current) return;
+    current.hasStarted = true;
+    current.depth++;
   }
 
   beforeTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> | undefined {
-    const watched = this.findActive(queryRunner);
-    if (!watched || watched.depth > 1) return undefined;
-    const { transaction, levelQuery: checking } = watched;
-    if (!checking && !transaction.misuse && transaction.requiredHolds.size === 0) return undefined;
-    return Promise.resolve(checking).then(async () => transaction.verify());
+    const current = this.findActive(queryRunner);
+    if (!current || current.depth > 1) return undefined;
+    const { transaction } = current;
+    transaction.isCommitting = true;
+    return transaction.misuse || transaction.requiredHolds.size > 0 ? transaction.verify() : undefined;
   }
 
   afterTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> | undefined {
@@ -84,54 +93,75 @@ export class TransactionSubscriber {
     return this.leaveLevel(queryRunner, false);
   }
 
-  beforeQuery({ queryRunner, query }: QueryEvent): Promise<void> | undefined {
-    const statement = classify(query);
-    let watched = this.findActive(queryRunner);
-    if (!watched && statement.kind === 'begin') {
-      watched = this.begin(queryRunner);
-      watched.hasStarted = true;
+  beforeQuery(event: QueryEvent): Promise<void> | undefined {
+    const { queryRunner } = event;
+    const sql = sqlOf(event);
+    const statement = classify(sql);
+    let current = this.findActive(queryRunner);
+    if (!current && statement.kind === 'begin') {
+      current = this.begin(queryRunner);
+      current.hasStarted = true;
     }
-    if (statement.kind === 'isolation') {
-      if (statement.level === undefined) this.database.forgetDefaultLevels();
-      else if (!watched) this.nextLevels.set(queryRunner, statement.level);
+    const transaction = current?.transaction;
+    if (statement.kind === 'savepoint') current?.savepoints.set(statement.name, nextStep());
+    else if (statement.kind === 'rollbackTo') {
+      transaction?.rolledBackTo(current?.savepoints.get(statement.name) ?? transaction.beganAt);
+    } else if (statement.kind === 'commit' && transaction) {
+      // A rejection would go unhandled where this hook isn't awaited, so a commit in SQL can't wait for the store.
+      if (current?.depth === 0) transaction.assertCanCommit();
+      transaction.isCommitting = true;
     }
-    if (!watched) {
-      const isSelect = statement.kind === 'select';
-      if (isSelect || statement.kind === 'other') enlistStatement(this.database, undefined, query, isSelect);
+    try {
+      const touchesRows = statement.kind === 'select' || statement.kind === 'other';
+      const guards = touchesRows ? this.enlist(transaction, sql, statement.kind === 'select') : [];
+      return this.watcher.onStatement(queryRunner, transaction, statement, sql, guards);
+    } catch (error) {
+      if (!this.hasWatcherFailed) {
+        this.hookCheck.warnings.warn('WATCHER_FAILED', `A statement ran, but wasn't watched. ${String(error)}`);
+      }
+      this.hasWatcherFailed = true;
       return undefined;
     }
-    // A rejection would go unhandled where this hook isn't awaited, so a commit in SQL can't wait for the store.
-    if (statement.kind === 'commit' && watched.depth === 0) watched.transaction.assertCanCommit();
-    watched.onStatement(statement, query);
-    return watched.levelQuery;
   }
 
-  afterQuery({ queryRunner, query, success, error, rawResults }: QueryEvent): Promise<void> | undefined {
-    const watched = this.findActive(queryRunner);
-    if (!watched) return undefined;
-    const { transaction } = watched;
-    if (error?.errno === ER_LOCK_DEADLOCK) transaction.rolledBackTo(transaction.beganAt);
-    const { kind } = classify(query);
+  afterQuery(event: QueryEvent): Promise<void> | undefined {
+    const { queryRunner, success, error, rawResults } = event;
+    const current = this.findActive(queryRunner);
+    if (!current) return undefined;
+    const statement = classify(sqlOf(event));
     // After a failed statement, PostgreSQL replies to COMMIT with ROLLBACK and no error.
-    if (kind === 'commit' && success) return this.end(queryRunner, rawResults?.command !== 'ROLLBACK');
-    return kind === 'rollback' ? this.end(queryRunner, false) : undefined;
+    if (statement.kind === 'commit' && success) return this.end(queryRunner, rawResults?.command !== 'ROLLBACK');
+    // A savepoint disappears with its transaction. TypeORM then tries it again and again, and never sends ROLLBACK.
+    const isGone = statement.kind === 'rollbackTo' && !success && current.savepoints.has(statement.name);
+    const hasEnded = isGone || statement.kind === 'rollback' || ENDING_ERRORS.includes(error?.errno);
+    return hasEnded ? this.end(queryRunner, false) : undefined;
   }
 
   /** Settles the runner's transaction, and ends it unless `transaction()` is going to. */
   end(runner: QueryRunnerLike, isCommitted: boolean): Promise<void> | undefined {
-    const watched = this.open.get(runner);
-    watched?.transaction.settle(isCommitted);
-    return watched?.hasCallback ? undefined : watched?.transaction.end();
+    const current = this.open.get(runner);
+    current?.transaction.settle(isCommitted);
+    return current?.transaction.hasCallback ? undefined : current?.transaction.end();
   }
 
-  private begin(runner: QueryRunnerLike, announced?: Transaction): WatchedTransaction {
-    const transaction = announced ?? this.newTransaction();
-    const level = this.nextLevels.get(runner);
-    const watched = new WatchedTransaction(transaction, announced !== undefined, this.database, runner, level);
+  /** Ties a statement to the locks that guard it, and returns those locks. */
+  private enlist(transaction: Transaction | undefined, sql: string, isSelect: boolean): readonly LockScope[] {
+    const guards = guardsOf(transaction);
+    if (guards.length === 0) return guards;
+    const effect = effectOf(sql, isSelect);
+    for (const guard of guards) Enlistment.of(guard).onStatement(transaction, effect);
+    if (transaction && !transaction.isStarterKnown) {
+      const { openMarks } = callerTransactions();
+      transaction.isStarterKnown = openMarks.some((mark) => mark.isPrivate && mark.transaction === transaction);
+    }
+    return guards;
+  }
+
+  private begin(runner: QueryRunnerLike, transaction = this.newTransaction(false)): RunnerTransaction {
+    const current = new RunnerTransaction(transaction);
     transaction.hasConnection = true;
-    if (level) this.nextLevels.delete(runner);
-    this.open.set(runner, watched);
-    return watched;
+    this.open.set(runner, current);
+    return current;
   }
 
   private leaveLevel(runner: QueryRunnerLike, isCommitted: boolean): Promise<void> | undefined {
@@ -140,19 +170,25 @@ export class TransactionSubscriber {
       this.open.delete(runner);
       return ending;
     }
-    const watched = this.findActive(runner);
-    if (watched) watched.depth--;
+    const current = this.open.get(runner);
+    if (current) current.depth--;
     return undefined;
   }
 
-  private findActive(runner: QueryRunnerLike): WatchedTransaction | undefined {
-    const watched = this.open.get(runner);
+  private findActive(runner: QueryRunnerLike): RunnerTransaction | undefined {
+    const current = this.open.get(runner);
     // Another subscriber may have kept the transaction from starting.
-    const isActive = watched && (watched.hasStarted || runner.isTransactionActive) && !watched.transaction.isSettled;
-    return isActive ? watched : undefined;
+    const isActive = current && (current.hasStarted || runner.isTransactionActive) && !current.transaction.isSettled;
+    return isActive ? current : undefined;
   }
 
-  private newTransaction(): Transaction {
-    return new Transaction({ holdsLocks: this.holdsLocks, database: this.database });
+  private newTransaction(hasCallback: boolean): Transaction {
+    return new Transaction({ holdsLocks: this.holdsLocks, hasCallback, database: this.database });
   }
+}
+
+/** mysql2 takes an object with `sql`, and pg one with `text`. */
+function sqlOf({ query }: QueryEvent): string {
+  const sql = typeof query === 'string' ? query : (query?.sql ?? query?.text);
+  return typeof sql === 'string' ? sql : '';
 }

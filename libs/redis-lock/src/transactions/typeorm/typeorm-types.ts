@@ -6,6 +6,7 @@ export interface QueryRunnerLike {
   /** Resolves with the driver's own connection. */
   connect(): Promise<unknown>;
   release(): Promise<void>;
+  getReplicationMode?(): string;
 }
 
 export interface EntityManagerLike {
@@ -17,6 +18,7 @@ export interface DataSourceLike {
   readonly options?: {
     readonly type?: string;
     readonly poolSize?: number;
+    readonly replication?: { readonly slaves?: readonly unknown[] };
     readonly extra?: { readonly connectionLimit?: unknown; readonly max?: unknown };
   };
   readonly manager: EntityManagerLike;
@@ -33,7 +35,8 @@ export interface TransactionEvent {
 }
 
 export interface QueryEvent extends TransactionEvent {
-  readonly query: string;
+  /** An application may pass the driver's options instead of a string. */
+  readonly query: string | { readonly sql?: unknown; readonly text?: unknown } | undefined;
   readonly success?: boolean;
   readonly error?: { readonly errno?: unknown };
   readonly rawResults?: { readonly command?: unknown };

@@ -3,9 +3,8 @@ import type { Warnings } from '../../shared/warnings.js';
 import { MultiMap } from '../../shared/multi-map.js';
 import { labelOf, type KeyName } from '../../engine/model/key-name.js';
 import type { Database, Transaction } from '../holding/transaction.js';
+import { LOCK_FIRST } from '../holding/warnings.js';
 import type { RetainerRequest } from '../../engine/holding/retainer.js';
-
-const REMEDY = 'Take the lock before the transaction begins: put @Locked above the outermost @Transactional.';
 
 /** The callers that wait inside a database transaction. Each holds a connection, which the lock's holder may need. */
 export class PoolWaiters {
@@ -47,14 +46,14 @@ export class PoolWaiters {
       if (length < (database?.poolSize ?? Infinity) - 1) continue;
       const text =
         `Transactions that wait for a lock hold ${length} of the ${database?.poolSize} connections of the database pool, so a ` +
-        `holder that needs one can't finish, and other queries stall. ${REMEDY}`;
+        `holder that needs one can't finish, and other queries stall. ${LOCK_FIRST}`;
       this.warnings.warn('POOL_EXHAUSTED', `Lock "${key.text}": ${text}`, { once: labelOf(key) });
       return { text, isCertain: true };
     }
     if (!onKey) return undefined;
     const who = onKey.size === 1 ? '1 waiter is inside a transaction' : `${onKey.size} waiters are inside transactions`;
     return {
-      text: `${who}, holding database connections or rows that the holder may need. ${REMEDY}`,
+      text: `${who}, holding database connections or rows that the holder may need. ${LOCK_FIRST}`,
       isCertain: false,
     };
   }

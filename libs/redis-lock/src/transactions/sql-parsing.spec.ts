@@ -49,6 +49,9 @@ test.each([
   ['INSERT INTO `shop`.`Stock`(`n`) VALUES (1)', 'stock'],
   ['update "stock" set n = 1', 'stock'],
   ['DELETE FROM stock', 'stock'],
+  ['/* app=shop */ UPDATE IGNORE `my-shop`.`order-item` SET n = 1', 'order-item'],
+  ['MERGE INTO [shop]..[Stock] USING x', 'stock'],
+  ['UPDATE 库存 SET n = 1', '库存'],
   ['CALL restock()', undefined],
 ])('%j writes %s', (sql, table) => {
   expect(writtenTable(sql)).toBe(table);

@@ -73,9 +73,17 @@ export function isPlainRead(select: string): boolean {
   return !LOCKS_OR_WRITES.test(select) || !LOCKS_OR_WRITES.test(select.replaceAll(QUOTES_AND_COMMENTS, ' '));
 }
 
-const NAME = String.raw`(?:["\x60]?\w+["\x60]?\.)?["\x60]?(\w+)`;
+/** What a statement does to rows. A `query` may change some, as a locking read or the call of a function does. */
+export type Effect = 'read' | 'query' | 'write';
+
+export function effectOf(sql: string, isSelect: boolean): Effect {
+  return isSelect ? (isPlainRead(sql) ? 'read' : 'query') : 'write';
+}
+
+const IDENTIFIER = String.raw`(?:"[^"]+"|\x60[^\x60]+\x60|\[[^\]]+\]|[\w$\x80-\uffff]+)`;
+const NAME = String.raw`(?:${IDENTIFIER}\.+)*(${IDENTIFIER})`;
 const WRITTEN = new RegExp(
-  String.raw`^\s*(?:(?:insert|replace)\s+(?:ignore\s+)?into|update|delete\s+from)\s+${NAME}`,
+  String.raw`^(?:\s|/\*[^*]*\*+(?:[^*/][^*]*\*+)*/|--[^\n]*\n)*(?:insert|replace|merge|update|delete)\s+(?:(?:ignore|into|from|only)\s+)*${NAME}`,
   'i',
 );
 const READ = new RegExp(String.raw`\b(?:from|join)\s+${NAME}`, 'gi');
@@ -83,12 +91,17 @@ const COMPARED = /\b(\w+)["`]?(?:\s*=|\s+in\b)/gi;
 
 /** The table that a statement writes, in lower case; undefined if it's not a simple one. */
 export function writtenTable(sql: string): string | undefined {
-  return WRITTEN.exec(sql)?.[1]?.toLowerCase();
+  const name = WRITTEN.exec(sql)?.[1];
+  return name && unquote(name);
 }
 
 /** The tables that a `SELECT` reads, in lower case. */
-export function readTables(select: string): (string | undefined)[] {
-  return [...select.matchAll(READ)].map(([, table]) => table?.toLowerCase());
+export function readTables(select: string): string[] {
+  return [...select.matchAll(READ)].map(([, name = '']) => unquote(name));
+}
+
+function unquote(name: string): string {
+  return name.replaceAll(/["`[\]]/g, '').toLowerCase();
 }
 
 /** The columns that a `SELECT` compares with values, in lower case. */

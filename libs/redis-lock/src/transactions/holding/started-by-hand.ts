@@ -1,0 +1,48 @@
+// A transaction without a callback is found only through marks, which can miss its calls or reach others. The user is
+// told of both.
+import type { Hold } from '../../engine/holding/hold.js';
+import type { LockScope } from '../../engine/holding/lock-scope.js';
+import { labelOf } from '../../engine/model/key-name.js';
+import type { TimeoutCause } from '../../shared/holder-messages.js';
+import { callerTransactions } from './context.js';
+import type { Transaction } from './transaction.js';
+import { logOnce } from './warnings.js';
+
+const GUESSED =
+  "is kept by a query runner's transaction, and a call was let in on the guess that it belongs to that transaction. " +
+  "Unrelated work that started at the same time gets in too, and may use what is then rolled back. Call 'await " +
+  "runner.connect()' before startTransaction(), in the function that does the work, or use transaction() or holdLocks().";
+
+/** The holds that such transactions keep, and whether a mark had led to the transaction. */
+const kept = new WeakMap<Hold, { readonly isMarked: boolean }>();
+
+/** Notes that a transaction keeps the lock of a scope that has just ended. */
+export function onKept(scope: LockScope, { hasCallback, entered }: Transaction): void {
+  if (hasCallback) kept.delete(scope.hold);
+  else kept.set(scope.hold, { isMarked: entered.has(scope) });
+}
+
+/** Logs a notice if the caller has found a kept scope only through a mark that may have leaked from other work. */
+export function noticeIfGuessed(scope: LockScope): void {
+  if (!scope.isKept) return;
+  for (const { isPrivate, transaction } of callerTransactions().openMarks) {
+    if (isPrivate || !transaction?.scopesOf(scope.hold.key.text).includes(scope)) continue;
+    if (!callerTransactions().open.includes(transaction)) logOnce(scope, 'TRANSACTION_GUESSED', GUESSED);
+  }
+}
+
+/** Explains a timeout of a caller that may be part of the transaction without the library knowing. */
+export function explainKeptByHand(hold: Hold): TimeoutCause | undefined {
+  const tie = kept.get(hold);
+  if (!tie) return undefined;
+  const text =
+    'A transaction that this process started by hand keeps the lock until it ends. If this call is part of that ' +
+    'transaction, wrap the transaction in holdLocks().';
+  // No call can re-enter such a lock, and a 429 wouldn't show why.
+  if (!tie.isMarked) {
+    hold.owner.warnings.warn('KEPT_BY_TRANSACTION', `Lock "${hold.key.text}": a call timed out. ${text}`, {
+      once: labelOf(hold.key),
+    });
+  }
+  return { text, isCertain: false };
+}
