@@ -35,3 +35,5 @@ export const Transactional: typeof declared.Transactional = () => (_target, _nam
     return method.apply(this, args);
   };
 };
+
+export const Transaction: typeof declared.Transaction = () => () => undefined;

@@ -21,3 +21,4 @@ export declare function placeOrder(userId: number, voucherId: number): Promise<O
 export declare function pay(options: { signal: AbortSignal; fence: number }): Promise<Receipt>;
 export declare function restock(): Promise<number>;
 export declare function Transactional(): MethodDecorator;
+export declare function Transaction(): MethodDecorator;
