@@ -49,6 +49,33 @@ describeWithRedis('Locks and transactions', () => {
       expect(await database.payments()).toEqual(['second']);
     });
 
+    test('a retry after a failed COMMIT runs an idempotent call again', async () => {
+      const { source, locks } = await database.node({ holdsLocks: true });
+      const runner = source.createQueryRunner();
+      await runner.query('CREATE TEMPORARY TABLE late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)');
+      const attempt = async (name: string, values: string) => {
+        await runner.query('BEGIN');
+        await locks.idempotent('payment', async () => pay(runner.manager, name));
+        await runner.query(`INSERT INTO late VALUES ${values}`);
+        await runner.query('COMMIT');
+      };
+      await expect(attempt('undone', '(1), (1)')).rejects.toThrow('duplicate key');
+      await attempt('second', '(1)');
+      await runner.release();
+      expect(await database.payments()).toEqual(['second']);
+    });
+
+    test('a write that begins with WITH counts as a write', async () => {
+      const { source, locks } = await database.node();
+      await source.transaction(async (manager) =>
+        locks.run('invoice', async () => {
+          await manager.query('SELECT * FROM invoice');
+          await manager.query('WITH changed AS (UPDATE invoice SET number = 1 RETURNING id) SELECT * FROM changed');
+        }),
+      );
+      expect(database.warned()).toEqual(['RELEASED_BEFORE_COMMIT']);
+    });
+
     test.each(EACH_OPENER)('%s under a lock ends with its connection, without a warning', async (_, open) => {
       const { source, locks } = await database.node({ holdsLocks: true });
       const failing = locks.run('invoice', async () =>

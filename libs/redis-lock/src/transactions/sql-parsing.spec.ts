@@ -23,6 +23,8 @@ test.each([
   ['SET NAMES utf8', { kind: 'setting' }],
   ['/* commit */ -- rollback\n (SELECT 1)', { kind: 'select' }],
   ['WITH a AS (SELECT 1) SELECT * FROM a', { kind: 'select' }],
+  ['WITH a AS (SELECT n FROM stock FOR UPDATE SKIP LOCKED) SELECT * FROM a', { kind: 'select' }],
+  ['WITH a AS (DELETE FROM stock RETURNING n) SELECT * FROM a', { kind: 'other' }],
   ["INSERT INTO log VALUES ('commit')", { kind: 'other' }],
   ['', { kind: 'other' }],
 ])('classifies %j', (sql, expected) => {
@@ -52,6 +54,7 @@ test.each([
   ['/* app=shop */ UPDATE IGNORE `my-shop`.`order-item` SET n = 1', 'order-item'],
   ['MERGE INTO [shop]..[Stock] USING x', 'stock'],
   ['UPDATE 库存 SET n = 1', '库存'],
+  ['WITH a AS (\nSELECT max(n) FROM log)\nUPDATE stock SET n = 1', 'stock'],
   ['CALL restock()', undefined],
 ])('%j writes %s', (sql, table) => {
   expect(writtenTable(sql)).toBe(table);

@@ -33,7 +33,7 @@ export function classify(sql: string): Statement {
 function parse(sql: string): Statement {
   const match = FIRST_WORD.exec(sql);
   const word = match?.[1]?.toLowerCase() ?? '';
-  if (word === 'select' || word === 'with') return SELECT;
+  if (word === 'select' || (word === 'with' && !WRITTEN.test(sql))) return SELECT;
   const rest = sql.slice(match?.[0].length);
   switch (word) {
     case 'begin':
@@ -83,7 +83,7 @@ export function effectOf(sql: string, isSelect: boolean): Effect {
 const IDENTIFIER = String.raw`(?:"[^"]+"|\x60[^\x60]+\x60|\[[^\]]+\]|[\w$\x80-\uffff]+)`;
 const NAME = String.raw`(?:${IDENTIFIER}\.+)*(${IDENTIFIER})`;
 const WRITTEN = new RegExp(
-  String.raw`^(?:\s|/\*[^*]*\*+(?:[^*/][^*]*\*+)*/|--[^\n]*\n)*(?:insert|replace|merge|update|delete)\s+(?:(?:ignore|into|from|only)\s+)*${NAME}`,
+  String.raw`^(?:\s|/\*[^*]*\*+(?:[^*/][^*]*\*+)*/|--[^\n]*\n)*(?:with\b[^]*?[()]\s*)?(?:insert|replace|merge|update|delete)\s+(?:(?:ignore|into|from|only)\s+)*${NAME}`,
   'i',
 );
 const READ = new RegExp(String.raw`\b(?:from|join)\s+${NAME}`, 'gi');

@@ -45,6 +45,11 @@ export class SqlDatabase implements Database {
     return this.dialect && size > 0 ? size : undefined;
   }
 
+  /** Not so in SQLite, where the application can try the `COMMIT` again. */
+  get endsOnFailedCommit(): boolean {
+    return this.dialect !== undefined;
+  }
+
   /** TypeORM calls each runner that only reads a `slave`, also if it has no replicas. */
   isReplica(runner: QueryRunnerLike): boolean {
     return Boolean(this.dataSource.options?.replication?.slaves?.length) && runner.getReplicationMode?.() === 'slave';

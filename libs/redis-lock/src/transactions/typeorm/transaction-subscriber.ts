@@ -129,8 +129,10 @@ export class TransactionSubscriber {
     const current = this.findActive(queryRunner);
     if (!current) return undefined;
     const statement = classify(sqlOf(event));
-    // After a failed statement, PostgreSQL replies to COMMIT with ROLLBACK and no error.
-    if (statement.kind === 'commit' && success) return this.end(queryRunner, rawResults?.command !== 'ROLLBACK');
+    if (statement.kind === 'commit' && (success || this.database.endsOnFailedCommit)) {
+      // After a failed statement, PostgreSQL replies to COMMIT with ROLLBACK and no error.
+      return this.end(queryRunner, success === true && rawResults?.command !== 'ROLLBACK');
+    }
     // A savepoint disappears with its transaction. TypeORM then tries it again and again, and never sends ROLLBACK.
     const isGone = statement.kind === 'rollbackTo' && !success && current.savepoints.has(statement.name);
     const hasEnded = isGone || statement.kind === 'rollback' || ENDING_ERRORS.includes(error?.errno);
