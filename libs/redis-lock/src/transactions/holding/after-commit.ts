@@ -12,6 +12,8 @@ const PARTLY_COMMITTED =
   "recorded nothing, because its transaction was rolled back. Part of its work had committed on its own, and a retry repeats that part. If that's " +
   'all of the work, call it in locks.detached().';
 
+const NOT_RECORDED = "couldn't record its work after the commit, so it may run again.";
+
 const RECORDED_EARLY =
   'can record its work as done while its database transaction is still open, so after a rollback a retry would skip ' +
   "the work. Begin the transaction inside the call, or call holdLocksUntilCommit(dataSource). If a rollback doesn't " +
@@ -34,12 +36,7 @@ export async function recordAfterCommit(scope: LockScope, record: Recorder): Pro
   if (!awaited) return record(true);
   awaited.whenSettled(async () =>
     runOutsideContext(async () => recordAfterCommit(scope, record)).catch(
-      (error: unknown) =>
-        void logOnce(
-          scope,
-          'RESULT_NOT_RECORDED',
-          `couldn't record its work after the commit, so it may run again. ${String(error)}`,
-        ),
+      (error: unknown) => void logOnce(scope, 'RESULT_NOT_RECORDED', `${NOT_RECORDED} ${String(error)}`),
     ),
   );
 }
@@ -91,7 +88,5 @@ function transactionsThatCanUndo({ footprint, enclosing }: Enlistment): Transact
 function transactionToAwait(enlistment: Enlistment): Transaction | undefined {
   const open = transactionsThatCanUndo(enlistment).filter(({ isSettled }) => !isSettled);
   if (open.length === 0) return undefined;
-  return (
-    open.find(({ holdsLocks }) => holdsLocks) ?? enlistment.keepingTransactions.find(({ isSettled }) => !isSettled)
-  );
+  return [...open, ...enlistment.keepingTransactions].find(({ holdsLocks, isSettled }) => holdsLocks && !isSettled);
 }

@@ -5,8 +5,6 @@ import { asyncContext, enterContext } from '../../shared/async-context.js';
 import { currentMarks, withMark, type Mark } from './marks.js';
 import type { Transaction } from './transaction.js';
 
-const NONE: readonly never[] = [];
-
 /** The transactions around the running code. */
 class TransactionContext implements RetainerContext {
   constructor(
@@ -16,12 +14,12 @@ class TransactionContext implements RetainerContext {
 
   /** The transactions in whose callbacks the code runs, outermost first. */
   get open(): readonly Transaction[] {
-    return this.callbacks.length === 0 ? NONE : this.callbacks.filter(({ isOpen }) => isOpen);
+    return this.callbacks.filter(({ isOpen }) => isOpen);
   }
 
   /** The marks that point to its transactions. */
   get openMarks(): readonly Mark[] {
-    return this.marks.length === 0 ? NONE : currentMarks(this.marks);
+    return currentMarks(this.marks);
   }
 
   /** Like {@link open}, plus the transactions that the code seems to have started by hand. */
@@ -37,7 +35,7 @@ class TransactionContext implements RetainerContext {
   }
 }
 
-const OUTSIDE = new TransactionContext(NONE, NONE);
+const OUTSIDE = new TransactionContext([], []);
 
 export function callerTransactions(): TransactionContext {
   return (retainerContext() as TransactionContext | undefined) ?? OUTSIDE;

@@ -25,9 +25,10 @@ export function onKept(scope: LockScope, { hasCallback, entered }: Transaction):
 /** Logs a notice if the caller has found a kept scope only through a mark that may have leaked from other work. */
 export function noticeIfGuessed(scope: LockScope): void {
   if (!scope.isKept) return;
-  for (const { isPrivate, transaction } of callerTransactions().openMarks) {
-    if (isPrivate || !transaction?.scopesOf(scope.hold.key.text).includes(scope)) continue;
-    if (!callerTransactions().open.includes(transaction)) logOnce(scope, 'TRANSACTION_GUESSED', GUESSED);
+  const { open, openMarks } = callerTransactions();
+  for (const { isPrivate, transaction } of openMarks) {
+    if (isPrivate || !transaction || open.includes(transaction)) continue;
+    if (transaction.scopesOf(scope.hold.key.text).includes(scope)) logOnce(scope, 'TRANSACTION_GUESSED', GUESSED);
   }
 }
 

@@ -1,7 +1,17 @@
 import type { Mark } from '../holding/marks.js';
 import type { Transaction } from '../holding/transaction.js';
 import type { QueryRunnerLike } from './typeorm-types.js';
-import type { RunnerTransaction } from './runner-transaction.js';
+
+/** Where a query runner is in its transaction. */
+export interface RunnerTransaction {
+  readonly transaction: Transaction;
+  /** Whether the transaction has started. Until then, the code that requested it is waiting, and acquires no lock. */
+  hasStarted: boolean;
+  /** How many levels TypeORM has started, savepoints included. 0 for a transaction that was started in SQL. */
+  depth: number;
+  /** The step at which each savepoint was set. */
+  readonly savepoints: Map<string, number>;
+}
 
 /** The mark of a query runner, or of one transaction that is starting on it. */
 export class RunnerMark implements Mark {

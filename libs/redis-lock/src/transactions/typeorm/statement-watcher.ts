@@ -47,7 +47,7 @@ export class StatementWatcher {
       isolation.level = statement.level ?? isolation.level;
     } else if (statement.kind === 'select' || statement.kind === 'other') {
       const isSelect = statement.kind === 'select';
-      this.onRows(runner, transaction, sql, isSelect, guards.length === 0 ? guards : guards.filter(isWatched));
+      this.onRows(runner, transaction, sql, isSelect, guards.filter(isWatched));
       if (isolation && isolation.snapshotAt === undefined && this.database.takesSnapshot(sql, isSelect)) {
         isolation.snapshotAt = nextStep();
       }

@@ -7,10 +7,9 @@ import { nextStep } from '../../engine/holding/logical-clock.js';
 import { StatementWatcher } from './statement-watcher.js';
 import { runTransaction } from '../holding/hold-locks.js';
 import { HookCheck } from './hook-check.js';
-import { RunnerMark } from './runner-mark.js';
+import { RunnerMark, type RunnerTransaction } from './runner-mark.js';
 import { classify, effectOf } from '../sql-parsing.js';
 import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-types.js';
-import { RunnerTransaction } from './runner-transaction.js';
 
 /**
  * The errors with which MySQL rolls a whole transaction back, although the application may go on and commit: a
@@ -160,7 +159,7 @@ export class TransactionSubscriber {
   }
 
   private begin(runner: QueryRunnerLike, transaction = this.newTransaction(false)): RunnerTransaction {
-    const current = new RunnerTransaction(transaction);
+    const current: RunnerTransaction = { transaction, hasStarted: false, depth: 0, savepoints: new Map() };
     transaction.hasConnection = true;
     this.open.set(runner, current);
     return current;

@@ -31,7 +31,7 @@ export interface Read {
 /** The latest read of each table, under a hold or by the locks inside a transaction. */
 const reads = new WeakMap<Hold | Transaction, Map<string, Read>>();
 /** The transactions that have written a table which was read under a hold. */
-const updates = new WeakMap<Hold, readonly Transaction[]>();
+const updates = new WeakMap<Hold, ReadonlySet<Transaction>>();
 /** The first statements of a transaction, for a handle that turns out to have guarded them. */
 const histories = new WeakMap<Transaction, [sql: string, isSelect: boolean][]>();
 
@@ -67,7 +67,7 @@ export function onWrite(
     else if (staleness) reportMisuse(scope, transaction, 'STALE_SNAPSHOT', MESSAGES.snapshot);
     if (!transaction || isProtected) continue;
     if (scope.hold.entries === 0) reportMisuse(scope, transaction, 'RELEASED_BEFORE_COMMIT', MESSAGES.afterRead);
-    else updates.set(scope.hold, [...openUpdates(scope.hold).filter((each) => each !== transaction), transaction]);
+    else updates.set(scope.hold, new Set([...openUpdates(scope.hold), transaction]));
   }
 }
 
@@ -97,5 +97,5 @@ export function replay(transaction: Transaction, scope: LockScope): void {
 }
 
 function openUpdates(hold: Hold): readonly Transaction[] {
-  return updates.get(hold)?.filter(({ isSettled }) => !isSettled) ?? [];
+  return [...(updates.get(hold) ?? [])].filter(({ isSettled }) => !isSettled);
 }
