@@ -49,16 +49,16 @@ export async function holdLocks<T>(
  * callback again, it has rolled the previous attempt back.
  * @internal
  */
-export function attemptsOf(transaction: Transaction): (callback: () => unknown) => unknown {
+export function attemptsOf(transaction: Transaction): (work: () => unknown) => unknown {
   let isRetry = false;
-  const run = (callback: () => unknown): unknown => {
-    const result = callback();
+  const run = (work: () => unknown): unknown => {
+    const result = work();
     // A synchronous driver, such as better-sqlite3, throws if it gets a promise.
     if (!isThenable(result)) return result;
     isRetry = true;
     return Promise.resolve(result).then(async (value) => transaction.verify().then(() => value));
   };
-  return (callback) => (isRetry ? transaction.restart().then(() => run(callback)) : run(callback));
+  return (work) => (isRetry ? transaction.restart().then(() => run(work)) : run(work));
 }
 
 /**
