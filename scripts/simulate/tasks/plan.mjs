@@ -6,7 +6,7 @@ import { planOf } from '../plan.mjs';
  * @property {number} period
  * @property {number} workMs how long a run takes at most
  * @property {number} throws the share of runs that throw
- * @property {{ ttl: number, catchUp?: number, attempts: number }} options
+ * @property {{ ttl: number, catchUp?: number, attempts?: number }} options
  * @property {{ at: number, kind: (typeof ACTIONS)[number], pick: number, share: number }[]} actions of whoever is on call
  */
 
@@ -27,7 +27,7 @@ const FAULTS = /** @type {const} */ ([
   'server restarts',
 ]);
 
-const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume', 'run', 'run a tick']);
+const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume', 'run', 'run a tick', 'switch off']);
 
 /**
  * The plan of a seed whose nodes run a scheduled task instead of callers.
@@ -41,16 +41,19 @@ export function taskPlanOf(seed) {
   const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
   const period = oneOf([2_000, 10_000, 40_000, 120_000]);
   const workMs = oneOf([5, 1_000, 5_000, 20_000]);
-  const options = {
+  /** @type {TaskPlan['options']} */
+  let options = {
     ttl: oneOf([2_500, 10_000, 30_000]),
     catchUp: oneOf([undefined, 45_000, 3_600_000, 3_600_000]),
     attempts: oneOf([2, 3, 5]),
   };
   if (options.catchUp && random() < 0.25) options.attempts = 1;
-  const kinds = FAULTS.filter(() => random() < 0.5);
-  const faults = Array.from({ length: Math.floor(random() * 8 * kinds.length) }, () => ({
+  if (random() < 0.5) options = { ttl: options.ttl };
+  // Some plans have nothing but clean shutdowns, which must not cost a tick that a node has claimed.
+  const kinds = random() < 0.15 ? [/** @type {const} */ ('replace')] : FAULTS.filter(() => random() < 0.5);
+  const faults = Array.from({ length: Math.floor(random() * (kinds.length === 1 ? 40 : 8 * kinds.length)) }, () => ({
     // Most of a period is idle, so faults aim at the commands that begin a run, and at the run.
-    at: Math.floor(random() * TICKS) * period + random() * oneOf([4, workMs, period]),
+    at: Math.floor(random() * TICKS) * period + random() * oneOf([4, 40, workMs, period]),
     kind: oneOf(kinds),
     pick: random(),
     share: random(),

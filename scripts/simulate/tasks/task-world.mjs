@@ -13,6 +13,9 @@ const FAILURE = new Error('The export failed');
 /** A tick must begin this soon after that has become possible, in ms. */
 const PROMISED_MS = 10_000;
 
+/** A node that fires retries for 30 s, and may be stopped meanwhile. In ms. */
+const LATEST_START_MS = 60_000;
+
 /** A fault that leaves nodes and Redis running is over after this, in ms. */
 const FAULT_MS = 4_000;
 
@@ -27,16 +30,20 @@ export class TaskWorld extends World {
   /** The pauses that Redis had when each node last got the task's lock. @type {Map<string, TickLedger['pauses']>} */
   #pausesAtGrant = new Map();
 
+  /** Until when the application has stopped its jobs, in the scheduler's time. */
+  #offUntil = 0;
+
   /** @param {ConstructorParameters<typeof World>} args */
   constructor(...args) {
     super(...args);
     this.task = /** @type {import('./plan.mjs').TaskPlan} */ (this.plan.task);
     this.ticks = new TickLedger(this.task, (violation) => this.violated(violation));
+    this.ticks.isCalm = this.plan.faults.every(({ kind }) => kind === 'replace') && this.task.actions.length === 0;
     for (const { data } of this.servers) {
       const set = data.SET.bind(data);
       data.SET = (key, value, ...options) => {
         if (key === RECORD) this.ticks.stored(JSON.parse(String(value)));
-        if (key === SETTINGS) this.ticks.pauses = JSON.parse(String(value)).pauses;
+        if (key === SETTINGS) this.ticks.configured(JSON.parse(String(value)));
         return set(key, value, ...options);
       };
     }
@@ -50,6 +57,15 @@ export class TaskWorld extends World {
     events.on('acquired', () => void this.#pausesAtGrant.set(station.name, this.ticks.pauses));
     events.on('missed', ({ firstTick, tick }) => this.ticks.missed(firstTick, tick, this.library.time.wallNow()));
     events.on('exhausted', ({ tick, attempt }) => this.ticks.exhausted(tick, attempt));
+    events.on('abandoned', ({ tick }) => {
+      if (this.ticks.isPlain) this.ticks.of(tick).reported ??= 'abandoned';
+    });
+    events.on('skipped', ({ tick, code }) => {
+      const { period } = this.task;
+      const latest = Math.floor(this.library.time.wallNow() / period) * period;
+      if (tick !== undefined) this.ticks.of(tick).wasLeft ??= true;
+      else if (code === 'LOCK_BUSY') this.ticks.of(latest).wasLeft = false;
+    });
     void this.#schedule(station);
   }
 
@@ -78,6 +94,7 @@ export class TaskWorld extends World {
     const { wallNow } = this.library.time;
     const after = (/** @type {number} */ ms) => (Math.floor(ms / period) + 1) * period;
     const isActive = () => !this.isOver && this.stations.includes(station);
+    const isOn = () => isActive() && this.scheduler.now >= this.#offUntil;
     const job = {
       cronTime: {
         source: `every ${period} ms`,
@@ -85,7 +102,7 @@ export class TaskWorld extends World {
         getNextDateFrom: (/** @type {Date} */ start) => ({ toMillis: () => after(start.getTime()) }),
       },
       get isActive() {
-        return isActive();
+        return isOn();
       },
     };
     const guarded = station.client.guard(NAME, async () => this.#work(station), { ...options, job: () => job });
@@ -93,7 +110,8 @@ export class TaskWorld extends World {
       if (wallNow() >= next) {
         next = after(wallNow());
         this.ticks.firedAt = Math.max(this.ticks.firedAt, wallNow());
-        this.#expect(guarded.call(job));
+        if (isOn()) this.#expect(guarded.call(job));
+        else this.ticks.switchedOff(wallNow());
       }
       // In steps, so that no timer outlives the world.
       await this.sleep(Math.min(next - wallNow(), 30_000));
@@ -103,7 +121,9 @@ export class TaskWorld extends World {
   /** Only the work and the faults may make a call fail. @param {Promise<unknown>} call */
   #expect(call) {
     call.catch((/** @type {unknown} */ error) => {
-      if (error === FAILURE || (this.library.isLockError(error) && error.code !== 'LOCK_ARGUMENT')) return;
+      // The error of a run on another node is a copy.
+      if (String(error) === String(FAILURE) || (this.library.isLockError(error) && error.code !== 'LOCK_ARGUMENT'))
+        return;
       this.violated(new Violation('unexpected', describe(error)));
     });
   }
@@ -122,6 +142,10 @@ export class TaskWorld extends World {
       while (scheduler.now < at && !this.isOver) await this.sleep(Math.min(at - scheduler.now, 30_000));
       if (this.isOver) return;
       this.note(at, () => `on call: ${kind}`);
+      if (kind === 'switch off') {
+        if (ticks.isPlain) this.#offUntil = scheduler.now + share * 3 * period;
+        continue;
+      }
       act(pick, async (client) => {
         if (kind === 'resume') return client.resumeTask(NAME);
         if (kind === 'pause') return client.pauseTask(NAME);
@@ -146,6 +170,8 @@ export class TaskWorld extends World {
     const isByHand = this.ticks.record?.runs[0]?.by !== undefined;
     if (isHeld() && !isByHand) {
       this.ticks.began(tick, attempt);
+      const isLate = this.ticks.isPlain && this.library.time.wallNow() - tick > LATEST_START_MS;
+      if (isLate) this.ticks.broken('late', tick, 'begins late, without "catchUp"');
       const pauses = this.#pausesAtGrant.get(name);
       if (pauses === this.ticks.pauses && this.ticks.isPaused(attempt === 1 ? tick : Infinity)) {
         this.ticks.broken('paused', tick, `begins attempt ${attempt} despite a pause`);

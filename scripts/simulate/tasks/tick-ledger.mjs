@@ -2,13 +2,19 @@ import { Violation } from '../ledger.mjs';
 
 /**
  * @typedef {import('../../../libs/redis-lock/src/client/tasks/record/task-record.js').TaskRecord} TaskRecord
+ * @typedef {import('../../../libs/redis-lock/src/client/tasks/record/task-settings.js').TaskSettings} TaskSettings
  *
  * @typedef {object} Fate what became of a tick
  * @property {number} attempt the highest that began with a valid lease
  * @property {Set<number>} returned the attempts whose work returned
  * @property {string} [completed] the run that Redis has recorded as successful
- * @property {'missed' | 'exhausted' | 'paused'} [reported]
+ * @property {'missed' | 'exhausted' | 'abandoned' | 'failed' | 'paused'} [reported]
+ * @property {'overlapped' | 'switched off'} [explained] by the record
+ * @property {boolean} [wasLeft] whether a node has skipped it because another had it, and no run was in the way
  */
+
+/** How far apart the clocks of two new nodes are at most, in ms. */
+const SKEW_MS = 10_000;
 
 /** Judges what becomes of each tick, from the runs, the events, and every record that Redis stores. */
 export class TickLedger {
@@ -18,8 +24,10 @@ export class TickLedger {
   firedAt = 0;
   /** @type {TaskRecord | undefined} */
   record;
-  /** @type {readonly import('../../../libs/redis-lock/src/client/tasks/record/task-settings.js').Pause[]} */
+  /** @type {TaskSettings['pauses']} */
   pauses = [];
+  /** Whether nothing but clean shutdowns happens. */
+  isCalm = false;
   /** @type {Map<number, Fate>} */
   #fates = new Map();
 
@@ -36,6 +44,37 @@ export class TickLedger {
     return fate;
   }
 
+  /** Whether the task has the default options. */
+  get isPlain() {
+    return this.task.options.attempts === undefined;
+  }
+
+  /** Redis stores the settings. @param {TaskSettings} settings */
+  configured({ pauses, declared, stoppedAt = 0 }) {
+    this.pauses = pauses;
+    if (!this.isPlain) return;
+    // Nodes that start together each declare a new task by their own clock.
+    const { period } = this.task;
+    if (declared && this.first === Infinity) this.first = Math.ceil((declared.at + SKEW_MS) / period) * period;
+    this.switchedOff(stoppedAt);
+    // Nodes see the lock of a run that has no end yet, and can't tell whether its node is alive.
+    const running = this.record?.runs.find(({ ms, abandoned }) => ms === undefined && !abandoned);
+    if (running) this.#explain(running.at, (declared?.nextTick ?? 0) - 1, 'overlapped');
+  }
+
+  /** A node finds its job stopped, and doesn't know since when. @param {number} at */
+  switchedOff(at) {
+    this.#explain(0, at, 'switched off');
+  }
+
+  /** @param {number} from @param {number} to @param {NonNullable<Fate['explained']>} why */
+  #explain(from, to, why) {
+    const { period } = this.task;
+    for (let tick = Math.max(this.first, Math.ceil(from / period) * period); tick <= to; tick += period) {
+      this.of(tick).explained ??= why;
+    }
+  }
+
   /** Whether a pause covers a time. One without an end covers Infinity too. @param {number} at */
   isPaused(at) {
     return this.pauses.some(({ since, until }) => since <= at && (until === undefined || at < until));
@@ -45,8 +84,9 @@ export class TickLedger {
   began(tick, attempt) {
     const fate = this.of(tick);
     if (tick % this.task.period !== 0) this.broken('invented', tick, 'is not in the schedule');
+    if (this.record?.missed?.tick === tick) this.broken('false report', tick, 'runs after it was recorded as missed');
     if (fate.completed) this.broken('twice', tick, 'runs again after it was recorded as completed');
-    if (attempt <= fate.attempt || attempt > this.task.options.attempts) {
+    if (attempt <= fate.attempt || attempt > (this.task.options.attempts ?? 1)) {
       this.broken('attempts', tick, `has attempt ${attempt} after attempt ${fate.attempt}`);
     }
     fate.attempt = attempt;
@@ -62,6 +102,8 @@ export class TickLedger {
     }
     this.record = record;
     for (const { tick, attempt = 0, at, ms, failed, by } of record.runs) {
+      if (this.isPlain && ms !== undefined) this.#explain(at, at + ms, 'overlapped');
+      if (this.isPlain && tick !== undefined && ms !== undefined && failed) this.of(tick).reported ??= 'failed';
       if (tick === undefined || ms === undefined || failed) continue;
       const fate = this.of(tick);
       const run = by ? 'hand' : `attempt ${attempt} at ${at}`;
@@ -81,13 +123,18 @@ export class TickLedger {
     for (let tick = first; tick <= last; tick += period) {
       if (this.of(tick).attempt > 0) this.broken('false report', tick, 'is reported as missed after it ran');
       if (this.isPaused(tick)) this.broken('false report', tick, 'is reported as missed, although it was paused');
+      const { reported, wasLeft, explained } = this.isCalm ? this.of(tick) : {};
+      if (reported === 'missed') this.broken('false report', tick, 'is reported as missed again');
+      if (explained) this.broken('false report', tick, 'is reported as missed during a run');
+      if (wasLeft && this.isPlain) this.broken('dropped', tick, 'was left to a node that never ran it');
       this.of(tick).reported = 'missed';
     }
   }
 
   /** A node gives a tick up. @param {number} tick @param {number} attempt */
   exhausted(tick, attempt) {
-    if (attempt < this.task.options.attempts) this.broken('attempts', tick, `is given up after attempt ${attempt}`);
+    if (attempt < (this.task.options.attempts ?? 1))
+      this.broken('attempts', tick, `is given up after attempt ${attempt}`);
     this.of(tick).reported = 'exhausted';
   }
 
@@ -95,7 +142,12 @@ export class TickLedger {
   results(last) {
     const results = [];
     for (let tick = this.first; tick <= last; tick += this.task.period) {
-      const { completed, attempt, reported = this.isPaused(tick) ? 'paused' : 'silent' } = this.of(tick);
+      const {
+        completed,
+        attempt,
+        explained = 'silent',
+        reported = this.isPaused(tick) ? 'paused' : explained,
+      } = this.of(tick);
       const success = completed === 'hand' ? 'completed by hand' : attempt > 1 ? 'completed by a retry' : 'completed';
       results.push({ tick, result: completed ? success : reported });
     }

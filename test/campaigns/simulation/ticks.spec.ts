@@ -12,7 +12,16 @@ describe('The simulation of a scheduled task', () => {
     const { code, err, figures } = await simulateTicks(CAMPAIGN_SEED);
     expect({ code, err, broken: figures['broken rules']?.details }).toEqual({ code: 0, err: '', broken: [] });
     expect(figures['ticks']?.value).toBeGreaterThanOrEqual(3_000);
-    for (const result of ['completed', 'completed by a retry', 'completed by hand', 'paused', 'missed', 'exhausted']) {
+    for (const result of [
+      'completed',
+      'completed by a retry',
+      'completed by hand',
+      'paused',
+      'missed',
+      'exhausted',
+      'overlapped',
+      'switched off',
+    ]) {
       expect(figures[result]?.value).toBeGreaterThan(0);
     }
   }, 600_000);
@@ -27,6 +36,13 @@ describe('The simulation of a scheduled task', () => {
       'return { ...settings, pauses: [], declared',
       /despite a pause|although it was paused/,
     ],
+    [
+      'a plain task hides its misses',
+      'accounted === undefined || schedule.next(accounted) > until',
+      'true',
+      /: silent: /,
+    ],
+    ['a shutdown gives a claimed tick back', '!due.claimedAt ||', 'true ||', /: dropped: /],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
   ])(
     'fails if %s',

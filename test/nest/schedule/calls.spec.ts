@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { Inject, Injectable, type Type } from '@nestjs/common';
+import { Inject, Injectable, type Provider, type Type } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
 import { Test, type TestingModule } from '@nestjs/testing';
 import { CronJob } from 'cron';
@@ -10,9 +10,9 @@ const TICK = Date.UTC(2026, 0, 5, 2);
 const apps: TestingModule[] = [];
 let [store, ticks, warnings] = [new MemoryLockStore(), [] as unknown[], [] as string[]];
 
-async function start(type: Type): Promise<TestingModule> {
+async function start(...providers: Provider[]): Promise<TestingModule> {
   const imports = [RedisLockModule.forRoot({ store }), ScheduleModule.forRoot()];
-  const app = await Test.createTestingModule({ imports, providers: [type] }).compile();
+  const app = await Test.createTestingModule({ imports, providers }).compile();
   app.useLogger(false);
   app.get(LockService).events.on('warning', ({ code }) => void warnings.push(code));
   apps.push(await app.init());
@@ -75,6 +75,33 @@ test.each([
   expect(warnings).toEqual([]);
   await app.get(Cache).refresh();
   expect([ticks.length, warnings]).toEqual([1, ['TASK_CALL_DROPPED']]);
+});
+
+test('a startup hook that adds a job and calls a task keeps no other task from its retries', async () => {
+  @Injectable()
+  class Tasks {
+    @Cron('0 0 1 1 *')
+    @CronLocked('warm')
+    async warm(): Promise<void> {}
+
+    @Cron('0 2 * * *', { timeZone: 'UTC' })
+    @CronLocked('invoices', { attempts: 2 })
+    async send(): Promise<void> {
+      if (ticks.push(currentTask().attempt) === 1) throw new Error('broke');
+    }
+  }
+  // A provider is created before the scheduler scans any.
+  const early = {
+    provide: 'EARLY',
+    inject: [Tasks, SchedulerRegistry, LockService],
+    useFactory: async (tasks: Tasks, registry: SchedulerRegistry) => {
+      registry.addCronJob('tenant', CronJob.from({ cronTime: '0 0 1 1 *', onTick: () => undefined }));
+      await tasks.warm();
+    },
+  };
+  await start(Tasks, early);
+  await jest.advanceTimersByTimeAsync(70_000);
+  expect(ticks).toEqual([1, 2]);
 });
 
 test('two applications with one task name and different schedules log a warning within a few ticks', async () => {

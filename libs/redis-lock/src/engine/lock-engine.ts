@@ -250,7 +250,7 @@ export class LockEngine {
   }
 
   private refusalBeforeQueueing(key: KeyName, settings: LockSettings, isNested: boolean): LockError | undefined {
-    if (!this.acceptsRequests(isNested)) return new LockShutdownError(key.text);
+    if (!this.acceptsRequests(isNested || settings.outlastsDrain === true)) return new LockShutdownError(key.text);
     return isNested && this.options.settings.enabled ? this.reentry.deadlockError(key, settings) : undefined;
   }
 

@@ -69,8 +69,9 @@ export class Shutdown {
     const { keeper, requests, releases, background } = this.deps;
     this.state = 'draining';
     time.clearTimeout(this.sweeper);
-    requests.reject(({ enclosingHolds }) => enclosingHolds === undefined);
-    await this.waitUntil(() => keeper.holds.size === 0);
+    const outlasts = ({ settings, waitsFor }: LockRequest): boolean => settings.outlastsDrain === true && !waitsFor;
+    requests.reject((request) => request.enclosingHolds === undefined && !outlasts(request));
+    await this.waitUntil(() => keeper.holds.size === 0 && ![...requests].some(outlasts));
     this.state = 'closed';
     requests.reject(() => true);
     await Promise.all([requests.untilEmpty(), background.waitForAll()]);

@@ -8,6 +8,7 @@ const PLAUSIBLE_FROM: Readonly<Record<string, number>> = {
   maxBlocked: 1_000,
   keep: 1_000,
   catchUp: 1_000,
+  retryDelay: 100,
   minHold: 100,
   'backoff.max': 50,
   'shutdown.drain': 50,

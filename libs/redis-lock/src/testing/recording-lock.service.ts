@@ -7,6 +7,7 @@ import type { LockOptions, RunOptions } from '../client/options/lock-options.js'
 import type { StartedRun } from '../client/running/coalescer.js';
 import type { TryRunResult } from '../client/running/try-run.js';
 import { LockService } from '../nest/service/lock.service.js';
+import type { LockSettings } from '../engine/model/settings.js';
 import type { ScopeHandle } from '../engine/holding/scope-handle.js';
 
 /** A recorded call. */
@@ -85,10 +86,10 @@ export class RecordingLockService extends LockService {
     key: LockKey,
     options: LockOptions,
     cooldown: (minHoldMs: number) => number,
-    retryMs?: number,
+    overrides?: Partial<LockSettings>,
   ): Promise<ScopeHandle> {
     this.record('acquire', key, options);
-    return super.acquireTask(key, options, cooldown, retryMs);
+    return super.acquireTask(key, options, cooldown, overrides);
   }
 
   /** @internal */

@@ -243,13 +243,13 @@ export class LockRunner {
     key: LockKey,
     options: LockOptions,
     cooldown: (minHoldMs: number) => number,
-    retryMs?: number,
+    overrides?: Partial<LockSettings>,
   ): Promise<ScopeHandle> {
     const { settings } = this.validateCall(key, options, this.deps.settings.lock);
     return this.engine.acquire(key, {
       ...settings,
       minHoldMs: cooldown(settings.minHoldMs),
-      retryMs,
+      ...overrides,
       internal: true,
       optional: true,
     });

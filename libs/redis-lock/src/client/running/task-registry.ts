@@ -1,3 +1,4 @@
+import { time } from '../../shared/time.js';
 import type { Warnings } from '../../shared/warnings.js';
 import type { LockKey } from '../key/lock-key.js';
 import { StartThrottle } from './start-throttle.js';
@@ -24,6 +25,7 @@ export class TaskRegistry {
   isStarting = false;
   /** Called for each task that is added. */
   onAdd: (() => void) | undefined;
+  readonly createdAt = time.wallNow();
   readonly startThrottle = new StartThrottle();
   private readonly latest = new Map<string, Entry>();
   private readonly dropped = new FinalizationRegistry<string>((text) => {

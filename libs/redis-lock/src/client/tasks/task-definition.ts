@@ -33,12 +33,12 @@ export class TaskDefinition {
       where,
       extra: RECOVERY_OPTIONS,
     });
-    const { catchUp, attempts, ...lockOptions } = options;
+    const { catchUp, attempts, retryDelay, ...lockOptions } = options;
     this.options = lockOptions;
     this.given = options;
     this.minHoldMs = settings.minHoldMs;
     this.waitMs = options.wait === undefined ? 0 : settings.waitMs;
-    this.recovery = resolveRecovery({ catchUp, attempts }, Math.max(RETRY_MS, settings.waitMs), where);
+    this.recovery = resolveRecovery({ catchUp, attempts, retryDelay }, Math.max(RETRY_MS, settings.waitMs), where);
   }
 
   /**

@@ -1,5 +1,8 @@
 import { isRetryable } from '../../engine/commands/retries.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import type { LockSettings } from '../../engine/model/settings.js';
+import type { Moment } from '../../shared/clock.js';
+import type { LockState } from '../../store/lock-store.js';
 import { time } from '../../shared/time.js';
 import { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
@@ -18,6 +21,8 @@ export interface DueRun extends Timing {
   readonly attempt?: number | undefined;
   /** The deadline for retries while Redis is unavailable, in ms since 1970. */
   readonly retryUntil?: number | undefined;
+  /** Set if no other node would take the tick over, so that a shutdown has to wait for it. */
+  readonly claimedAt?: Moment | undefined;
 }
 
 /** Whether a run belongs to a tick or an interval of the schedule. */
@@ -43,9 +48,7 @@ export class TaskLocks {
     const { locks } = this;
     const key = LockKey.of(tickKey(this.task.name, tick));
     const lease = this.recovers ? BRIEF_LOCK : { ...BRIEF_LOCK, ttlMs: TICK_WINDOW_MS };
-    return retryOnSplitVote(locks, key, async () =>
-      locks.acquireInternal(key, { ...lease, retryMs: remainingRetryMs(due) }),
-    );
+    return retryOnSplitVote(locks, key, async () => locks.acquireInternal(key, { ...lease, ...requestOf(due) }));
   }
 
   /**
@@ -75,7 +78,7 @@ export class TaskLocks {
     const cooldown = (minHoldMs: number): number => (due.by ? 0 : cooldownFor(minHoldMs, due));
     const wait = due.attempt === undefined ? (options.wait ?? 0) : 0;
     const acquire = async (waitFor = wait): Promise<ScopeHandle> =>
-      locks.acquireTask(task.key, { ...options, wait: waitFor }, cooldown, remainingRetryMs(due));
+      locks.acquireTask(task.key, { ...options, wait: waitFor }, cooldown, requestOf(due));
     const isInterval = isScheduled(due) && due.tick === undefined;
     return (isInterval ? retryOnSplitVote(locks, task.key, acquire) : acquire()).catch(async (error: unknown) => {
       // The outage has outlasted `wait`, but not the tick.
@@ -84,15 +87,22 @@ export class TaskLocks {
     });
   }
 
-  async isTaskLocked(): Promise<boolean> {
+  async inspectTask(): Promise<LockState> {
     const { text } = this.task.key;
-    return (await this.locks.callStore(text, async (store) => store.inspect(text))).status === 'held';
+    return this.locks.callStore(text, async (store) => store.inspect(text));
   }
 }
 
 /** Whether a run has time left to retry after an error. */
 export function canRetry(due: DueRun, error: unknown): boolean {
   return isRetryable(error) && (remainingRetryMs(due) ?? 0) > 0;
+}
+
+function requestOf(due: DueRun): Partial<LockSettings> {
+  return {
+    retryMs: remainingRetryMs(due),
+    ...(due.claimedAt && { firstRequestedAt: due.claimedAt, outlastsDrain: true }),
+  };
 }
 
 function remainingRetryMs({ retryUntil }: DueRun): number | undefined {

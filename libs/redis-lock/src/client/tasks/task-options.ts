@@ -17,6 +17,11 @@ export interface TaskOptions extends Omit<AccessOptions, 'signal' | 'reentrant'>
    * @default 1
    */
   attempts?: number;
+  /**
+   * How long the first retry of a run that has thrown waits. Each further one waits twice as long, up to 60 times this.
+   * @default '1s'
+   */
+  retryDelay?: Duration;
 }
 
 /** What a task does about missed ticks and failed runs. */
@@ -24,24 +29,33 @@ export interface Recovery {
   /** 0 without `catchUp`. */
   readonly catchUpMs: number;
   readonly attempts: number;
+  readonly retryDelayMs: number;
   /** How late a node may start a tick that has fired there, even without `catchUp`. */
   readonly graceMs: number;
 }
 
 /** The options that tasks have and locks don't. */
-export const RECOVERY_OPTIONS = ['catchUp', 'attempts'] as const;
+export const RECOVERY_OPTIONS = ['catchUp', 'attempts', 'retryDelay'] as const;
 
 const MAX_ATTEMPTS = 1_000;
+
+/** How long to wait after an attempt has failed, in ms. */
+export function retryDelayAfter(attempt: number, recovery: Recovery | undefined): number {
+  return (recovery?.retryDelayMs ?? 0) * Math.min(60, 2 ** (attempt - 1));
+}
 
 /**
  * Returns undefined if neither option is set.
  * @throws LockArgumentError for an invalid value.
  */
 export function resolveRecovery(
-  { catchUp, attempts }: TaskOptions,
+  { catchUp, attempts, retryDelay }: TaskOptions,
   graceMs: number,
   where: string,
 ): Recovery | undefined {
+  if (retryDelay !== undefined && attempts === undefined) {
+    throw new LockArgumentError(`${where}: option "retryDelay" needs "attempts". Set both, or neither.`, where);
+  }
   if (catchUp === undefined && attempts === undefined) return undefined;
   const count = attempts === undefined ? 1 : numberFromText(attempts);
   if (typeof count !== 'number' || !Number.isInteger(count) || count < 1 || count > MAX_ATTEMPTS) {
@@ -51,7 +65,8 @@ export function resolveRecovery(
     );
   }
   const catchUpMs = catchUp === undefined ? 0 : parseDuration(catchUp, 'catchUp', where, RETENTION);
-  return { catchUpMs, attempts: count, graceMs };
+  const retryDelayMs = parseDuration(retryDelay ?? 1_000, 'retryDelay', where, { min: 1, max: 86_400_000 });
+  return { catchUpMs, attempts: count, retryDelayMs, graceMs };
 }
 
 /** The message for a task that has `catchUp` or `attempts`, but no ticks. */

@@ -10,7 +10,7 @@ import { currentPause, type TaskSettings } from './record/task-settings.js';
 /** A tick that didn't run as planned. */
 export type TaskProblem =
   | (TickRange & { readonly kind: 'missed' })
-  | (Attempt & { readonly kind: 'abandoned' })
+  | { readonly kind: 'abandoned'; readonly tick: number | undefined; readonly attempt: number }
   | (Attempt & { readonly kind: 'exhausted'; readonly cause: unknown });
 
 /** Why a node doesn't start a run. If no field is set, another run has priority. */
@@ -39,6 +39,8 @@ export function isReasonToSkip(error: unknown): error is LockError {
 /** Reports the outcome of a task's runs in the log, as events, and to telemetry. */
 export class TaskReporter {
   private pausedUntil: number | undefined;
+  /** The last reports. If the store refuses the record, the next run finds the same problems. */
+  private reported = new Set<string>();
 
   /** @param called names the task in messages: `Jobs.report`. */
   constructor(
@@ -51,12 +53,25 @@ export class TaskReporter {
     this.locks.engine.monitor.onTaskDue({ template: this.key.template, outcome: isSuccess ? 'run' : 'failed' });
   }
 
-  /** @param isDirect whether the application has made the call, and so expects the work to run. */
-  reportSkip({ error, takenTick: tick, isPaused }: Skipped, isDirect: boolean): undefined {
+  /**
+   * @param isDirect whether the application has made the call, and so expects the work to run.
+   * @param failure set if the call repeats one that has failed.
+   */
+  reportSkip(
+    { error, takenTick: tick, isPaused }: Skipped,
+    isDirect: boolean,
+    failure?: { cause: unknown },
+  ): undefined {
     const { locks, called } = this;
     const { text, template } = this.key;
     const code = error?.code === 'LOCK_LOST' ? 'LOCK_UNAVAILABLE' : (error?.code ?? 'LOCK_BUSY');
-    if (code === 'LOCK_UNAVAILABLE') {
+    if (failure) {
+      locks.warnings.warn(
+        'TASK_CALL_DROPPED',
+        `${called} was called again after it had failed, and did not run. Move a retrying decorator below @CronLocked, ` +
+          `or set "attempts". The run failed with ${inspect(failure.cause)}`,
+      );
+    } else if (code === 'LOCK_UNAVAILABLE') {
       locks.warnings.warn('TASK_SKIPPED', `${called} was skipped, because Redis is unavailable. ${error?.message}`);
     } else if (isDirect && code !== 'LOCK_SHUTDOWN') {
       const taken = tick === undefined ? undefined : `it counts as the tick of ${iso(tick)}, which is taken`;
@@ -71,14 +86,15 @@ export class TaskReporter {
     locks.events.emitSafely('skipped', { key: text, template, code, tick, ...(isPaused && { paused: true }) });
   }
 
-  reportProblems(reportProblems: readonly TaskProblem[]): void {
-    const { locks } = this;
+  reportProblems(problems: readonly TaskProblem[]): void {
+    const { locks, reported } = this;
     const { text, template } = this.key;
-    for (const problem of reportProblems) {
-      const { kind, ...details } = problem;
+    this.reported = new Set(problems.map(describe));
+    for (const problem of problems.filter((each) => !reported.has(describe(each)))) {
+      const { kind, tick, ...details } = problem;
       locks.warnings.warn(CODES[kind], `${this.called} ${describe(problem)}`);
       locks.engine.monitor.onTaskProblem({ template, kind, count: problem.kind === 'missed' ? problem.count : 1 });
-      locks.events.emitSafely(kind, { key: text, template, ...details });
+      if (tick !== undefined) locks.events.emitSafely(kind, { key: text, template, tick, ...details });
     }
   }
 
@@ -99,13 +115,15 @@ export class TaskReporter {
 }
 
 function describe(problem: TaskProblem): string {
+  const unfinished = 'the node died, lost the lock or could not record the end. The work may be partly done.';
+  if (problem.tick === undefined) return `did not finish a run: ${unfinished}`;
   const at = iso(problem.tick);
   if (problem.kind === 'missed') {
     const ticks = problem.count === 1 ? `tick of ${at}` : `ticks from ${iso(problem.firstTick)} to ${at}`;
     return `missed its ${ticks}: no node could start in time. Use runTask with that tick if the work is still needed.`;
   }
   return problem.kind === 'abandoned'
-    ? `did not finish attempt ${problem.attempt} at its tick of ${at}: the node died, lost the lock or could not record the end. The work may be partly done.`
+    ? `did not finish attempt ${problem.attempt} at its tick of ${at}: ${unfinished}`
     : `gave up on its tick of ${at} after attempt ${problem.attempt}. Fix the cause, then use runTask with that tick.`;
 }
 

@@ -3,10 +3,11 @@ import { isRetryable } from '../../engine/commands/retries.js';
 import { recordAfterCommit, onWorkReturned } from '../../transactions/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
+import { elapsedSince, now } from '../../shared/clock.js';
 import { time } from '../../shared/time.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import { CatchUp } from './catch-up/catch-up.js';
+import { hasPassedTicks, RecordCheck } from './checks/record-check.js';
 import { findTask, runsByLock } from './current-task.js';
 import { ScheduleDeclaration } from './ticks/schedule-declaration.js';
 import type { TaskDefinition } from './task-definition.js';
@@ -14,13 +15,13 @@ import { JobTracker, type CronJobLike, type ScheduleView, type TaskCall } from '
 import { BRIEF_LOCK } from './record/record-store.js';
 import { isScheduled, TaskLocks, type DueRun } from './task-locks.js';
 import type { Recovery } from './task-options.js';
-import { chooseRun, planTask } from './catch-up/missed-ticks.js';
+import { chooseRun, planTask } from './checks/next-run.js';
 import { TaskRecorder } from './record/task-recorder.js';
 import { hasStarted, withEnd, withStart } from './record/recorded-runs.js';
 import { isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
 import { formatError, isSameRecord, type Declared, type TaskRecord } from './record/task-record.js';
 import { LONGEST_PERIOD_MS, retryDeadline } from './ticks/tick-timing.js';
-import { CheckTimer } from './catch-up/check-timer.js';
+import { CheckTimer } from './checks/check-timer.js';
 
 /** How a client reaches a task without a call from the scheduler. */
 export interface TaskSource {
@@ -45,16 +46,18 @@ interface Started {
  */
 export class TaskRunner {
   private readonly recovery: Recovery | undefined;
-  private readonly job = new JobTracker();
+  private readonly job: JobTracker;
   private readonly recorder: TaskRecorder;
   private readonly taskLocks: TaskLocks;
   private readonly reporter: TaskReporter;
   private readonly declaration: ScheduleDeclaration;
-  private readonly catchUp: CatchUp | undefined;
+  private readonly recordCheck: RecordCheck;
   private checkTimer: CheckTimer | undefined;
   private warnIfReplaced: (() => void) | undefined;
   /** How many calls are trying to start their run. */
   private pendingCalls = 0;
+  /** The last call, if it has failed. */
+  private failure: { readonly tick: number | undefined; readonly cause: unknown } | undefined;
 
   constructor(
     private readonly locks: LockRunner,
@@ -62,21 +65,19 @@ export class TaskRunner {
     private readonly source: TaskSource,
   ) {
     const { settings, store } = locks.deps;
+    this.job = new JobTracker(locks.tasks.createdAt);
     this.recovery = settings.enabled && store.answers ? task.recovery : undefined;
     this.taskLocks = new TaskLocks(locks, task, this.recovery !== undefined);
     this.reporter = new TaskReporter(locks, task.key, source.called);
     this.declaration = new ScheduleDeclaration(locks.warnings, task.name, source, this.job);
     const { recovery, reporter, declaration, taskLocks } = this;
     this.recorder = new TaskRecorder(locks, task.name, { recovery, reporter, declaration });
-    this.catchUp =
-      recovery &&
-      new CatchUp(locks, task.key, {
-        recovery,
-        taskLocks,
-        hasPendingCall: () => this.pendingCalls > 0,
-        startRun: (due, view) => this.startCatchUp(due, view),
-        updateRecord: (lock, view) => this.planAndRecordStart(lock, undefined, undefined, view),
-      });
+    this.recordCheck = new RecordCheck(locks, task, {
+      taskLocks,
+      hasPendingCall: () => this.pendingCalls > 0,
+      startRun: (due, view) => this.startCatchUp(due, view),
+      updateRecord: (lock, view) => this.planAndRecordStart(lock, undefined, undefined, view),
+    });
   }
 
   /**
@@ -100,6 +101,7 @@ export class TaskRunner {
     this.checkTimer = new CheckTimer(locks, {
       job: this.job,
       recovers: this.recovery !== undefined,
+      isInterval: source.intervalMs !== undefined,
       findJob: source.job,
       check: async (view) => this.check(view),
       onError: (error) => this.reporter.reportFailure(error),
@@ -119,6 +121,7 @@ export class TaskRunner {
     const { locks, task, source } = this;
     this.warnIfReplaced?.();
     const firedAt = this.job.claimFiring(job);
+    if (firedAt !== undefined && this.job.isExtraFiring(firedAt)) return undefined;
     if (firedAt !== undefined) await locks.tasks.startThrottle.wait();
     const call = this.job.identifyCall(job, firedAt) ?? { periodMs: source.intervalMs, isDirect };
     if (firedAt !== undefined && call.tick === undefined) this.job.warnIfUnreadable(locks.warnings);
@@ -127,7 +130,17 @@ export class TaskRunner {
       return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), async () => work());
     }
     const started = await this.startCall(call);
-    return 'lock' in started ? this.runToEnd(started, work) : this.reporter.reportSkip(started, call.isDirect);
+    if (!('lock' in started)) {
+      const isRepeat = call.tick === undefined ? call.isDirect : firedAt === undefined;
+      const failure = isRepeat && this.failure?.tick === call.tick ? this.failure : undefined;
+      this.failure = undefined;
+      return this.reporter.reportSkip(started, call.isDirect, failure);
+    }
+    this.failure = undefined;
+    return this.runToEnd(started, work).catch((cause: unknown) => {
+      this.failure = { tick: call.tick, cause };
+      throw cause;
+    });
   }
 
   /**
@@ -165,10 +178,10 @@ export class TaskRunner {
       view.fired = { firstTick: view.fired?.firstTick ?? tick, tick, startBy };
     }
     if (!call.isDirect) this.declaration.countCall();
-    if (view && this.checkTimer?.isIdle) this.checkTimer.checkSoon();
     this.pendingCalls++;
     try {
-      const started = await this.start({ ...call, retryUntil: retryDeadline(call) }, view);
+      const claimedAt = recovery || tick === undefined ? undefined : now();
+      const started = await this.start({ ...call, retryUntil: retryDeadline(call), claimedAt }, view);
       if (!('lock' in started) && recovery) this.checkTimer?.checkSoon();
       return started;
     } catch (error) {
@@ -217,25 +230,32 @@ export class TaskRunner {
     const { recovery, reporter } = this;
     const hasRecord = this.locks.deps.store.answers !== undefined;
     const state = await this.recorder.readForRun(due ?? {});
-    const plan = planTask(state, view, recovery, time.wallNow());
+    const plan = planTask(state, view, { recovery, minHoldMs: this.task.minHoldMs }, time.wallNow(), due?.tick);
     const run = due ? chooseRun(due, state, plan, { recovery, hasRecord, now: time.wallNow() }) : {};
-    const isLate = (): boolean => due !== undefined && isScheduled(due) && this.locks.engine.isShuttingDown;
+    const isLate = (): boolean => due !== undefined && this.leavesToOthers(due);
     const record =
       'attempt' in run && !isLate() ? withStart(plan.record, run, recovery?.attempts, time.wallNow()) : plan.record;
     lock.assertHeld();
     tickLock?.assertHeld();
     // Before the write, so that a crash in between repeats a report instead of losing it.
-    if (recovery) reporter.reportProblems(plan.problems);
+    reporter.reportProblems(plan.problems);
     const written = isSameRecord(record, state.record) ? undefined : await this.recorder.write(lock, record);
-    // Only after a successful write: a task that runs without its record would repeat the reports at every run.
-    if (!recovery && written?.isStored) reporter.reportProblems(plan.problems);
     lock.assertHeld();
     if (isLate()) {
       // The write may have waited out an outage, and the shutdown has begun since.
       if (record !== plan.record) await this.recorder.write(lock, plan.record);
       this.assertNotShuttingDown();
     }
-    return 'attempt' in run ? { lock, record: written?.record ?? record } : run;
+    return 'attempt' in run ? { lock, record: written ?? record } : run;
+  }
+
+  /**
+   * Whether a node that is shutting down gives a run back. The others have skipped a tick that it has claimed, so it
+   * runs that, unless the start has used up the time for it.
+   */
+  private leavesToOthers(due: DueRun): boolean {
+    if (!isScheduled(due) || !this.locks.engine.isShuttingDown) return false;
+    return !due.claimedAt || elapsedSince(due.claimedAt) > BRIEF_LOCK.ttlMs;
   }
 
   /** Does the work, records how it ended, and releases the lock. */
@@ -245,7 +265,7 @@ export class TaskRunner {
     // In a transaction that holds the lock, the outcome is known only once that has ended.
     const end = async (failure?: { readonly cause: unknown }): Promise<void> => {
       const error = failure ? formatError(failure.cause) : lock.lost && formatError(lock.lost);
-      const ended = withEnd(record, error, time.wallNow());
+      const ended = withEnd(record, error, time.wallNow(), this.recovery);
       if (tick !== undefined && ended.runs[0]?.exhausted && !lock.lost) {
         reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause: failure?.cause }]);
       }
@@ -285,14 +305,18 @@ export class TaskRunner {
 
   /** See {@link CheckedTask.check}. */
   private async check(view: ScheduleView | undefined): Promise<boolean> {
-    const { locks, task, job, recovery, catchUp } = this;
+    const { locks, task, job, recovery, recordCheck } = this;
     // A job that was never started on this node doesn't count, nor does one whose task has been replaced.
-    const wasStopped = recovery && !view && job.hasBeenActive && locks.tasks.find(task.key.text) === this;
+    const wasStopped = !view && job.hasBeenActive && locks.tasks.find(task.key.text) === this;
+    const audited = !recovery && locks.deps.store.answers ? view : undefined;
     try {
+      const at = time.wallNow();
       const state = await this.recorder.read();
       // A tick that has begun gets its retries, even if the job has stopped since.
-      if (catchUp && (view ?? wasStopped) && !(await catchUp.recover(state, view))) return false;
-      await this.recorder.declare(state, wasStopped ? job.view?.stoppedAt : undefined);
+      if (recovery && (view ?? wasStopped) && !(await recordCheck.recover(state, view))) return false;
+      if (audited && !(await recordCheck.audit(state, audited, at))) return false;
+      const isDue = audited !== undefined && hasPassedTicks(state, audited, at);
+      await this.recorder.declare(state, at, isDue, wasStopped ? job.view?.stoppedAt : undefined);
       return true;
     } catch (error) {
       if (recovery && !isReasonToSkip(error)) this.reporter.reportFailure(error);

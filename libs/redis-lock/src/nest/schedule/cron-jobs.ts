@@ -28,7 +28,9 @@ export class CronJobs {
   /** A time before any timer of the scheduler was set, on the monotonic clock. */
   readonly createdAt = time.now();
   private registry: JobRegistry | undefined;
-  private names: Map<unknown, string> | undefined;
+  private names = new Map<unknown, string>();
+  /** Until then, the scheduler may not have seen all methods. */
+  private hasStarted = false;
   private readonly standIns = new WeakMap<CronMetadata, CronJobLike>();
 
   constructor(private readonly modules: ModulesContainer) {}
@@ -46,11 +48,14 @@ export class CronJobs {
   /** The job of a `@Cron` method; undefined before it's created and after it's deleted. */
   findByMetadata(cron: CronMetadata): CronJobLike | undefined {
     if (cron.name) return this.findByName(cron.name);
-    if (!this.names && this.anyJob()) {
-      const jobs = Object.entries(this.orchestrator()?.cronJobs ?? {});
-      this.names = new Map(jobs.reverse().map(([name, { options }]) => [options, name]));
-    }
-    return this.findByName(this.names?.get(cron));
+    if (!this.hasStarted && !this.names.has(cron)) this.readNames();
+    return this.findByName(this.names.get(cron));
+  }
+
+  /** Call it once the scheduler has created its jobs. */
+  onStarted(): void {
+    this.hasStarted = true;
+    this.readNames();
   }
 
   /**
@@ -81,6 +86,11 @@ export class CronJobs {
       const member = 'SchedulerOrchestrator.cronJobs';
       warnOfChangedDependency(warnings, { dependency: '@nestjs/schedule', member, consequence });
     }
+  }
+
+  private readNames(): void {
+    const jobs = Object.entries(this.orchestrator()?.cronJobs ?? {});
+    this.names = new Map(jobs.reverse().map(([name, { options }]) => [options, name]));
   }
 
   private anyJob(): CronJobLike | undefined {

@@ -55,6 +55,7 @@ export class ScheduledTasks {
   checkSchedules(): void {
     const { locks, methods, jobs } = this;
     if (isMock(locks)) return;
+    jobs.onStarted();
     // A `guard` task may have looked for its job before the job existed.
     for (const task of locks.tasks.all()) task.refresh();
     if (methods.length === 0) return;

@@ -41,7 +41,7 @@ export class TaskMethod {
       const found = this.job();
       // A job in its initial delay doesn't count as stopped: its ticks are missed, like those before the node started.
       this.isDelayed &&= !(found?.isActive ?? found?.running);
-      return this.isDelayed && task.recovery ? undefined : found;
+      return this.isDelayed ? undefined : found;
     };
     this.runner = new TaskRunner(locks, task, {
       called: this.called,

@@ -74,8 +74,8 @@ export class TaskRecordStore {
     await new StoredResults(deps, engine).write(lock, JSON.stringify(record), retentionFor(neededMs));
   }
 
-  /** Like {@link write}, for a task that can run without its record. Returns whether the record was written. */
-  async tryWrite({ key, hold, remainingMs }: ScopeHandle, record: TaskRecord, neededMs: number): Promise<boolean> {
+  /** Like {@link write}, for a task that can run without its record. Never rejects. */
+  async tryWrite({ key, hold, remainingMs }: ScopeHandle, record: TaskRecord, neededMs: number): Promise<void> {
     const { engine, deps } = this.locks;
     const { answers } = deps.store;
     const keepMs = retentionFor(neededMs);
@@ -84,7 +84,7 @@ export class TaskRecordStore {
     const writing = engine.send(key, async () => answers.keep(command));
     // Work that has finished in time must not lose its lock because this write is slow.
     const late = (): Error => new LockUnavailableError(key, 'the record was not written in time');
-    return withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late).catch(() => false);
+    await withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late).catch(() => false);
   }
 
   /**
@@ -132,13 +132,12 @@ export class TaskRecordStore {
   /**
    * Stores the runs without a record. These writes can arrive in any order, so a run is only written once it has ended.
    */
-  private writeHistory(record: TaskRecord, keepMs: number): boolean {
-    if (record.runs.some(isRunning)) return true;
+  private writeHistory(record: TaskRecord, keepMs: number): void {
+    if (record.runs.some(isRunning)) return;
     const { runs, lastSuccess, lastFailure } = record;
     this.local = { ...NO_RECORD, runs, lastSuccess, lastFailure };
     const command = { key: historyKey(this.name), text: JSON.stringify(runs), keepMs };
     this.locks.deps.store.keepTrace?.(command).catch(() => undefined);
-    return true;
   }
 }
 

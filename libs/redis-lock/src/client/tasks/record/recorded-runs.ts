@@ -1,10 +1,7 @@
 import { hostname } from 'node:os';
-import { backoffDelay } from '../../../shared/backoff.js';
 import type { RecordedRun } from '../../../shared/telemetry.js';
 import { KEPT_RUNS, type Attempt, type TaskRecord } from './task-record.js';
-
-/** The backoff between the attempts at a tick. */
-const BACKOFF = { initialMs: 1_000, maxMs: 60_000 };
+import { retryDelayAfter, type Recovery } from '../task-options.js';
 
 /** A run that is about to start. */
 export interface NewRun {
@@ -46,7 +43,12 @@ export function withStart(
  * Ends the run that {@link withStart} has added. A success ends the retries of its tick, also if the run was by hand.
  * @param error undefined for a success.
  */
-export function withEnd(record: TaskRecord, error: string | undefined, now: number): TaskRecord {
+export function withEnd(
+  record: TaskRecord,
+  error: string | undefined,
+  now: number,
+  recovery: Recovery | undefined,
+): TaskRecord {
   const [started, ...earlier] = record.runs;
   if (!started) return record;
   const { open } = record;
@@ -63,6 +65,6 @@ export function withEnd(record: TaskRecord, error: string | undefined, now: numb
   const isLast = own !== undefined && own.attempt >= (own.attempts ?? 1);
   const failed = { ...ended, failed: true, error, ...(isLast && { exhausted: true }) };
   const retry =
-    own && !isLast ? { ...own, retryAt: Math.round(now + backoffDelay(own.attempt - 1, BACKOFF)) } : undefined;
+    own && !isLast ? { ...own, retryAt: Math.round(now + retryDelayAfter(own.attempt, recovery)) } : undefined;
   return { ...record, runs: [failed, ...earlier], open: own ? retry : open, lastFailure: failed };
 }

@@ -59,26 +59,31 @@ export class TaskRecorder {
   }
 
   /** Writes the record, with this node's schedule. */
-  async write(lock: ScopeHandle, changed: TaskRecord): Promise<{ record: TaskRecord; isStored: boolean }> {
+  async write(lock: ScopeHandle, changed: TaskRecord): Promise<TaskRecord> {
     const { recovery, reporter, declaration } = this.deps;
     const record = { ...changed, declared: declaration.active() ?? changed.declared };
     const periodMs = record.declared && Math.max(0, (record.declared.nextTick ?? 0) - time.wallNow());
-    let isStored = true;
     if (recovery) await this.recordStore.write(lock, record, recovery.catchUpMs + (periodMs ?? LONGEST_PERIOD_MS));
-    else isStored = await this.recordStore.tryWrite(lock, record, periodMs ?? 0);
+    else await this.recordStore.tryWrite(lock, record, periodMs ?? 0);
     if (!lock.lost) reporter.reportRecord(record);
-    return { record, isStored };
+    return record;
   }
 
   /**
    * Stores this node's schedule in the settings if it's newer. Writing the record instead would need the task's lock,
    * which could make a node skip its run.
+   * @param at the time up to which the ticks have been checked.
+   * @param isDue stores it even if it isn't newer.
    * @param stoppedAt when this node last saw that its job had been stopped, if the others need to know.
    * @throws LockBusyError, and the other errors of `acquire`.
    */
-  async declare(state: TaskState, stoppedAt = 0): Promise<void> {
+  async declare(state: TaskState, at: number, isDue: boolean, stoppedAt = 0): Promise<void> {
     const { declaration } = this.deps;
-    const declared = declaration.isNewerThan(latestDeclared(state)) && { declared: declaration.own() };
+    const stored = latestDeclared(state);
+    const hasRestarted = (state.settings.stoppedAt ?? -1) >= (stored?.at ?? 0) && declaration.active() !== undefined;
+    const declared = (isDue || hasRestarted || declaration.isNewerThan(stored, at)) && {
+      declared: declaration.own(at),
+    };
     const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
     if (!this.locks.deps.store.answers || !(declared || stopped)) return;
     await this.recordStore.changeSettings((settings) => ({ ...settings, ...declared, ...stopped }), 0);

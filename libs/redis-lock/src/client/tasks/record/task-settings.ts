@@ -4,10 +4,13 @@ import { parseDeclared, isTime, parseJson, type Declared } from './task-record.j
 const KEPT_PAUSES = 20;
 
 /** A period in which no run starts, in ms since 1970. A tick at `until` runs. */
-export interface Pause {
+export interface Period {
   readonly since: number;
-  /** Undefined until the task is resumed. */
+  /** Undefined while it has no end. */
   readonly until?: number | undefined;
+}
+
+export interface Pause extends Period {
   readonly by: string;
   /** The operator who ended the pause by hand. */
   readonly resumedBy?: string | undefined;
@@ -18,7 +21,7 @@ export interface TaskSettings {
   /** In the order in which they were made. Their times come from different clocks, and may overlap. */
   readonly pauses: readonly Pause[];
   readonly declared?: Declared | undefined;
-  /** With `catchUp` or `attempts`: when a node last saw that the application had stopped or deleted its job. */
+  /** When a node last saw that the application had stopped or deleted its job. */
   readonly stoppedAt?: number | undefined;
 }
 
@@ -42,11 +45,11 @@ export function isPausedTick({ pauses }: TaskSettings, tick: number): boolean {
   return pauses.some(({ since, until = Infinity }) => since <= tick && tick < until);
 }
 
-/** Returns the parts of a time span that no pause covers. Each span excludes its start and includes its end. */
-export function unpausedSpans({ pauses }: TaskSettings, start: number, end: number): [number, number][] {
+/** Returns the parts of a time span that no period covers. Each span excludes its start and includes its end. */
+export function spansOutside(periods: readonly Period[], start: number, end: number): [number, number][] {
   const spans: [number, number][] = [];
   let from = start;
-  for (const { since, until = Infinity } of [...pauses].sort((one, other) => one.since - other.since)) {
+  for (const { since, until = Infinity } of [...periods].sort((one, other) => one.since - other.since)) {
     if (until <= since) continue;
     spans.push([from, Math.min(end, since - 1)]);
     from = Math.max(from, until - 1);

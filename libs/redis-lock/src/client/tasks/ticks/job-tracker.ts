@@ -26,6 +26,8 @@ export interface ScheduleView {
   /** The job got that schedule at some time between these two. */
   readonly knownSince: number;
   readonly noticedAt: number;
+  /** When the node's lock client was created. */
+  readonly upSince: number;
   /** The upcoming tick at the node's last check, and the one that was upcoming before it. */
   next: number;
   last?: number;
@@ -65,6 +67,8 @@ export class JobTracker {
   /** The firings that have been matched to a call. `cron` makes a new `Date` for each. */
   private readonly claimed = new WeakSet<Date>();
 
+  constructor(private readonly upSince: number) {}
+
   /** Updates the view from the job's current schedule. Returns undefined if the job has no schedule. */
   observe(job: CronJobLike | undefined): ScheduleView | undefined {
     if (!isCronTime(job?.cronTime)) return undefined;
@@ -80,6 +84,7 @@ export class JobTracker {
       schedule,
       knownSince,
       noticedAt: now,
+      upSince: this.upSince,
       next: -Infinity,
       started: 0,
       stoppedAt: 0,
@@ -116,6 +121,14 @@ export class JobTracker {
     if (next <= now && next > -Infinity) next = schedule.next(next);
     if (next <= now) next = schedule.next(now);
     return next === Infinity ? undefined : next;
+  }
+
+  /** Whether the job has fired for no tick, but only because the clocks went back. */
+  isExtraFiring(firedAt: number): boolean {
+    const { view } = this;
+    return (
+      view !== undefined && view.schedule.recent(firedAt, view.next) === undefined && view.schedule.isExtra(firedAt)
+    );
   }
 
   /** Attributes the first call after a firing to the job. Returns the time of the firing for that call only. */

@@ -30,9 +30,8 @@ export class ScheduleDeclaration {
     private readonly job: JobTracker,
   ) {}
 
-  own(): Declared {
+  own(at = time.wallNow()): Declared {
     const { called, intervalMs } = this.source;
-    const at = time.wallNow();
     if (intervalMs !== undefined) return { at, called, schedule: `every ${intervalMs} ms` };
     const nextTick = this.isStarted() ? this.job.upcoming(at) : undefined;
     return { at, called, schedule: this.job.view?.schedule.text, nextTick };
@@ -44,8 +43,8 @@ export class ScheduleDeclaration {
   }
 
   /** Whether to replace the stored declaration. A node that follows no schedule only adds what is missing. */
-  isNewerThan(stored: Declared | undefined): boolean {
-    const { schedule, nextTick = 0 } = this.own();
+  isNewerThan(stored: Declared | undefined, at: number): boolean {
+    const { schedule, nextTick = 0 } = this.own(at);
     if (stored?.schedule === undefined) return !stored || schedule !== undefined;
     return this.active() !== undefined && (schedule !== stored.schedule || nextTick > (stored.nextTick ?? 0));
   }

@@ -10,6 +10,7 @@ const HOUR = 60 * MINUTE;
 const ZONES = [
   'Africa/Casablanca',
   'America/Havana',
+  'America/New_York',
   'America/Santiago',
   'America/St_Johns',
   'Antarctica/Troll',
@@ -35,7 +36,7 @@ function clockChanges(timeZone: string): { at: number; hour: number }[] {
 describe('around a clock change', () => {
   afterEach(() => void jest.restoreAllMocks());
 
-  it.each(ZONES)('every time at which cron fires in %s has a tick', (zone) => {
+  it.each(ZONES)('every time at which cron fires in %s is a tick, or known to be none', (zone) => {
     // cron resolves an ambiguous local time by the current time.
     const clock = jest.spyOn(Date, 'now');
     const changes = clockChanges(zone);
@@ -62,11 +63,36 @@ describe('around a clock change', () => {
           if (next > change.at + 4 * HOUR) return;
           fired = next;
           clock.mockReturnValue(fired + lateMs);
-          expect(Schedule.of(time).recent(fired + lateMs)).toBe(fired);
+          const [schedule, now] = [Schedule.of(time), fired + lateMs];
+          // A task that is due every hour keeps running through a repeated one.
+          const mayBeExtra = hours !== null || zone === 'Australia/Lord_Howe';
+          expect(mayBeExtra && schedule.isExtra(now) ? fired : schedule.recent(now)).toBe(fired);
         }
       }),
       { seed: Number(process.env['PROPERTY_SEED'] ?? 1), numRuns: 12 },
     );
+  });
+
+  it.each(ZONES)('a daily task in %s has one tick in each of those nights, whenever its nodes have started', (zone) => {
+    const clock = jest.spyOn(Date, 'now');
+    const format = new Intl.DateTimeFormat('en-GB', { timeZone: zone, timeStyle: 'short' });
+    for (const change of clockChanges(zone)) {
+      for (const [hours, minute] of [0, 1, 2].flatMap((each) => [0, 45].map((at) => [each, at] as const))) {
+        const source = `${minute} ${(change.hour + hours) % 24} * * *`;
+        const time = new CronTime(source, zone);
+        const ticks = new Set<number>();
+        for (const started of [-3 * HOUR, 65 * MINUTE]) {
+          for (let fired = change.at + started; ;) {
+            clock.mockReturnValue(fired);
+            fired = time.sendAt().toMillis();
+            if (fired > change.at + 6 * HOUR) break;
+            clock.mockReturnValue(fired);
+            if (!Schedule.of(time).isExtra(fired)) ticks.add(fired);
+          }
+        }
+        expect([source, [...ticks].map((tick) => format.format(tick))]).toEqual([source, [expect.any(String)]]);
+      }
+    }
   });
 
   it("a run that starts just after Troll's clocks have gone back by two hours has its tick", () => {

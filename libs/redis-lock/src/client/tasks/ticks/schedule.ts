@@ -1,6 +1,8 @@
 /** A luxon date, which the `cron` package calculates with. */
 interface DateLike {
   readonly hour?: number;
+  /** From UTC, in minutes. */
+  readonly offset?: number;
   readonly zoneName?: string | null;
   minus?(ms: number): DateLike;
   toMillis(): number;
@@ -31,6 +33,12 @@ export interface TickRange {
 /** The cooldown of a tick's lock, in ms. It exceeds the expected clock skew and timer delay. */
 export const TICK_WINDOW_MS = 60_000;
 
+/** A time at which `cron` fires. */
+interface Firing {
+  readonly at: number;
+  readonly isTick: boolean;
+}
+
 const HOUR_MS = 3_600_000;
 
 /** The largest clock change, in Antarctica/Troll. */
@@ -53,8 +61,8 @@ export function isCronTime(value: unknown): value is CronTimeLike {
 export class Schedule {
   private static readonly byTime = new WeakMap<CronTimeLike, Schedule>();
   private static readonly byText = new Map<string, Schedule>();
-  /** The next tick, cached by the second from which the search starts. */
-  private readonly results = new Map<number, number | undefined>();
+  /** The next firing, cached by the second from which the search starts. */
+  private readonly results = new Map<number, Firing | undefined>();
 
   private constructor(
     private readonly time: CronTimeLike,
@@ -79,8 +87,15 @@ export class Schedule {
   /** The first tick after a time; Infinity if there is none. */
   next(after: number): number {
     if (this.time.realDate) return Number(this.time.source) > after ? Number(this.time.source) : Infinity;
-    // When the clocks go back, the arithmetic may find no later date for an hour.
-    return this.calculate(after) ?? this.calculate(after + HOUR_MS) ?? Infinity;
+    let firing = this.firingAfter(after);
+    while (firing && !firing.isTick) firing = this.firingAfter(firing.at);
+    return firing?.at ?? Infinity;
+  }
+
+  /** Whether `cron` has fired in the minute up to a time, but for no tick. */
+  isExtra(now: number): boolean {
+    const firing = this.time.realDate ? undefined : this.firingAfter(now - TICK_WINDOW_MS);
+    return firing !== undefined && firing.at <= now && !firing.isTick;
   }
 
   /** The last tick that is later than `after` and no later than `until`. Found by bisection: `cron` only looks ahead. */
@@ -143,24 +158,42 @@ export class Schedule {
     return shortest === Infinity ? undefined : shortest;
   }
 
-  private calculate(after: number): number | undefined {
+  private firingAfter(after: number): Firing | undefined {
+    // When the clocks go back, the arithmetic may find no later date for an hour.
+    return this.calculate(after) ?? this.calculate(after + HOUR_MS);
+  }
+
+  private calculate(after: number): Firing | undefined {
     const second = Math.floor(after / 1_000);
     if (!this.results.has(second)) setBounded(this.results, second, this.calculateUncached(after), MAX_CACHED_RESULTS);
     return this.results.get(second);
   }
 
   /** Returns undefined if no later date is found, as for February 30. */
-  private calculateUncached(after: number): number | undefined {
+  private calculateUncached(after: number): Firing | undefined {
     try {
-      const date = this.time.getNextDateFrom(new Date(after), this.zone);
-      const earlier = date.toMillis() - LONGEST_CHANGE_MS;
+      let date = this.time.getNextDateFrom(new Date(after), this.zone);
+      const earlier = date.minus?.(LONGEST_CHANGE_MS);
       // Of a local time that occurs twice, `cron` only finds the first if the clocks went back by an hour or less.
-      const isRepeated = earlier > after && date.minus && date.minus(LONGEST_CHANGE_MS).hour === date.hour;
-      const next = isRepeated ? earlier : date.toMillis();
-      return next > after ? next : undefined;
+      if (earlier && earlier.toMillis() > after && earlier.hour === date.hour) date = earlier;
+      return date.toMillis() > after ? { at: date.toMillis(), isTick: this.isTick(date) } : undefined;
     } catch {
       return undefined;
     }
+  }
+
+  /**
+   * When the clocks go back, `cron` fires at times that the expression doesn't name, such as 01:00 for `0 2 * * *`. And a
+   * local time that occurs twice counts once, unless the task is also due an hour before and after it.
+   */
+  private isTick(date: DateLike): boolean {
+    const offsetAt = (agoMs: number): number => (date.minus?.(agoMs).offset ?? 0) * 60_000;
+    const backMs = offsetAt(LONGEST_CHANGE_MS) - offsetAt(-LONGEST_CHANGE_MS);
+    if (backMs <= 0) return true;
+    const local = date.toMillis() + offsetAt(0);
+    const isNamed = (at: number): boolean => this.time.getNextDateFrom(new Date(at - 1_000), 'UTC').toMillis() === at;
+    const isRepeat = offsetAt(backMs) !== offsetAt(0);
+    return isNamed(local) && (!isRepeat || (isNamed(local - HOUR_MS) && isNamed(local + HOUR_MS)));
   }
 }
 

@@ -13,8 +13,10 @@ const AFTER_TICK_MS = 500;
 /** What the timer needs from its task. */
 export interface CheckedTask {
   readonly job: JobTracker;
-  /** Whether the task recovers ticks, and so has to notice a job that appears or starts later. */
+  /** Whether the task recovers ticks. */
   readonly recovers: boolean;
+  /** Whether it has no job that could appear or start later. */
+  readonly isInterval: boolean;
   findJob(): CronJobLike | undefined;
   /**
    * Checks the record, and starts a catch-up or a retry if one is due. Resolves to whether there's nothing more to do
@@ -31,8 +33,6 @@ export interface CheckedTask {
  * knows the schedule, so it sends the store nothing in between.
  */
 export class CheckTimer {
-  /** Whether the timer has stopped, because there is no job to follow. */
-  isIdle = false;
   /** When the next check is due, in ms since 1970; 0 for the next time the timer fires. */
   private dueAt = 0;
   private view: ScheduleView | undefined;
@@ -51,7 +51,6 @@ export class CheckTimer {
   checkSoon(withinMs = AFTER_TICK_MS): void {
     const isSoon = this.timer && this.dueAt === 0 && this.rounds === 0;
     this.dueAt = this.rounds = 0;
-    this.isIdle = false;
     if (!isSoon) this.sleep(withinMs);
   }
 
@@ -64,8 +63,7 @@ export class CheckTimer {
     // `checkSoon` has set a timer in the meantime.
     if (this.timer) return;
     const isSettled = this.dueAt > 0;
-    this.isIdle = isSettled && !this.view && !task.recovers;
-    if (this.isIdle) return;
+    if (isSettled && task.isInterval) return;
     if (isSettled && this.view) this.rounds = 0;
     const pauseMs = isSettled && this.view ? CHECK_BACKOFF.maxMs : backoffDelay(this.rounds++, CHECK_BACKOFF);
     // A settled task wakes too, without sending a command: the job may have been stopped or given another schedule.
@@ -83,8 +81,8 @@ export class CheckTimer {
     this.view = view;
     if (!hasChanged && now < this.dueAt) return;
     // The ticks that pass after the application has stopped a job are checked too, to inform the other nodes.
-    const followed = view ?? (task.recovers && task.job.hasBeenActive ? task.job.view : undefined);
-    this.dueAt = (followed?.next ?? Infinity) + AFTER_TICK_MS;
+    const followed = view ?? (task.job.hasBeenActive ? task.job.view : undefined);
+    this.dueAt = (followed?.next ?? Infinity) + (view ? AFTER_TICK_MS : 0);
     if (!(await task.check(view))) this.dueAt = 0;
   }
 

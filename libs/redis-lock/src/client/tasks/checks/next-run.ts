@@ -1,0 +1,96 @@
+import { TICK_WINDOW_MS } from '../ticks/schedule.js';
+import type { ScheduleView } from '../ticks/job-tracker.js';
+import type { TaskState } from '../record/record-store.js';
+import type { DueRun } from '../task-locks.js';
+import type { Recovery } from '../task-options.js';
+import type { Skipped, TaskProblem } from '../task-reporter.js';
+import { isRunning, markAbandoned, type TaskRecord } from '../record/task-record.js';
+import { hasStarted, isAttempt, type NewRun } from '../record/recorded-runs.js';
+import { currentPause, isPausedTick } from '../record/task-settings.js';
+import { RETRY_MS } from '../ticks/tick-timing.js';
+import {
+  planCatchUp,
+  unexplainedTicks,
+  withLocalKnowledge,
+  withMissed,
+  WRONG_CLOCK_MS,
+  type Plan,
+} from './missed-ticks.js';
+
+/**
+ * Detects missed ticks, abandoned runs and due retries, and decides which run to start. It assumes that the node holds
+ * the task's lock, so no run in the record can still be in progress.
+ * @param view undefined if the node doesn't know the schedule.
+ * @param starting the tick that this node is about to start, after which no earlier one will.
+ */
+export function planTask(
+  { record: stored, settings }: TaskState,
+  view: ScheduleView | undefined,
+  { recovery, minHoldMs }: { readonly recovery: Recovery | undefined; readonly minHoldMs: number },
+  now: number,
+  starting?: number,
+): Plan {
+  const problems: TaskProblem[] = findAbandoned(stored);
+  // A retry may be due much later than the failure that set its time.
+  const failedAt = Math.min(stored.open?.retryAt ?? 0, stored.lastFailure?.at ?? Infinity);
+  const isClockWrong = Math.max(stored.tick, stored.since, failedAt) > now + WRONG_CLOCK_MS;
+  const isPaused = currentPause(settings, now) !== undefined;
+  let record = markAbandoned(stored);
+  if (view && recovery)
+    record = withLocalKnowledge(isClockWrong ? { ...record, since: now, tick: 0 } : record, settings, view, now);
+
+  if (record.open) {
+    const { tick, attempt, attempts = recovery ? 0 : Infinity } = record.open;
+    const retryAt = record.open.retryAt ?? now;
+    const canRetry = attempt < (recovery?.attempts ?? 1);
+    // A node that allows fewer attempts gives the others time to make theirs.
+    const isForOthers = attempt < attempts && (isPaused || now < retryAt + RETRY_MS);
+    if ((canRetry || isForOthers) && !isClockWrong) {
+      const run = canRetry && retryAt <= now && !isPaused ? { tick, attempt: attempt + 1 } : undefined;
+      return { record: { ...record, open: { ...record.open, retryAt } }, problems, run, isSettled: false };
+    }
+    problems.push({ kind: 'exhausted', tick, attempt, cause: undefined });
+    const runs = record.runs.map((run) => (isAttempt(run, { tick, attempt }) ? { ...run, exhausted: true } : run));
+    record = { ...record, open: undefined, runs };
+  }
+
+  if (!view) return { record, problems, isSettled: true };
+  const until = starting === undefined ? now - TICK_WINDOW_MS : starting - 1;
+  const next: Plan = recovery
+    ? planCatchUp(record, settings, view, recovery, now)
+    : {
+        ...withMissed(record, unexplainedTicks({ record, settings }, view, { until, minHoldMs, now })),
+        isSettled: true,
+      };
+  return { ...next, problems: [...problems, ...next.problems], run: isPaused ? undefined : next.run };
+}
+
+/** Chooses the run that a call starts once it holds the task's lock, or the reason to skip the call. */
+export function chooseRun(
+  { tick, by, attempt = 1 }: DueRun,
+  { record, settings }: TaskState,
+  { run }: Plan,
+  { recovery, hasRecord, now }: { recovery: Recovery | undefined; hasRecord: boolean; now: number },
+): NewRun | Skipped {
+  if (by) return { tick, by, attempt: 1 };
+  if (currentPause(settings, now)) return { isPaused: true };
+  if (tick === undefined) return { attempt: 1 };
+  // A retry comes first. Any other tick needs its own lock.
+  if (run && (run.attempt > 1 || (run.tick === tick && attempt === 1))) return run;
+  if (isPausedTick(settings, tick)) return { isPaused: true };
+  if (recovery) return { takenTick: record.tick >= tick ? tick : undefined };
+  // Someone may have run a tick by hand since it was reported as missed.
+  const isMissed =
+    record.missed !== undefined && tick <= record.missed.tick && record.missed.tick < now + WRONG_CLOCK_MS;
+  return hasRecord && (isMissed || hasStarted(record, tick)) ? { takenTick: tick } : { tick, attempt: 1 };
+}
+
+/** The runs that never ended, and that no node has reported. */
+function findAbandoned({ runs, open }: TaskRecord): TaskProblem[] {
+  const others = runs.filter((run) => isRunning(run) && !(open && isAttempt(run, open)));
+  return [...(open && open.retryAt === undefined ? [open] : []), ...others].map(({ tick, attempt = 1 }) => ({
+    kind: 'abandoned',
+    tick,
+    attempt,
+  }));
+}

@@ -1,0 +1,168 @@
+import { describe, expect, jest, test } from '@jest/globals';
+import { internalsOf } from '../../support/internals.js';
+import { advanceUntilSettled } from '../../support/no-time.js';
+import { deferred } from '../../support/wait-for.js';
+import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
+
+const nodes = new CronNodes();
+const ran = (): unknown[] => nodes.runs.map(([tick]) => tick);
+const codes = (): (string | undefined)[] => nodes.warnings.map((line) => /^\[(\w+)\]/.exec(line)?.[1]);
+const broken = async (): Promise<never> => Promise.reject(new Error('database is down'));
+
+describe('a task with the default options', () => {
+  test.each([
+    ['before its first run', -1, TICK, 3],
+    ['after a run', MINUTE, TICK + HOUR, 2],
+  ])(
+    'reports once the ticks that pass while all nodes are down %s, and starts none',
+    async (_, at, firstTick, count) => {
+      const node = nodes.start({});
+      await nodes.until(at);
+      await node.stop();
+      nodes.runs.length = 0;
+      await nodes.until(2 * HOUR + 5 * MINUTE);
+      const [{ locks }] = [nodes.start({}), nodes.start({})];
+      await nodes.until(2 * HOUR + 6 * MINUTE);
+      expect(await locks.listTasks()).toMatchObject([{ missed: { tick: TICK + 2 * HOUR, count } }]);
+      expect(nodes.problems).toMatchObject([{ kind: 'missed', firstTick, tick: TICK + 2 * HOUR, count }]);
+      await nodes.until(3 * HOUR + MINUTE);
+      expect([ran(), codes()]).toEqual([[TICK + 3 * HOUR], ['TASK_MISSED']]);
+    },
+  );
+
+  test.each(['0 * * * *', '* * * * *'])('reports a tick of %j that a restart only just misses', async (cronTime) => {
+    const node = nodes.start({ cronTime });
+    await nodes.until(-1_000);
+    await node.stop();
+    await nodes.until(2_000);
+    nodes.start({ cronTime });
+    await nodes.until(70_000);
+    expect(nodes.problems).toMatchObject([{ kind: 'missed', tick: TICK, count: 1 }]);
+    expect(ran()).not.toContain(TICK);
+  });
+
+  test('reports a miss although someone runs the task by hand first', async () => {
+    const node = nodes.start({});
+    await nodes.until(-1_000);
+    await node.stop();
+    await nodes.until(2_000);
+    await nodes.start({}).locks.runTask('export');
+    await nodes.until(70_000);
+    expect(nodes.problems).toMatchObject([{ kind: 'missed', tick: TICK }]);
+  });
+
+  test('reports a tick for which Redis was unreachable', async () => {
+    const { link } = nodes.start({});
+    await nodes.until(-1);
+    link.isDown = true;
+    await nodes.until(5 * MINUTE);
+    link.isDown = false;
+    await nodes.until(6 * MINUTE);
+    expect([ran(), nodes.problems]).toMatchObject([[], [{ kind: 'missed', tick: TICK }]]);
+  });
+
+  test('reports a crash once the lease has ended, without waiting for the next tick', async () => {
+    const { link, job } = nodes.start({ work: async () => deferred().promise });
+    await nodes.until(1_000);
+    link.isDown = true;
+    await job.stop();
+    nodes.start({});
+    nodes.start({});
+    await nodes.until(MINUTE);
+    expect(nodes.problems).toMatchObject([{ kind: 'abandoned', tick: TICK }]);
+  });
+
+  test.each(['scheduler', 'hand', 'direct call'])('misses nothing during a run by the %s', async (by) => {
+    const gate = deferred();
+    const options = { cronTime: '*/5 * * * *', work: async () => gate.promise };
+    const [{ locks, guarded }] = [nodes.start(options), nodes.start(options)];
+    await nodes.until(-30_000);
+    if (by !== 'scheduler') void (by === 'hand' ? locks.runTask('export') : guarded());
+    await nodes.until(11 * MINUTE);
+    gate.resolve();
+    await nodes.until(17 * MINUTE);
+    expect([nodes.runs.length, nodes.problems]).toEqual([2, []]);
+  });
+
+  test('misses nothing during a pause or a long cooldown', async () => {
+    const { locks } = nodes.start({ cronTime: '*/5 * * * *', minHold: '12m' });
+    await nodes.until(16 * MINUTE);
+    await locks.pauseTask('export', { until: '22m' });
+    await nodes.until(42 * MINUTE);
+    expect([ran(), nodes.problems]).toEqual([[0, 15, 40].map((minutes) => TICK + minutes * MINUTE), []]);
+  });
+
+  test.each(['starts it again', 'is replaced'])(
+    'misses nothing while a node that then %s has stopped its job',
+    async (what) => {
+      const node = nodes.start({ cronTime: '*/5 * * * *' });
+      await nodes.until(MINUTE);
+      await node.job.stop();
+      await nodes.until(11 * MINUTE);
+      if (what === 'is replaced') await node.stop().then(() => nodes.start({ cronTime: '*/5 * * * *' }));
+      else node.job.start();
+      await nodes.until(17 * MINUTE);
+      expect([ran(), nodes.problems]).toEqual([[TICK, TICK + 15 * MINUTE], []]);
+    },
+  );
+
+  test('owes no ticks of a new schedule from before it was deployed', async () => {
+    const node = nodes.start({ cronTime: '0 2 * * *' });
+    await nodes.until(30 * MINUTE);
+    await node.stop();
+    nodes.start({ cronTime: '*/5 * * * *' });
+    await nodes.until(37 * MINUTE);
+    expect([ran(), nodes.problems]).toEqual([[TICK, TICK + 35 * MINUTE], []]);
+  });
+
+  describe.each(['begin', 'close'])('runs the tick that it has claimed, if a shutdown with %s', (how) => {
+    test.each([1, 2, 3, 4, 5])('comes at its command %i', async (nth) => {
+      const { link, locks } = nodes.start({});
+      await nodes.until(-1);
+      let commands = 0;
+      link.before = () => {
+        if (++commands !== nth) return;
+        queueMicrotask(() => void (how === 'begin' ? internalsOf(locks).engine.shutdown.begin() : locks.close()));
+      };
+      await nodes.until(1_000);
+      await advanceUntilSettled(locks.close());
+      expect([commands >= nth, await nodes.record()]).toMatchObject([
+        true,
+        { runs: [{ tick: TICK, failed: false, ms: 0 }] },
+      ]);
+    });
+  });
+
+  test('logs the error of a run if a retrying wrapper calls it again', async () => {
+    const { guarded } = nodes.start({ work: broken });
+    await nodes.until(50);
+    expect(await guarded()).toBeUndefined();
+    expect(nodes.warnings).toEqual([expect.stringMatching(/TASK_CALL_DROPPED.*below @CronLocked.*database is down/)]);
+  });
+
+  test.each([
+    ['0 2 * * *', '2027-11-07T07:00Z'],
+    ['30 1 * * *', '2027-11-07T05:30Z'],
+  ])('%j runs once when the clocks of New York go back, also on a node that starts then', async (cronTime, tick) => {
+    jest.setSystemTime(Date.parse('2027-11-07T05:00Z'));
+    for (const minutes of [70, 60]) {
+      nodes.start({ cronTime, timeZone: 'America/New_York' });
+      await jest.advanceTimersByTimeAsync(minutes * MINUTE);
+    }
+    expect([ran(), nodes.warnings]).toEqual([[Date.parse(tick)], []]);
+  });
+});
+
+describe('retryDelay', () => {
+  test('is the first delay, and doubles beyond an hour', async () => {
+    const starts: number[] = [];
+    const work = async () => (starts.push(Math.round((Date.now() - TICK) / MINUTE)), broken());
+    nodes.start({ cronTime: '0 2 * * *', attempts: 3, retryDelay: '40m', work });
+    await nodes.until(122 * MINUTE);
+    expect([starts, nodes.problems]).toMatchObject([[0, 40, 120], [{ kind: 'exhausted', attempt: 3 }]]);
+  });
+
+  test('needs attempts', () => {
+    expect(() => nodes.start({ retryDelay: '1m' })).toThrow('"retryDelay" needs "attempts"');
+  });
+});
