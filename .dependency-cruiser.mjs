@@ -60,7 +60,7 @@ export default {
     {
       name: 'the-page-needs-nothing-of-node',
       severity: error,
-      from: { path: `${src}dashboard/(frames|actions|task-state)\\.ts` },
+      from: { path: `${src}dashboard/(frames|actions)\\.ts` },
       to: { path: '.' },
     },
     {

@@ -28,7 +28,7 @@ describeIf(has('bash'), 'bash')('The completion of bash', () => {
   });
 
   test('completes the subcommands of tasks, and their flags', async () => {
-    expect(await complete('tasks', 'r')).toEqual(['run', 'resume']);
+    expect(await complete('tasks', 'r')).toEqual(['run', 'resume', 'remove']);
     expect(await complete('tasks', 'run', 'report', '--ti')).toEqual(['--tick', '--timeout']);
     expect(await complete('tasks', 'pause', 'report', '--un')).toEqual(['--until']);
     expect(await complete('tasks', 'report', '--ti')).toEqual(['--timeout']);

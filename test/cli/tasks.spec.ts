@@ -1,4 +1,4 @@
-import { hostname } from 'node:os';
+import { hostname, userInfo } from 'node:os';
 import { describe, expect, test } from '@jest/globals';
 import type { TaskStatus } from 'nestjs-redis-lock';
 import { PageStream } from '../dashboard/support/page-stream.js';
@@ -47,17 +47,34 @@ describe('The tasks command', () => {
       .split('\n')
       .map((line) => line.split(/ {2,}/));
     const time = expect.stringMatching(/\d\d:\d\d:\d\d$/);
-    expect(head).toEqual(['TASK', 'SCHEDULE', 'NEXT TICK', 'LAST RUN', 'LAST SUCCESS', 'RECENT']);
-    expect(cleanup).toEqual(['cleanup', task.schedule, 'paused', expect.stringMatching(/^ok /), time, '1/1 ok']);
-    expect(report).toEqual(['report', task.schedule, time, expect.stringMatching(/^failed /), time, '1/2 ok']);
+    expect(head).toEqual(['TASK', 'STATE', 'SCHEDULE', 'NEXT TICK', 'LAST RUN', 'LAST SUCCESS', 'RECENT']);
+    expect(cleanup).toEqual([
+      'cleanup',
+      'paused',
+      task.schedule,
+      'paused',
+      expect.stringMatching(/^ok /),
+      time,
+      '1/1 ok',
+    ]);
+    expect(report).toEqual([
+      'report',
+      'failed',
+      task.schedule,
+      time,
+      expect.stringMatching(/^failed /),
+      time,
+      '1/2 ok',
+    ]);
     expect(notes.flat()).toEqual([
       expect.stringContaining('cleanup: paused until it is resumed (by bob\\x1b[2J at '),
-      expect.stringContaining(` on ${HERE} (tick ${tick}): TypeError: no \\x1b[31mrows`),
+      expect.stringContaining(` on ${HERE} (tick ${tick}): TypeError: no \\x1b[31mrows second line`),
+      `report: to rerun: tasks run report --tick ${tick}`,
     ]);
     expect(code).toBe(0);
 
     expect((await tasks('report')).stdout).toMatch(
-      new RegExp(`failed .* ${tick} +ann\\n {2}TypeError: no .*rows\\n.* ok `),
+      new RegExp(`failed .* ${tick} +ann\\n {2}TypeError: no .*line\\n.* ok `),
     );
     expect((await cliJson(['tasks', ...redis()])).json).toEqual({ tasks: expected });
     expect((await cliJson(['tasks', 'report', ...redis()])).json).toEqual(expected[1]);
@@ -107,6 +124,63 @@ describe('The tasks command', () => {
     expect([code, task.ticks]).toEqual([1, [task.lastTick]]);
   });
 
+  test('--check fails until the failed tick is rerun, which a run without a tick points out', async () => {
+    const { locks, task, status } = await node();
+    task.work = () => Promise.reject(new Error('no rows'));
+    await rejection(locks.runTask('report', { tick: task.lastTick }));
+    task.work = () => undefined;
+    const { code, stderr } = await tasks('run', 'report', '--yes');
+    expect([code, (await tasks('--check')).code]).toEqual([0, 1]);
+    const [, rerun = ''] = /Use: tasks (.*)/.exec(stderr) ?? [];
+    await tasks(...rerun.split(' '), '--yes');
+    expect([task.ticks, (await tasks('--check')).code]).toEqual([[task.lastTick, undefined, task.lastTick], 0]);
+    expect((await status())?.runs[0]?.by).toBe(userInfo().username);
+  });
+
+  test('--check finds an overdue task while no node is up', async () => {
+    const settings = { pauses: [], declared: { at: 1, schedule: '0 2 * * * UTC', nextTick: Date.now() - 60_000 } };
+    await fixture.redis.set(
+      `${fixture.prefix}:{scheduler-settings:report}:answer`,
+      JSON.stringify(settings),
+      'PX',
+      600_000,
+    );
+    expect(await tasks('--check')).toMatchObject({ code: 1, stdout: expect.stringMatching(/overdue[^]*was due/) });
+    expect([(await tasks('report', '--check')).code, (await tasks()).code]).toEqual([1, 0]);
+  });
+
+  test('takes a time that it has printed', async () => {
+    const { task, status } = await node();
+    const [, nextTick = ''] = /Next tick +(.*)/.exec((await tasks('report')).stdout) ?? [];
+    await tasks('pause', 'report', '--until', nextTick, '--yes');
+    expect((await status())?.pause?.until).toBe(task.nextTick);
+  });
+
+  test('remove forgets all about a task, but not during a run', async () => {
+    const { locks } = await node();
+    await locks.pauseTask('report');
+    const history = JSON.stringify([{ at: 1, ms: 1, failed: false }]);
+    await fixture.redis.set(`${fixture.prefix}:{scheduler:report:runs}:trace`, history, 'PX', 600_000);
+    await locks.close();
+    const lock = await fixture.client().acquire('scheduler:report');
+    expect(await tasks('remove', 'report', '--yes')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/is running/),
+    });
+    expect(await fixture.client().listTasks()).toMatchObject([{ pause: {}, runs: [{}, { at: 1 }] }]);
+    await lock.release();
+    expect(await tasks('remove', 'report', '--yes')).toEqual({ code: 0, stdout: 'report was removed.\n', stderr: '' });
+    expect(await fixture.redis.keys(`${fixture.prefix}:*report*`)).toEqual([]);
+  });
+
+  test('remove ends the pause and the history of a task that a node still has, and lists it again', async () => {
+    const { locks, task } = await node();
+    await locks.pauseTask('report');
+    await tasks('remove', 'report', '--yes');
+    const listed = await waitFor(async () => (await fixture.client().listTasks())[0]);
+    expect(listed).toMatchObject({ runs: [], pause: undefined, nextTick: task.nextTick });
+  });
+
   test('run exits with 2 if no node is up', async () => {
     await (await node()).locks.close();
     const { code, stdout, stderr } = await tasks('run', 'report', '--yes');
@@ -114,13 +188,13 @@ describe('The tasks command', () => {
     expect([code, stdout]).toEqual([2, '']);
   });
 
-  test('pause and resume record who did it, and pause warns that earlier releases ignore it', async () => {
+  test('pause and resume record who did it', async () => {
     const { status } = await node();
     const paused = await tasks('pause', 'report', '--until', '8h', '--yes', '--by', 'ann');
     expect(paused).toEqual({
       code: 0,
       stdout: expect.stringMatching(/^report is paused until .*\d \(by ann at /),
-      stderr: expect.stringMatching(/earlier releases .* go on running the task/),
+      stderr: '',
     });
     const { since = 0, until = 0 } = (await status())?.pause ?? {};
     expect(Math.round((until - since) / 60_000)).toBe(480);
@@ -135,6 +209,7 @@ describe('The tasks command', () => {
   test.each([
     [['pause', 'report'], /without a terminal\nPass --yes/],
     [['pause', 'reprot', '--yes'], /There is no task "reprot"/],
+    [['remove', 'reprot', '--yes'], /There is no task "reprot"/],
     [['run', 'reprot', '--yes'], /reprot/],
     [['pause', 'report', '--yes', '--until', 'tonight'], /--until.*tonight/],
     [['pause', 'report', '--yes', '--until', '2020-01-01T00:00Z'], /--until.*future/],
@@ -148,7 +223,7 @@ describe('The tasks command', () => {
     expect([await status(), task.ticks]).toEqual([before, []]);
   });
 
-  test.each(['run', 'pause', 'resume'])('%s has help with examples and exit codes', async (name) => {
+  test.each(['run', 'pause', 'resume', 'remove'])('%s has help with examples and exit codes', async (name) => {
     const { code, stdout } = await cli(['tasks', name, '--help']);
     expect(stdout).toContain(`\nExamples:\n  $ nestjs-redis-lock tasks ${name}`);
     expect([code, stdout.match(/Exit codes:/g)]).toEqual([0, ['Exit codes:']]);
@@ -172,6 +247,15 @@ describe('The tasks command', () => {
   });
 
   describeWithTerminal('in a terminal', () => {
+    test("release says what may start beside a task's run", async () => {
+      await fixture.client().acquire('scheduler:report');
+      const terminal = Terminal.run(['release', 'scheduler:report', ...redis()]);
+      fixture.closeLater(() => terminal.kill());
+      await terminal.shows(/next attempt or tick may start beside[^]*\[y\/N\]/);
+      terminal.type('n\n');
+      expect(await terminal.exit()).toBe(1);
+    });
+
     test.each([
       ['y', 0, true],
       ['n', 1, false],
@@ -179,7 +263,7 @@ describe('The tasks command', () => {
       const { task, status } = await node();
       const terminal = Terminal.run(['tasks', 'pause', 'report', ...redis()]);
       fixture.closeLater(() => terminal.kill());
-      await terminal.shows(/earlier releases[^]*Pause report until it is resumed\? \[y\/N\]/);
+      await terminal.shows(/all nodes[^]*Pause report until it is resumed\? \[y\/N\]/);
       expect(terminal.shown).toContain(task.schedule);
       terminal.type(`${input}\n`);
       expect([await terminal.exit(), (await status())?.pause !== undefined]).toEqual([code, isPaused]);

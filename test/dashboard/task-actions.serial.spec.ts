@@ -5,7 +5,7 @@ import { rejection } from '../support/outcomes.js';
 import { describeWithRedis } from '../support/redis.js';
 import { describeWithBrowser } from './support/browser.js';
 import { dashboard } from './support/dashboard-app.js';
-import { openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
+import { lockOnHost, openLocks, rowOf, textOf, untilCount } from './support/locks-page.js';
 
 const PHONE = { width: 390, height: 780 };
 
@@ -51,13 +51,13 @@ describeWithRedis('An operator on call', () => {
       expect(await alert.count()).toBe(0);
     });
 
-    test('pauses a task for the night, is warned about earlier releases, and resumes it', async () => {
+    test('pauses a task for the night, and resumes it', async () => {
       const { url, locks } = await start();
       const page = await openLocks(browser, `${url}#/tasks`, { viewport: PHONE });
       const dialog = page.getByRole('dialog');
       const pause = async () => (await locks.listTasks()).find(({ name }) => name === 'cleanup')?.pause;
       await page.getByRole('button', { name: 'Pause cleanup' }).click();
-      expect(await textOf(dialog)).toContain('Nodes of earlier releases of nestjs-redis-lock don’t know of pauses');
+      expect(await textOf(dialog)).toContain('The pause applies to all nodes');
       await dialog.getByRole('button', { name: 'Cancel' }).click();
       expect(await pause()).toBeUndefined();
 
@@ -78,6 +78,25 @@ describeWithRedis('An operator on call', () => {
       await dialog.getByRole('button', { name: 'Resume the task' }).click();
       await rowOf(page, 'cleanup').getByText('Resumed by ann').waitFor();
       expect(await pause()).toBeUndefined();
+    });
+
+    test('sees overdue and hung tasks on the front page, and is warned before releasing one', async () => {
+      const { url } = await fixture.server({ imports: [dashboard({ actions: true })] });
+      const at = Date.now() - 3.5 * 3_600_000;
+      const declared = { at, schedule: '0 * * * * UTC', nextTick: at + 3_600_000 };
+      const hung = { at, tick: at, failed: false, host: 'web-2', pid: 411 };
+      await lockOnHost(fixture, 'scheduler:export');
+      for (const [name, runs] of Object.entries({ billing: [], export: [hung] })) {
+        const record = JSON.stringify({ schedule: '', since: 0, tick: at, runs, declared });
+        await fixture.redis.set(`${fixture.prefix}:{scheduler:${name}}:answer`, record, 'PX', 600_000);
+      }
+      const page = await openLocks(browser, `${url}/locks`);
+      const alerts = page.getByRole('list', { name: 'Tasks that need attention' });
+      expect(await textOf(alerts)).toMatch(/^billing ⚠ Was due .* export ⚠ Still running, past the tick of /);
+      expect(await textOf(page.locator('.verdict'))).toBe('⚠ 2 tasks need attention.');
+      await page.getByRole('link', { name: 'scheduler:export' }).click();
+      await page.getByRole('button', { name: /^Release the lock of/ }).click();
+      expect(await textOf(page.getByRole('dialog'))).toContain('its next attempt or tick may start beside the run');
     });
 
     test('sees an error if the task is busy', async () => {

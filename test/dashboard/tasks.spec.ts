@@ -43,7 +43,10 @@ describeWithRedis('Tasks in the dashboard', () => {
       schedule: task.schedule,
       lastSuccess: expect.any(Number),
       pause: { by: 'bob' },
-      runs: [{ ...HERE, failed: true, error: 'TypeError: no rows', tick: task.lastTick, by: 'ann' }, { failed: false }],
+      runs: [
+        { ...HERE, failed: true, error: 'TypeError: no rows second line', tick: task.lastTick, by: 'ann' },
+        { failed: false },
+      ],
     });
   });
 

@@ -23,7 +23,31 @@ describe.each(BOTH)('listTasks, for a task with %j', (options) => {
     ]);
   });
 
-  test("keeps an error's name and first line, as text", async () => {
+  test('shows a task as overdue once no node is up, and not during a pause', async () => {
+    const node = nodes.start(options);
+    const health = async (): Promise<unknown> => (await nodes.client().listTasks())[0]?.health;
+    await nodes.until(MINUTE);
+    expect(await health()).toMatchObject({ state: 'ok' });
+    await node.stop();
+    await nodes.until(HOUR + MINUTE);
+    expect(await health()).toMatchObject({ state: 'overdue', overdueSince: TICK + HOUR });
+    await nodes.client().pauseTask('export');
+    expect(await health()).toMatchObject({ state: 'paused', overdueSince: undefined });
+  });
+
+  test('shows a run that has outlasted its next ticks', async () => {
+    const gate = deferred();
+    const { locks } = nodes.start({ ...options, cronTime: '* * * * *', work: async () => gate.promise });
+    await nodes.until(3.5 * MINUTE);
+    for (const client of [locks, nodes.client()]) {
+      expect(await client.listTasks()).toMatchObject([
+        { health: { state: 'overrunning', overrunSince: TICK + MINUTE } },
+      ]);
+    }
+    gate.resolve();
+  });
+
+  test('keeps an error without its stack, as text', async () => {
     nodes.start({ ...options, work: fail });
     await nodes.until(MINUTE);
     const [task] = await nodes.client().listTasks();
@@ -51,7 +75,7 @@ test('the last failure outlasts the list of runs, and a long error is cut', asyn
   await nodes.until(30 * MINUTE);
   const [task] = await nodes.client().listTasks();
   expect([task?.runs.length, task?.runs.some(({ failed }) => failed)]).toEqual([20, false]);
-  expect(task?.lastFailure?.error).toMatch(/^Error: x{192}…$/);
+  expect(task?.lastFailure?.error).toMatch(/^Error: x{192}…x{199}$/);
 });
 
 describe.each(BOTH)('a pause of a task with %j', (options) => {
@@ -87,7 +111,25 @@ describe.each(BOTH)('a pause of a task with %j', (options) => {
   });
 });
 
+test('an interval is not overdue during a long cooldown', async () => {
+  const locks = nodes.client();
+  await locks.guard('poll', () => undefined, { every: '1m', minHold: '1h' })();
+  await nodes.until(30 * MINUTE);
+  expect(await nodes.client().listTasks()).toMatchObject([{ health: { state: 'ok' } }]);
+  await nodes.until(HOUR);
+  expect(await nodes.client().listTasks()).toMatchObject([{ health: { state: 'overdue' } }]);
+});
+
 describe('a pause', () => {
+  test.each([
+    ['90min', 1.5],
+    ['2 hours', 2],
+    ['8H', 8],
+  ])('lasts for %s', async (until, hours) => {
+    const { pause } = await nodes.start({}).locks.pauseTask('export', { until });
+    expect(pause?.until).toBe(Date.now() + hours * HOUR);
+  });
+
   test('holds a retry back until the task is resumed', async () => {
     const { locks } = nodes.start({ attempts: 2, work: fail });
     await nodes.until(100);

@@ -36,16 +36,18 @@ describe('PageState', () => {
     expect(state.more).toBe(true);
     state.apply({ now: 3, locks: { all: true, changed: [lock('d')], gone: [], more: false } });
     expect([...state.locks.keys()]).toEqual(['d']);
+    expect(state.tasks.get('d')?.health.undoneTicks).toEqual([]);
   });
 
   test('applies changes task by task, and treats the list of an earlier release as complete', () => {
-    const task = (key: string): TaskRow => ({ key, runs: [], skipped: [] });
+    const task = (key: string) => ({ key, runs: [], skipped: [] }) as unknown as TaskRow;
     const state = new PageState();
     state.apply({ now: 1, tasks: [task('a'), task('b')], taskList: { all: true, gone: [], isLoading: true } });
     state.apply({ now: 2, tasks: [task('c')], taskList: { all: false, gone: ['a'], isLoading: false } });
     expect([[...state.tasks.keys()], state.areTasksLoading]).toEqual([['b', 'c'], false]);
     state.apply({ now: 3, tasks: [task('d')] });
     expect([...state.tasks.keys()]).toEqual(['d']);
+    expect(state.tasks.get('d')?.health.undoneTicks).toEqual([]);
   });
 
   test('keeps as many points as the server says, without duplicates', () => {

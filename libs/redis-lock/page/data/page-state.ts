@@ -54,11 +54,12 @@ export class PageState {
     this.more = more;
   }
 
-  /** A server of an earlier release, which a page can reach during a deployment, always sends all tasks. */
+  /** A server of an earlier release, which a page can reach during a deployment, sends all tasks, and no health. */
   #changeTasks(changed: readonly TaskRow[], list: TaskList = { all: true, gone: [], isLoading: false }): void {
     if (list.all) this.tasks.clear();
     for (const key of list.gone) this.tasks.delete(key);
-    for (const row of changed) this.tasks.set(row.key, row);
+    for (const row of changed)
+      this.tasks.set(row.key, { ...row, health: row.health ?? { state: 'ok', undoneTicks: [] } });
     this.areTasksLoading = list.isLoading;
   }
 

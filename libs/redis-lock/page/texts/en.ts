@@ -130,6 +130,8 @@ export const en = {
       'The next caller in the queue gets the lock at once.',
       'The holder’s signal aborts, but its work doesn’t stop by itself. Until it does, two callers may work at the same time, unless the resource compares fencing tokens.',
     ],
+    ofTask:
+      'This is a scheduled task: its next attempt or tick may start beside the run that is still going. Pause the task first, or stop that process instead.',
     removeConsequences: ['The callers in this queue entry get an error, as if the lock were busy.'],
     confirm: 'Release the lock',
     removeConfirm: 'Remove from the queue',
@@ -199,6 +201,9 @@ export const en = {
   ago: (age: string) => `${age} ago`,
   wasDue: (time: string) => `Was due ${time}`,
   notTaken: 'no node has taken it',
+  overrun: (time: string) => `Still running, past the tick of ${time}`,
+  stopped: 'The job is switched off',
+  failingTasks: (n: number) => `${many(n, 'task needs', 'tasks need')} attention.`,
   retryAt: (attempt: number, time: string) => `Attempt ${attempt} at ${time}`,
   paused: (until: string | undefined) => (until === undefined ? 'Paused' : `Paused until ${until}`),
   pausedBy: (by: string, time: string) => `by ${by}, ${time}`,
@@ -233,7 +238,6 @@ export const en = {
     consequences: [
       'The pause applies to all nodes, and outlasts restarts. A run that has begun finishes.',
       'Ticks during the pause are neither caught up nor reported as missed.',
-      'Nodes of earlier releases of nestjs-redis-lock don’t know of pauses, and go on running the task.',
     ],
     confirm: 'Pause the task',
     done: 'The task was paused.',

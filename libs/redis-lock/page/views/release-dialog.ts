@@ -17,6 +17,7 @@ interface Target {
 export function confirmRelease({ key, member, holds }: Target, redraw: () => void): void {
   const words = text.release;
   const name = processName(member);
+  const consequences = [...words.consequences, ...(key.startsWith('scheduler:') ? [words.ofTask] : [])];
   const act = async (): Promise<string> => {
     const { released, removed } = await release({ action: 'release', key, member: member.member });
     const [taken] = released;
@@ -29,7 +30,7 @@ export function confirmRelease({ key, member, holds }: Target, redraw: () => voi
       name: key,
       title: holds ? words.title(name) : words.removeTitle(name),
       details: (now) => html`<p>${(holds ? words.held : words.waited)(time(member.since), now - member.since)}</p>`,
-      consequences: holds ? words.consequences : words.removeConsequences,
+      consequences: holds ? consequences : words.removeConsequences,
       confirm: holds ? words.confirm : words.removeConfirm,
       act,
     },

@@ -2,11 +2,12 @@ import { html, type TemplateResult } from 'lit-html';
 import type { LockRow } from '../../src/dashboard/frames.js';
 import type { PageState } from '../data/page-state.js';
 import { findLongWaits, heldFor, waitedFor } from '../data/long-waits.js';
+import { isFailing } from '../data/tasks.js';
 import { text } from '../texts/index.js';
 import { keyLink, processName } from './labels-and-links.js';
 
-/** The headline of the front page: the totals, and the lock with the worst waits. */
-export function summary({ setup, locks, more }: PageState, now: number): TemplateResult {
+/** The headline of the front page: the totals, the lock with the worst waits, and how many tasks are in trouble. */
+export function summary({ setup, locks, more, tasks }: PageState, now: number): TemplateResult {
   if (!setup)
     return html`<h1>${text.loading}</h1>
       <p class="verdict"></p>`;
@@ -17,11 +18,13 @@ export function summary({ setup, locks, more }: PageState, now: number): Templat
     waiting += row.waiting;
   }
   const [worst, ...others] = findLongWaits(locks.values(), now);
+  const failing = [...tasks.values()].filter(isFailing).length;
   return html`
     <h1>${text.summary(held, waiting, more)}</h1>
-    <p class="verdict ${worst ? 'trouble' : ''}">
-      ${worst ? html`<span aria-hidden="true">⚠</span> ${keyLink(worst.key)}${reason(worst, now)}` : text.calm}
+    <p class="verdict ${worst || failing > 0 ? 'trouble' : ''}">
+      ${worst ? html`<span aria-hidden="true">⚠</span> ${keyLink(worst.key)}${reason(worst, now)}` : failing > 0 ? undefined : text.calm}
       ${others.length > 0 ? text.otherLongWaits(others.length) : undefined}
+      ${failing > 0 ? `⚠ ${text.failingTasks(failing)}` : undefined}
     </p>
   `;
 }

@@ -1,9 +1,8 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { TaskRow } from '../../src/dashboard/frames.js';
-import { currentFailure, isBehind } from '../../src/dashboard/task-state.js';
 import type { PageState } from '../data/page-state.js';
 import { hrefOf, hrefOfFilter } from '../data/route.js';
-import { byUrgency, isFailing, nameOf } from '../data/tasks.js';
+import { byUrgency, isFailing, isNotable, nameOf } from '../data/tasks.js';
 import { time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { untrusted } from './labels-and-links.js';
@@ -12,9 +11,9 @@ import { errorOf, missedText, pausedBy, pausedText, resultText } from './task-ro
 /** How many tasks the front page names. */
 const NAMED = 4;
 
-/** The tasks that have failed or are paused, for the front page. */
+/** The tasks that are in trouble or held back, for the front page. */
 export function taskAlerts({ tasks }: PageState): TemplateResult | typeof nothing {
-  const rows = byUrgency([...tasks.values()].filter((row) => isFailing(row) || row.pause));
+  const rows = byUrgency([...tasks.values()].filter(isNotable));
   if (rows.length === 0) return nothing;
   const rest = rows.length - NAMED;
   return html`<ul class="alerts" aria-label=${text.taskAlerts}>
@@ -24,11 +23,15 @@ export function taskAlerts({ tasks }: PageState): TemplateResult | typeof nothin
 }
 
 function alertOf(row: TaskRow): TemplateResult {
-  const { missed, pause } = row;
-  const failure = currentFailure(row);
+  const { pause, retry } = row;
+  const { overdueSince, overrunSince, failure, missed, isStopped } = row.health;
   const facts = [
+    overdueSince && `⚠ ${text.wasDue(time(overdueSince))} · ${text.notTaken}`,
+    overrunSince && `⚠ ${text.overrun(time(overrunSince))}`,
     failure && `${resultText(failure, failure.at)} · ${time(failure.at)}`,
-    missed && isBehind(row) && missedText(missed),
+    missed && missedText(missed),
+    retry && text.retryAt(retry.attempt, time(retry.at)),
+    isStopped && text.stopped,
     pause && `${pausedText(pause)} · ${pausedBy(pause)}`,
   ];
   return html`<li class=${isFailing(row) ? 'trouble' : 'paused'}>

@@ -1,6 +1,5 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { TaskRow } from '../../src/dashboard/frames.js';
-import { currentFailure, isBehind, ticksToRepeat } from '../../src/dashboard/task-state.js';
 import { controlTask } from '../data/actions.js';
 import { nameOf } from '../data/tasks.js';
 import { roughly, time } from '../texts/format.js';
@@ -14,9 +13,8 @@ const PAUSE_HOURS = [1, 4, 8, 12, 24, 72, 168];
 export function runConfirmation(row: TaskRow): Confirmation {
   const { title, consequences, confirm, ...words } = text.run;
   const task = nameOf(row);
-  const ticks = ticksToRepeat(row);
-  const flagged = currentFailure(row)?.tick ?? (isBehind(row) ? row.missed?.tick : undefined);
-  let tick = ticks.find((each) => each === flagged);
+  const ticks = row.health.undoneTicks;
+  let tick = row.health.tickToRerun;
   const options = new Map([[undefined, words.noTick], ...ticks.map((each) => [each, time(each)] as const)]);
   const act = async (): Promise<string> => {
     const { started } = await controlTask({ action: 'run', task, tick });

@@ -1,10 +1,9 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import type { TaskRow, TaskRun } from '../../src/dashboard/frames.js';
-import { currentFailure, hasFailed, isBehind } from '../../src/dashboard/task-state.js';
 import { printable } from '../../src/shared/printable.js';
 import { hrefOfLock } from '../data/route.js';
-import { isFailing, nameOf } from '../data/tasks.js';
+import { isFailing, isNotable, nameOf } from '../data/tasks.js';
 import { age, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { openDialog, outcomeFor } from './dialog.js';
@@ -20,7 +19,7 @@ const CONFIRMATIONS = { run: runConfirmation, pause: pauseConfirmation, resume: 
 /** A row of the list of tasks. */
 export function taskRow(row: TaskRow, ui: Ui): TemplateResult {
   const { now } = ui;
-  return html`<tr role="row" class=${isFailing(row) ? 'trouble' : row.pause ? 'paused' : ''}>
+  return html`<tr role="row" class=${isFailing(row) ? 'trouble' : isNotable(row) ? 'paused' : ''}>
     <th scope="row" role="rowheader">
       <a class="key" href=${hrefOfLock(row.key)}>${untrusted(nameOf(row))}</a>
       ${row.schedule ? note(untrusted(row.schedule)) : nothing}
@@ -57,24 +56,21 @@ function buttons(row: TaskRow, { state, redraw }: Ui): TemplateResult {
     <p class="outcome" role="status">${outcomeFor('task', name)}</p>`;
 }
 
-function next({ pause, resumed, retry, nextTick, isOverdue }: TaskRow, now: number): Content {
+function next({ pause, resumed, retry, nextTick, health }: TaskRow, now: number): Content {
   if (pause) return html`<strong>${pausedText(pause)}</strong>${note(pausedBy(pause))}`;
+  if (health.overdueSince) return html`⚠ ${text.wasDue(time(health.overdueSince))}${note(text.notTaken)}`;
+  if (health.isStopped) return html`<strong>${text.stopped}</strong>`;
   if (nextTick === undefined && !retry && !resumed) return nothing;
-  return html`${nextTick === undefined ? nothing : tickOf(nextTick, isOverdue, now)}
+  return html`${nextTick && time(nextTick)}${nextTick && nextTick > now ? note(text.inTime(age(nextTick - now))) : nothing}
   ${retry && note(text.retryAt(retry.attempt, time(retry.at)))}
   ${resumed && note(text.resumedBy(printable(resumed.by), time(resumed.at)))}`;
 }
 
-function tickOf(tick: number, isOverdue: boolean | undefined, now: number): TemplateResult {
-  if (isOverdue) return html`⚠ ${text.wasDue(time(tick))}${note(text.notTaken)}`;
-  return html`${time(tick)}${tick > now ? note(text.inTime(age(tick - now))) : nothing}`;
-}
-
-/** During a run, the previous failure is shown too, because it's still why the task is flagged. */
-function lastRun(row: TaskRow, now: number): Content {
-  const [last] = row.runs;
-  const failure = currentFailure(row);
-  return last ? html`${runOf(last, now)}${failure && failure !== last ? runOf(failure, now) : nothing}` : nothing;
+/** An earlier failure is shown too, while it's why the task is flagged. */
+function lastRun({ runs: [last], health: { failure, overrunSince } }: TaskRow, now: number): Content {
+  if (!last) return nothing;
+  return html`${runOf(last, now)}${overrunSince && html`<p>⚠ ${text.overrun(time(overrunSince))}</p>`}
+  ${failure && failure.at !== last.at ? runOf(failure, now) : nothing}`;
 }
 
 function runOf(run: TaskRun, now: number): TemplateResult {
@@ -93,7 +89,7 @@ function success(row: TaskRow, now: number): Content {
   const { lastSuccess, missed } = row;
   if (!lastSuccess && !missed) return nothing;
   return html`${lastSuccess ? html`${time(lastSuccess)}${note(text.ago(age(now - lastSuccess)))}` : nothing}
-  ${missed && (isBehind(row) ? html`<p>${missedText(missed)}</p>` : note(missedText(missed)))}`;
+  ${missed && (row.health.missed ? html`<p>${missedText(missed)}</p>` : note(missedText(missed)))}`;
 }
 
 function skips({ skipped }: TaskRow): Content {
@@ -115,7 +111,7 @@ function earlier(row: TaskRow): Content {
       ${older && html`<li><strong>${text.lastFailure}</strong> ${runOf(older, older.at)}</li>`}
     </ul>`;
   return html`<details>
-    <summary>${text.earlierRuns(runs.length, runs.filter(hasFailed).length)}</summary>
+    <summary>${text.earlierRuns(runs.length, runs.filter(({ failed }) => failed).length)}</summary>
     ${guard([row, text], list)}
   </details>`;
 }

@@ -109,7 +109,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   }
 
   /**
-   * Lists the scheduled tasks of all nodes, sorted by name, each with its schedule, next tick, last runs and pause. The
+   * Lists the scheduled tasks of all nodes, sorted by name, each with its health, schedule, last runs and pause. The
    * list is read from Redis, so no node has to be up. It scans all keys, without blocking Redis.
    * @throws LockUnavailableError, LockShutdownError. LockArgumentError if the store keeps no records, as with `nodes`.
    */
@@ -124,7 +124,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * @param options `tick`: the past tick to run, for `currentTask().tick`. `by`: the operator's name, for the task's
    * record.
    * @returns the task's result (undefined from another node), or the reason why it didn't run.
-   * @throws the same errors as `tryRun`; an error on another node keeps only its name and first line. LockArgumentError
+   * @throws the same errors as `tryRun`; an error on another node keeps only its name and a short text. LockArgumentError
    * for an unknown name or tick, and if no node with the task is up.
    */
   async runTask(name: string, options: RunTaskOptions = {}): Promise<TryRunResult<unknown>> {
@@ -150,6 +150,15 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    */
   async resumeTask(name: string, options: ResumeTaskOptions = {}): Promise<TaskStatus> {
     return this.taskControl.resume(name, options);
+  }
+
+  /**
+   * Forgets a task's record, settings and history. A node that still has the task stores it anew.
+   * @returns false, and removes nothing, while the task is running or in its cooldown.
+   * @internal
+   */
+  async removeTask(name: string): Promise<boolean> {
+    return this.taskControl.remove(name);
   }
 
   /**

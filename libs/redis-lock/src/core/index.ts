@@ -86,6 +86,7 @@ export type {
   RunTaskOptions,
   TaskTime,
 } from '../client/tasks/control/control-options.js';
+export type { TaskHealth } from '../client/tasks/control/task-health.js';
 export type { TaskStatus } from '../client/tasks/control/task-status.js';
 export { currentTask, type CurrentTask } from '../client/tasks/current-task.js';
 export type { ElectionCallbacks, RevocationReason } from '../client/election/leader-term.js';

@@ -240,8 +240,7 @@ export interface TaskRow {
   /** Such as `0 2 * * * Europe/Paris`. */
   readonly schedule?: string | undefined;
   readonly nextTick?: number | undefined;
-  /** Whether `nextTick` had passed when the record was read, and no node had taken it. */
-  readonly isOverdue?: boolean;
+  readonly health: TaskHealth;
   /** The latest run that failed, even if it has left `runs`. */
   readonly lastFailure?: TaskRun | undefined;
   /** A tick that waits for its next attempt. */
@@ -250,6 +249,18 @@ export interface TaskRow {
   readonly pause?: { readonly since: number; readonly until?: number | undefined; readonly by: string } | undefined;
   /** Who last ended a pause, and when. */
   readonly resumed?: { readonly at: number; readonly by: string } | undefined;
+}
+
+/** What the client has worked out about a task. Its `TaskHealth` documents the fields. */
+export interface TaskHealth {
+  readonly state: string;
+  readonly overdueSince?: number | undefined;
+  readonly overrunSince?: number | undefined;
+  readonly isStopped?: boolean | undefined;
+  readonly failure?: TaskRun | undefined;
+  readonly missed?: TaskRow['missed'];
+  readonly undoneTicks: readonly number[];
+  readonly tickToRerun?: number | undefined;
 }
 
 /** The last tick that a process didn't run. */
@@ -272,7 +283,7 @@ export interface TaskRun {
   readonly exhausted?: boolean;
   readonly tick?: number;
   readonly attempt?: number;
-  /** The name and first line of its error. */
+  /** Its error and the causes, on one line. */
   readonly error?: string;
   /** Who started it, if it was run by hand. */
   readonly by?: string;

@@ -175,7 +175,7 @@ export interface RecordedRun {
   readonly exhausted?: boolean;
   readonly host: string;
   readonly pid: number;
-  /** The name and the first line of its error. */
+  /** Its error and the causes, on one line of up to 400 characters. */
   readonly error?: string;
   /** Who started the run manually. */
   readonly by?: string;

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { ForcedHolder, ForcedRelease } from '../../client/inspecting/forced-release.js';
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
+import { TASK_PREFIX } from '../../client/tasks/task-keys.js';
 import { withClient } from '../connection/client.js';
 import { EXIT } from '../errors.js';
 import { detailsText, isLocked } from '../locks/details-text.js';
@@ -11,10 +12,15 @@ import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
 import { printable } from '../output/printable.js';
 import { addCommand } from './command.js';
+import { userName } from './user-name.js';
 
 const CONSEQUENCES =
   "The next waiter gets the lock immediately. The holder's signal aborts, but its work doesn't stop by itself. " +
   'Until it\ndoes, two callers run at the same time, unless the resource checks fencing tokens.';
+
+const OF_TASK =
+  'This is a scheduled task: its next attempt or tick may start beside the run that is still going. Pause the task\n' +
+  'first, or stop that process instead.';
 
 /** `release` force-releases a lock. */
 export function addRelease(program: Command): void {
@@ -27,12 +33,12 @@ export function addRelease(program: Command): void {
       flags: [
         ['-y, --yes', "don't ask"],
         ['--member <member>', 'only this holder or waiter, as shown by inspect'],
-        ['--by <name>', "who is releasing it, for the holder's logs (default: this host and process)"],
+        ['--by <name>', "who is releasing it, for the holder's logs (default: your user name)"],
       ],
       examples: ['release order:7', 'release order:7 --yes --by "ops: incident 12"'],
       exits: ['The lock was released', "Nobody held it, or you didn't confirm"],
     },
-    async ({ args: [key = ''], flags: { yes, member, by }, target, output }) => {
+    async ({ args: [key = ''], flags: { yes, member, by = userName() }, target, output }) => {
       if (!yes) requireTerminal();
       return withClient(target, async (client) => {
         const lock = await client.inspect(key);
@@ -47,7 +53,8 @@ export function addRelease(program: Command): void {
           return EXIT.finding;
         }
         if (!yes) {
-          process.stderr.write(`${detailsText(lock, output, target.prefix)}\n\n${CONSEQUENCES}\n\n`);
+          const ofTask = key.startsWith(TASK_PREFIX) && lock.holders.length > 0 ? `${OF_TASK}\n\n` : '';
+          process.stderr.write(`${detailsText(lock, output, target.prefix)}\n\n${CONSEQUENCES}\n\n${ofTask}`);
           const whom = member === undefined ? '' : ` from ${printable(member)}`;
           if (!(await confirm(`Take ${printable(key)} away${whom}?`))) {
             output.write({ released: [], removed: [] }, () => 'Nothing was changed.');
@@ -75,12 +82,11 @@ async function forceRelease(
   client: LockClient,
   key: string,
   members: readonly string[],
-  by: string | undefined,
+  by: string,
 ): Promise<ForcedRelease> {
-  const who = by === undefined ? {} : { by };
-  if (members.length === 0) return client.forceRelease(key, who);
+  if (members.length === 0) return client.forceRelease(key, { by });
   const all: ForcedRelease[] = [];
-  for (const member of members) all.push(await client.forceRelease(key, { ...who, member }));
+  for (const member of members) all.push(await client.forceRelease(key, { by, member }));
   return { released: all.flatMap(({ released }) => released), removed: all.flatMap(({ removed }) => removed) };
 }
 

@@ -7,13 +7,14 @@ import type { Flag } from '../connection/flags.js';
 import { withClient } from '../connection/client.js';
 import { describeFailure, EXIT, UsageError, type ExitCode } from '../errors.js';
 import { underPrefix } from '../locks/prefix-text.js';
-import { clockText } from '../output/clock-text.js';
+import { clockText, fromClockText } from '../output/clock-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
 import { printable } from '../output/printable.js';
 import { wrap } from '../output/wrap.js';
-import { nodeText, pauseText, summaryText, tickText } from '../tasks/task-text.js';
+import { nodeText, pauseText, rerunText, summaryText, tickText } from '../tasks/task-text.js';
 import { addCommand, type Invocation } from './command.js';
+import { userName } from './user-name.js';
 
 interface ActionFlags {
   readonly yes?: boolean;
@@ -22,7 +23,7 @@ interface ActionFlags {
 
 const ACTION_FLAGS: readonly Flag[] = [
   ['-y, --yes', "don't ask"],
-  ['--by <name>', "who is doing it, for the task's record (default: this host and process)"],
+  ['--by <name>', "who is doing it, for the task's record (default: your user name)"],
 ];
 
 const RUN =
@@ -33,8 +34,9 @@ const PAUSE =
   'The pause applies to all nodes, and outlasts restarts. A run that has begun finishes. Ticks during the pause are ' +
   'neither caught up nor reported as missed.';
 
-const EARLIER_RELEASES =
-  "Nodes of earlier releases of nestjs-redis-lock don't know of pauses, and go on running the task.";
+const REMOVE =
+  "The task's runs, pause and pending retry are forgotten. If a node still has the task, it keeps running it, even if " +
+  'it was paused, and the task is listed again.';
 
 const RESUME = "The task runs again from its next tick. Ticks during the pause aren't caught up.";
 
@@ -51,14 +53,15 @@ export function addRun(tasks: Command): void {
       exits: ['The run succeeded', "It failed, the task was busy, or you didn't confirm"],
     },
     async (call) => {
-      const {
-        args: [name = ''],
-        flags,
-        output,
-      } = call;
-      const options = validateFlags(() => resolveRunOptions({ tick: flags.tick, by: flags.by }, name));
-      const question = `Run ${printable(name)}${options.tick ? ` for the tick ${tickText(options.tick)}` : ''}?`;
-      return confirmAndRun(call, RUN, question, async (client) => {
+      const { name, flags, output } = withName(call);
+      const options = validateFlags(() =>
+        resolveRunOptions({ tick: fromClockText(flags.tick), by: flags.by ?? userName() }, name),
+      );
+      const which = options.tick ? `for the tick ${tickText(options.tick)}` : 'without a tick';
+      return confirmAndRun(call, RUN, `Run ${printable(name)} ${which}?`, async (client, task) => {
+        const rerun = options.tick === undefined && rerunText(task);
+        if (rerun)
+          process.stderr.write(`This run has no tick, so the failed or missed one stays undone. Use: ${rerun}\n`);
         const run = await client.startTask(name, options);
         if (typeof run === 'string') {
           const busy = `Nothing was started: ${printable(name)} is running, or in its cooldown.`;
@@ -98,7 +101,7 @@ export function addPause(tasks: Command): void {
     {
       usage: 'pause <name>',
       summary: 'pause a task on all nodes',
-      description: `Asks for confirmation, and pauses a task. ${PAUSE} ${EARLIER_RELEASES}`,
+      description: `Asks for confirmation, and pauses a task. ${PAUSE}`,
       flags: [
         ['--until <time>', 'a duration such as 8h, or a time such as 2026-12-27T06:00Z (default: until resumed)'],
         ...ACTION_FLAGS,
@@ -107,18 +110,15 @@ export function addPause(tasks: Command): void {
       exits: ['The task is paused', "You didn't confirm"],
     },
     async (call) => {
-      const {
-        args: [name = ''],
-        flags,
-        output,
-      } = call;
-      const options = validateFlags(() => resolvePauseOptions({ until: flags.until, by: flags.by }, name));
+      const { name, flags, output } = withName(call);
+      const options = validateFlags(() =>
+        resolvePauseOptions({ until: fromClockText(flags.until), by: flags.by ?? userName() }, name),
+      );
       const question = `Pause ${printable(name)} until ${options.until ? clockText(options.until) : 'it is resumed'}?`;
-      return confirmAndRun(call, `${PAUSE}\n${EARLIER_RELEASES}`, question, async (client) => {
+      return confirmAndRun(call, PAUSE, question, async (client) => {
         const task = await client.pauseTask(name, options);
         const state = task.pause ? `is ${pauseText(task.pause)}` : 'was paused, and the pause has already ended';
         output.write(task, () => `${printable(name)} ${state}.`);
-        if (flags.yes) process.stderr.write(`${EARLIER_RELEASES}\n`);
         return EXIT.ok;
       });
     },
@@ -138,12 +138,8 @@ export function addResume(tasks: Command): void {
       exits: ["The task was resumed, or wasn't paused", "You didn't confirm"],
     },
     async (call) => {
-      const {
-        args: [name = ''],
-        flags,
-        output,
-      } = call;
-      const by = validateFlags(() => resolveBy({ by: flags.by }, [], 'resumeTask', name));
+      const { name, flags, output } = withName(call);
+      const by = validateFlags(() => resolveBy({ by: flags.by ?? userName() }, [], 'resumeTask', name));
       return confirmAndRun(call, RESUME, `Resume ${printable(name)}?`, async (client, before) => {
         const task = await client.resumeTask(name, { by });
         const { nextTick = 0 } = task;
@@ -153,6 +149,34 @@ export function addResume(tasks: Command): void {
       });
     },
   );
+}
+
+/** `tasks remove` forgets a task that was renamed or deleted. */
+export function addRemove(tasks: Command): void {
+  addCommand<ActionFlags>(
+    tasks,
+    {
+      usage: 'remove <name>',
+      summary: 'forget a task that was renamed or deleted',
+      description: `Asks for confirmation, and removes a task from Redis. ${REMOVE}`,
+      flags: ACTION_FLAGS.slice(0, 1),
+      examples: ['tasks remove send-invoices'],
+      exits: ['The task was removed', "It was busy, or you didn't confirm"],
+    },
+    async (call) => {
+      const { name, output } = withName(call);
+      return confirmAndRun(call, REMOVE, `Remove ${printable(name)}?`, async (client) => {
+        const removed = await client.removeTask(name);
+        const result = removed ? 'was removed' : 'was not removed: it is running, or in its cooldown';
+        output.write({ removed }, () => `${printable(name)} ${result}.`);
+        return removed ? EXIT.ok : EXIT.finding;
+      });
+    },
+  );
+}
+
+function withName<Flags>(call: Invocation<Flags>): Invocation<Flags> & { name: string } {
+  return { ...call, name: call.args[0] ?? '' };
 }
 
 /** Shows the task and the consequences, and runs the action if the user confirms or has passed `--yes`. */
@@ -170,7 +194,7 @@ async function confirmAndRun(
       throw new UsageError(message, 'See all tasks with: nestjs-redis-lock tasks');
     }
     if (!yes) {
-      const lines = consequences.split('\n').flatMap((each) => wrap(each, output.width ?? 80));
+      const lines = wrap(consequences, output.width ?? 80);
       process.stderr.write(`${summaryText(task, output)}\n\n${lines.join('\n')}\n\n`);
       if (!(await confirm(question))) {
         output.write(null, () => 'Nothing was changed.');

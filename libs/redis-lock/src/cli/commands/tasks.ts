@@ -1,38 +1,42 @@
 import type { Command } from 'commander';
+import type { TaskHealth } from '../../client/tasks/control/task-health.js';
 import { withClient } from '../connection/client.js';
 import { EXIT } from '../errors.js';
 import { underPrefix } from '../locks/prefix-text.js';
 import { printable } from '../output/printable.js';
 import { tasksText, taskText } from '../tasks/task-text.js';
 import { addCommand } from './command.js';
-import { addPause, addResume, addRun } from './task-actions.js';
+import { addPause, addRemove, addResume, addRun } from './task-actions.js';
 
-/** `tasks` shows the scheduled tasks. Its subcommands run, pause and resume one. */
+/** The states for which `--check` exits with 1. */
+const FAILING: readonly TaskHealth['state'][] = ['overdue', 'failed', 'missed'];
+
+/** `tasks` shows the scheduled tasks. Its subcommands run, pause, resume and remove one. */
 export function addTasks(program: Command): void {
-  const command = addCommand(
+  const command = addCommand<{ check?: boolean }>(
     program,
     {
       usage: 'tasks [name]',
-      summary: 'show, run, pause and resume scheduled tasks',
+      summary: 'show and control scheduled tasks',
       description:
-        'Lists every scheduled task with its schedule, next tick, last runs and last success, and says which have ' +
-        "failed or are paused. With a name, it shows that task's runs. It reads from Redis, so no node has to be up.",
-      examples: ['tasks', 'tasks send-invoices', "tasks --json | jq '.tasks[] | select(.pause) | .name'"],
-      exits: ['A task was found', 'No task was found'],
+        "Lists every scheduled task with its state, schedule, next tick and last runs. With a name, it shows that task's " +
+        'runs. It reads from Redis, so no node has to be up.',
+      flags: [['--check', 'exit with 1 if a task is overdue, or its last tick failed or was missed']],
+      examples: ['tasks --check', 'tasks send-invoices', "tasks --json | jq '.tasks[] | select(.pause) | .name'"],
+      exits: ['A task was found', 'No task was found, or --check found trouble'],
     },
-    async ({ args: [name], target, output }) => {
+    async ({ args: [name], flags: { check }, target, output }) => {
       const where = underPrefix(target.prefix);
-      if (name === undefined) {
-        const tasks = await withClient(target, async (client) => client.listTasks());
-        output.write({ tasks }, () => (tasks.length > 0 ? tasksText(tasks, output) : `There are no tasks ${where}.`));
-        return tasks.length > 0 ? EXIT.ok : EXIT.finding;
-      }
-      const [task] = await withClient(target, async (client) => client.describeTasks([name]));
-      output.write(task ?? null, () =>
-        task ? taskText(task, output) : `There is no task "${printable(name)}" ${where}.`,
+      const tasks = await withClient(target, async (client) =>
+        name === undefined ? client.listTasks() : client.describeTasks([name]),
       );
-      return task ? EXIT.ok : EXIT.finding;
+      const [task] = tasks;
+      output.write(name === undefined ? { tasks } : (task ?? null), () => {
+        if (name === undefined) return task ? tasksText(tasks, output) : `There are no tasks ${where}.`;
+        return task ? taskText(task, output) : `There is no task "${printable(name)}" ${where}.`;
+      });
+      return !task || (check && tasks.some(({ health }) => FAILING.includes(health.state))) ? EXIT.finding : EXIT.ok;
     },
   );
-  for (const add of [addRun, addPause, addResume]) add(command);
+  for (const add of [addRun, addPause, addResume, addRemove]) add(command);
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import pc from 'picocolors';
-import { clockText } from './clock-text.js';
+import { clockText, fromClockText } from './clock-text.js';
 import { durationText } from './duration-text.js';
 import { tableText, tableWithFullLastColumn, type Column } from './table.js';
 import { wrap } from './wrap.js';
@@ -20,6 +20,14 @@ test('includes the date in a time unless it is today', () => {
   const noon = new Date(2026, 6, 9, 12, 4, 5).getTime();
   expect(clockText(noon, new Date(2026, 6, 9, 23, 59, 59).getTime())).toBe('12:04:05');
   expect(clockText(noon, new Date(2026, 6, 10).getTime())).toBe('2026-07-09 12:04:05');
+});
+
+test('reads back each time that it prints, and leaves other texts alone', () => {
+  const now = Date.UTC(2026, 6, 9);
+  for (let at = Date.UTC(2026, 0); at < Date.UTC(2027, 0); at += 3_600_000) {
+    expect(Date.parse(fromClockText(clockText(at, now), now) ?? '')).toBe(at);
+  }
+  for (const text of ['8h', '2026-02-30 02:00:00', '25:00:00', undefined]) expect(fromClockText(text)).toBe(text);
 });
 
 test('wraps a long text between words, and a long word anywhere', () => {

@@ -1,5 +1,5 @@
 import type { TaskStatus } from '../../client/tasks/control/task-status.js';
-import { currentFailure, hasFailed, isBehind, hasEnded } from '../../dashboard/task-state.js';
+import { isRunning } from '../../client/tasks/record/task-record.js';
 import type { RecordedRun } from '../../shared/telemetry.js';
 import { processText } from '../locks/lock-columns.js';
 import { clockText } from '../output/clock-text.js';
@@ -13,6 +13,7 @@ const RECENT = 5;
 
 const TASKS: readonly Column<TaskStatus>[] = [
   { head: 'TASK', text: ({ name }) => printable(name) },
+  { head: 'STATE', text: ({ health }) => health.state },
   { head: 'SCHEDULE', text: ({ schedule }) => printable(schedule ?? '-'), shrinks: true },
   { head: 'NEXT TICK', text: (task) => (task.pause ? 'paused' : nextText(task)) },
   { head: 'LAST RUN', text: ({ runs: [last] }) => (last ? `${outcomeOf(last)} ${clockText(last.at)}` : '-') },
@@ -48,6 +49,7 @@ export function taskText(task: TaskStatus, output: Output): string {
 export function summaryText(task: TaskStatus, { colors }: Output): string {
   const { name, schedule, pause, resumed, retry, missed, lastSuccess, lastFailure } = task;
   const facts = {
+    State: [task.health.state, latenessText(task)].filter(Boolean).join(': '),
     Schedule: printable(schedule ?? 'unknown'),
     'Next tick': pause ? pauseText(pause) : nextText(task),
     Resumed: resumed && !pause && `${clockText(resumed.at)} by ${printable(resumed.by)}`,
@@ -55,6 +57,7 @@ export function summaryText(task: TaskStatus, { colors }: Output): string {
     'Last failure': lastFailure && failureText(lastFailure),
     Retry: retry && retryText(retry),
     Missed: missed && missedText(missed),
+    'To rerun': rerunText(task),
   };
   const lines = Object.entries(facts).flatMap(([label, fact]) => (fact ? colors.dim(label.padEnd(14)) + fact : []));
   return [colors.bold(printable(name)), ...lines].join('\n');
@@ -71,26 +74,38 @@ export function nodeText({ host, pid }: Pick<RecordedRun, 'host' | 'pid'>): stri
   return processText({ host, pid, member: '' });
 }
 
+/** The command that redoes the tick for which a task is flagged, if there is one. */
+export function rerunText({ name, health: { tickToRerun } }: TaskStatus): string | undefined {
+  const quoted = /^[\w.:/@-]+$/.test(name) ? name : `'${printable(name).replaceAll("'", "'\\''")}'`;
+  return tickToRerun === undefined ? undefined : `tasks run ${quoted} --tick ${tickText(tickToRerun)}`;
+}
+
 function notesOf(task: TaskStatus): string[] {
-  const { pause, retry, missed } = task;
-  const failure = currentFailure(task);
+  const { pause, retry, health } = task;
+  const { failure, missed } = health;
+  const rerun = rerunText(task);
   return [
+    latenessText(task),
     failure && `${outcomeOf(failure)} at ${failureText(failure)}`,
-    retry && retryText(retry),
-    missed && isBehind(task) && `missed ${missedText(missed)}`,
+    missed && `missed ${missedText(missed)}`,
+    retry ? retryText(retry) : rerun && `to rerun: ${rerun}`,
     pause && pauseText(pause),
   ].filter((note) => typeof note === 'string');
 }
 
-function nextText({ nextTick }: TaskStatus): string {
-  if (nextTick === undefined) return '-';
-  return nextTick < Date.now() ? `was due ${clockText(nextTick)}` : clockText(nextTick);
+function latenessText({ health: { overdueSince, overrunSince } }: TaskStatus): string | undefined {
+  if (overdueSince) return `was due ${clockText(overdueSince)}, and no node has taken it`;
+  return overrunSince ? `still running, past the tick ${tickText(overrunSince)}` : undefined;
+}
+
+function nextText({ nextTick, health }: TaskStatus): string {
+  return nextTick === undefined || health.isStopped ? '-' : clockText(nextTick);
 }
 
 function outcomeOf(run: RecordedRun): string {
   if (run.abandoned) return 'abandoned';
   if (run.failed) return 'failed';
-  return hasEnded(run) ? 'ok' : 'running';
+  return isRunning(run) ? 'running' : 'ok';
 }
 
 function resultText(run: RecordedRun): string {
@@ -99,8 +114,8 @@ function resultText(run: RecordedRun): string {
 }
 
 function recentText(runs: readonly RecordedRun[]): string {
-  const ended = runs.filter(hasEnded);
-  return ended.length === 0 ? '-' : `${ended.filter((run) => !hasFailed(run)).length}/${ended.length} ok`;
+  const ended = runs.filter((run) => !isRunning(run));
+  return ended.length === 0 ? '-' : `${ended.filter((run) => !run.failed).length}/${ended.length} ok`;
 }
 
 function failureText(run: RecordedRun): string {

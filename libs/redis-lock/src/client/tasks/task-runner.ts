@@ -19,7 +19,8 @@ import { chooseRun, planTask } from './checks/next-run.js';
 import { TaskRecorder } from './record/task-recorder.js';
 import { hasStarted, withEnd, withStart } from './record/recorded-runs.js';
 import { isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
-import { formatError, isSameRecord, type Declared, type TaskRecord } from './record/task-record.js';
+import { formatError } from './record/format-error.js';
+import { isSameRecord, type Declared, type TaskRecord } from './record/task-record.js';
 import { LONGEST_PERIOD_MS, retryDeadline } from './ticks/tick-timing.js';
 import { CheckTimer } from './checks/check-timer.js';
 

@@ -18,7 +18,7 @@ function setUp(count: number, servers = 1) {
       describeTasks: async (names) => {
         store.reads += names.length;
         const known = names.filter((name) => tasks.has(name));
-        return known.map((name) => ({ name, runs: [], ...tasks.get(name) }) as TaskStatus);
+        return known.map((name) => ({ name, runs: [], health: { state: 'ok' }, ...tasks.get(name) }) as TaskStatus);
       },
     },
     reported: () => store.reported,
@@ -64,7 +64,7 @@ describe('TaskPoller', () => {
     await keepOpen(1);
     store.tasks.set('task-999', { nextTick: tick + 60_000 });
     await keepOpen(4);
-    expect(watch.rows.get('scheduler:task-999')).toMatchObject({ nextTick: tick + 60_000, isOverdue: false });
+    expect(watch.rows.get('scheduler:task-999')).toMatchObject({ nextTick: tick + 60_000 });
   });
 
   test('reaches an idle task however many others are running', async () => {

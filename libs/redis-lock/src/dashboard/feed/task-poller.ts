@@ -1,9 +1,9 @@
 import type { LockClient } from '../../client/lock-client.js';
+import { isRunning } from '../../client/tasks/record/task-record.js';
 import { TASK_PREFIX, taskKey } from '../../client/tasks/task-keys.js';
 import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import type { TaskRow } from '../frames.js';
-import { hasEnded } from '../task-state.js';
 import { toTaskRow } from './task-rows.js';
 
 /** How many tasks one round reloads, and the time between two rounds with a single server, in ms. */
@@ -130,9 +130,9 @@ export class TaskPoller {
 /** Whether a task was running when it was read, or its tick, its retry or the end of its pause has since become due. */
 function isStale(row: TaskRow | undefined, readAt: number): boolean {
   if (!row) return false;
-  const { runs, nextTick, retry, pause, isOverdue } = row;
+  const { runs, nextTick, retry, pause, health } = row;
   const now = time.wallNow();
-  const isTickDue = !pause && !isOverdue && nextTick !== undefined && nextTick <= now;
+  const isTickDue = !pause && !health.overdueSince && !health.isStopped && nextTick !== undefined && nextTick <= now;
   const hasPassed = (at: number | undefined): boolean => at !== undefined && at > readAt && at <= now;
-  return isTickDue || !runs.every(hasEnded) || hasPassed(retry?.at) || hasPassed(pause?.until);
+  return isTickDue || runs.some(isRunning) || hasPassed(retry?.at) || hasPassed(pause?.until);
 }

@@ -5,7 +5,13 @@ import { mergeTaskRows } from './task-rows.js';
 
 const KEY = 'scheduler:report';
 
-const row = (parts: Partial<TaskRow>): TaskRow => ({ key: KEY, runs: [], skipped: [], ...parts });
+const row = (parts: Partial<TaskRow>): TaskRow => ({
+  key: KEY,
+  runs: [],
+  skipped: [],
+  health: { state: 'ok', undoneTicks: [] },
+  ...parts,
+});
 const run = (host: string, at: number, parts: Partial<TaskRun> = {}): TaskRun => ({
   at,
   tick: at,
@@ -27,6 +33,13 @@ describe('The row of a task', () => {
     const stored = row({ schedule: '0 2 * * *', runs: [run('a', 10)], lastSuccess: 11 });
     const reported = row({ runs: [run('b', 20), run('a', 10)], lastSuccess: 21 });
     expect(shown(stored, reported)).toEqual({ ...reported, schedule: '0 2 * * *' });
+  });
+
+  test('gets its health from the record and the reports together', () => {
+    const stored = row({ health: { state: 'overdue', overdueSince: 20, undoneTicks: [] } });
+    expect(shown(stored, row({ runs: [run('a', 10)] }))?.health.state).toBe('overdue');
+    const reported = row({ runs: [run('a', 20, { failed: true })] });
+    expect(shown(stored, reported)?.health).toMatchObject({ state: 'failed', tickToRerun: 20 });
   });
 
   test('takes the end of a run from whichever source has it', () => {

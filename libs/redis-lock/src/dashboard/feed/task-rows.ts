@@ -1,8 +1,9 @@
 import { taskKey } from '../../client/tasks/task-keys.js';
+import { assessTask } from '../../client/tasks/control/task-health.js';
+import { isRunning } from '../../client/tasks/record/task-record.js';
 import type { TaskStatus } from '../../client/tasks/control/task-status.js';
 import type { TaskRow, TaskRun, TaskSkip } from '../frames.js';
-import type { Report } from '../reporting/messages.js';
-import { hasEnded } from '../task-state.js';
+import type { Report, ReportedTask } from '../reporting/messages.js';
 
 /** How many runs of a task a row has. */
 const MAX_RUNS = 10;
@@ -10,13 +11,9 @@ const MAX_RUNS = 10;
 /** The most skipping processes that a row lists. */
 const MAX_SKIPS = 10;
 
-/** How long after a tick its run may take to reach the record, in ms. */
-const GRACE_MS = 5_000;
-
 /** Converts a task that was just read from the store to its row. */
-export function toTaskRow({ name, runs, ...status }: TaskStatus): TaskRow {
-  const isOverdue = !status.pause && status.nextTick !== undefined && status.nextTick < Date.now() - GRACE_MS;
-  return { key: taskKey(name), ...status, isOverdue, runs: runs.slice(0, MAX_RUNS), skipped: [] };
+export function toTaskRow({ name, ...status }: TaskStatus): TaskRow {
+  return { key: taskKey(name), ...status, skipped: [] };
 }
 
 /**
@@ -25,19 +22,20 @@ export function toTaskRow({ name, runs, ...status }: TaskStatus): TaskRow {
  */
 export function mergeTaskRows(stored: ReadonlyMap<string, TaskRow>, reports: readonly Report[]): Map<string, TaskRow> {
   const byKey = new Map(stored);
-  const reported = new Map<string, TaskRow[]>();
+  const reported = new Map<string, ReportedTask[]>();
   for (const row of reports.flatMap(({ tasks }) => tasks)) {
     reported.set(row.key, [...(reported.get(row.key) ?? []), row]);
   }
   for (const [key, rows] of reported) byKey.set(key, mergeRow(key, stored.get(key), rows));
+  for (const [key, row] of byKey) byKey.set(key, { ...row, runs: row.runs.slice(0, MAX_RUNS) });
   return byKey;
 }
 
-function mergeRow(key: string, stored: TaskRow | undefined, reported: readonly TaskRow[]): TaskRow {
+function mergeRow(key: string, stored: TaskRow | undefined, reported: readonly ReportedTask[]): TaskRow {
   const rows = stored ? [...reported, stored] : reported;
   const runs = latestRuns(rows.flatMap((row) => row.runs));
   const skips = reported.flatMap(({ skipped }) => skipped).filter((skip) => !isFromRunner(skip, runs));
-  return {
+  const row = {
     ...stored,
     key,
     runs,
@@ -45,14 +43,15 @@ function mergeRow(key: string, stored: TaskRow | undefined, reported: readonly T
     missed: rows.flatMap(({ missed }) => missed ?? []).sort((one, other) => other.tick - one.tick)[0],
     skipped: skips.sort((one, other) => other.at - one.at).slice(0, MAX_SKIPS),
   };
+  return { ...row, health: assessTask(row, stored?.health) };
 }
 
 /** The latest runs without duplicates, since several processes report the same ones. An ended version of a run wins. */
 function latestRuns(runs: readonly TaskRun[]): TaskRun[] {
   // A process may not know yet that a run has ended.
-  const endedLast = runs.toSorted((one, other) => Number(hasEnded(one)) - Number(hasEnded(other)));
+  const endedLast = runs.toSorted((one, other) => Number(isRunning(other)) - Number(isRunning(one)));
   const unique = new Map(endedLast.map((run) => [`${run.at} ${run.host} ${run.pid}`, run]));
-  return [...unique.values()].sort((one, other) => other.at - one.at).slice(0, MAX_RUNS);
+  return [...unique.values()].sort((one, other) => other.at - one.at);
 }
 
 /**

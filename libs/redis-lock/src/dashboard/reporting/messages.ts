@@ -58,7 +58,7 @@ export interface Report {
   readonly waits: readonly Waits[];
   /** The recent events of the requested keys. */
   readonly events: Readonly<Record<string, readonly LockEvent[]>>;
-  readonly tasks: readonly TaskRow[];
+  readonly tasks: readonly ReportedTask[];
   readonly hotKeys: readonly HotKeyRow[];
 }
 
@@ -89,3 +89,6 @@ export interface Tally {
 export function newTally(): Tally {
   return { acquired: 0, handedOver: 0, timedOut: 0, busy: 0, lost: 0, waits: {}, holds: {} };
 }
+
+/** A task as one process knows it. */
+export type ReportedTask = Omit<TaskRow, 'health'>;

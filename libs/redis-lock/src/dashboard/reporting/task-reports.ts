@@ -1,5 +1,6 @@
 import type { TaskHistory } from '../../shared/telemetry.js';
-import type { TaskRow, TaskSkip } from '../frames.js';
+import type { TaskSkip } from '../frames.js';
+import type { ReportedTask } from './messages.js';
 
 /** The most tasks in a report. Their names may come from application data, so their number has no other bound. */
 const MAX_TASKS = 200;
@@ -7,7 +8,7 @@ const MAX_TASKS = 200;
 /** The most runs of each task. */
 const MAX_RUNS = 5;
 
-interface Entry extends TaskRow {
+interface Entry extends ReportedTask {
   readonly pausedUntil?: number | undefined;
 }
 
@@ -36,7 +37,7 @@ export class TaskReports {
     this.change(key, { skipped: [] });
   }
 
-  rows(): TaskRow[] {
+  rows(): ReportedTask[] {
     return [...this.byKey.values()].map(({ pausedUntil: _, ...row }) => row);
   }
 

@@ -54,8 +54,7 @@ export function resolvePauseOptions(options: PauseTaskOptions, key: string): { u
   const given = options.until;
   if (given === undefined) return { until: undefined, by };
   const now = time.wallNow();
-  const isDuration = typeof given === 'string' && /^\d+(\.\d+)? ?(ms|s|m|h|d)$/.test(given);
-  const until = isDuration ? now + parseDuration(given, 'until', key, RETENTION) : parseTime(given);
+  const until = parseTime(given) ?? parseFromNow(given, now);
   if (until === undefined)
     return throwInvalidOption('pauseTask', 'until', given, `a duration such as '8h', ${TIME_FORMATS}`, key);
   if (until <= now) throwInvalidOption('pauseTask', 'until', given, 'in the future', key);
@@ -73,6 +72,17 @@ export function resolveBy(options: ResumeTaskOptions, others: readonly string[],
 function parseTime(value: unknown): number | undefined {
   const at = typeof value === 'string' ? parseText(value.trim()) : isDate(value) ? value.getTime() : value;
   return isTime(at) && Number.isInteger(at) && at >= EARLIEST ? at : undefined;
+}
+
+/** A duration needs its unit here, because a bare number is a time. */
+function parseFromNow(value: unknown, now: number): number | undefined {
+  try {
+    return typeof value === 'string' && /[a-z]/i.test(value)
+      ? now + parseDuration(value, '', '', RETENTION)
+      : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function parseText(text: string): number {

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
-import { LockArgumentError } from '../../../shared/lock.errors.js';
+import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
+import { LockArgumentError, LockLostError } from '../../../shared/lock.errors.js';
 import { time } from '../../../shared/time.js';
 import { LockKey } from '../../key/lock-key.js';
 import type { LockRunner } from '../../running/lock-runner.js';
@@ -12,7 +13,7 @@ import {
   type ResumeTaskOptions,
   type RunTaskOptions,
 } from './control-options.js';
-import { parseTaskNames, TASK_KEYS, TASK_PREFIX, taskKey } from '../task-keys.js';
+import { historyKey, parseTaskNames, settingsKey, TASK_KEYS, TASK_PREFIX, taskKey } from '../task-keys.js';
 import { BRIEF_LOCK, TaskRecordStore } from '../record/record-store.js';
 import { TaskPeers, type StartedTask } from './task-peers.js';
 import { withPause, withResume, type TaskSettings } from '../record/task-settings.js';
@@ -21,7 +22,7 @@ import { readStatus, type TaskStatus } from './task-status.js';
 /** How many keys are listed, and how many tasks are read, at a time. */
 const [LIST_PAGE_SIZE, READ_BATCH_SIZE] = [1_000, 50];
 
-/** Lists, starts, pauses and resumes the tasks of all nodes, from any client. LockClient documents each call. */
+/** Lists, starts, pauses, resumes and removes the tasks of all nodes, from any client. LockClient documents each call. */
 export class TaskControl {
   private readonly peers: TaskPeers;
 
@@ -96,8 +97,33 @@ export class TaskControl {
     return this.changeSettings('resumeTask', name, (settings) => withResume(settings, time.wallNow(), by));
   }
 
+  async remove(name: string): Promise<boolean> {
+    const { locks } = this;
+    const lock = await catchNotAcquired(locks.acquireInternal(LockKey.of(taskKey(name)), BRIEF_LOCK));
+    if (typeof lock === 'string') return false;
+    try {
+      const command = { key: historyKey(name), text: 'null', keepMs: 1 };
+      await locks.callStore(command.key, async (store) => store.keepTrace?.(command));
+      const options = { ...BRIEF_LOCK, waitMs: 2 * BRIEF_LOCK.ttlMs };
+      const settingsLock = await locks.acquireInternal(LockKey.of(settingsKey(name)), options);
+      await this.erase(settingsLock).finally(async () => settingsLock.release());
+      await this.erase(lock);
+    } finally {
+      await lock.release();
+    }
+    await this.peers.announceChange(name);
+    return true;
+  }
+
   async close(): Promise<void> {
     await this.peers.close();
+  }
+
+  /** A store can't delete what it keeps under a lock, so this replaces it with an empty value that expires at once. */
+  private async erase({ key, hold: { lease } }: ScopeHandle): Promise<void> {
+    const command = { key, member: lease.member, token: lease.token, answer: 'null', keepMs: 1 };
+    const isKept = await this.locks.callStore(key, async ({ answers }) => answers?.keep(command));
+    if (!isKept) throw new LockLostError(key, 'taken', lease.token);
   }
 
   private async changeSettings(

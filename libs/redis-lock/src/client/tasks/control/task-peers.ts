@@ -7,15 +7,14 @@ import type { PeerSubscription } from '../../../store/lock-store.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import { catchNotAcquired } from '../../running/try-run.js';
 import { taskKey } from '../task-keys.js';
-import { formatError, isTime, parseJson } from '../record/task-record.js';
+import { formatError } from '../record/format-error.js';
+import { isTime, parseJson } from '../record/task-record.js';
 
 /** A run by hand that has begun. */
 export interface StartedTask {
   readonly host: string;
   readonly pid: number;
-  /**
-   * Settles like the run. For a run on another node, it has no value, and an error keeps only its name and first line.
-   */
+  /** Settles like the run. For a run on another node, it has no value, and an error is only its text in the record. */
   readonly ended: Promise<unknown>;
 }
 
@@ -188,8 +187,7 @@ export class TaskPeers {
 
 function noNodeError(name: string): LockArgumentError {
   return new LockArgumentError(
-    `runTask: no node that has the task "${name}" is up. Start the application, and try again. Nodes of earlier ` +
-      'releases do not reply.',
+    `runTask: no node that has the task "${name}" is up. Start the application, and try again.`,
     taskKey(name),
   );
 }

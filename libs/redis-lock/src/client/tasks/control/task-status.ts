@@ -1,14 +1,18 @@
 import type { RecordedRun } from '../../../shared/telemetry.js';
 import { time } from '../../../shared/time.js';
+import type { LockStore } from '../../../store/lock-store.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import { taskKey } from '../task-keys.js';
 import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from '../record/record-store.js';
 import { isRunning, isTime, KEPT_RUNS, markAbandoned, type TaskRecord } from '../record/task-record.js';
 import { currentPause } from '../record/task-settings.js';
+import { assessTask, findLateness, type TaskHealth } from './task-health.js';
 
 /** A scheduled task as all nodes know it. Times are in ms since 1970. */
 export interface TaskStatus {
   readonly name: string;
+  /** Its state, and what needs attention. */
+  readonly health: TaskHealth;
   /** Such as `0 2 * * * Europe/Paris` or `every 60000 ms`; undefined if no node has declared a schedule. */
   readonly schedule: string | undefined;
   /** Undefined for an interval. A time in the past means that no node has checked the task since then. */
@@ -19,7 +23,7 @@ export interface TaskStatus {
   readonly lastSuccess: number | undefined;
   /** The latest run that failed, even if it's no longer among `runs`. */
   readonly lastFailure: RecordedRun | undefined;
-  /** With `catchUp` or `attempts`: the latest report of missed ticks. */
+  /** The latest report of missed ticks. */
   readonly missed: { readonly tick: number; readonly count: number } | undefined;
   /** The attempt that follows a failed one, and when it's due. */
   readonly retry: { readonly tick: number; readonly attempt: number; readonly at: number } | undefined;
@@ -43,10 +47,11 @@ export async function readStatus(locks: LockRunner, name: string): Promise<TaskS
   if (!stored && !local) return undefined;
   const state = stored ?? NO_STATE;
   const { runs, lastSuccess, lastFailure, missed, open } = history ? mergeHistory(state.record, history) : state.record;
-  const { schedule, nextTick } = local?.declaredSchedule() ?? latestDeclared(state) ?? {};
+  const own = local?.declaredSchedule();
+  const { schedule, nextTick } = own ?? latestDeclared(state) ?? {};
   const pause = currentPause(state.settings, time.wallNow());
   const { until, resumedBy } = state.settings.pauses.at(-1) ?? {};
-  return {
+  const status = {
     name,
     schedule: schedule && formatSchedule(schedule),
     nextTick,
@@ -58,6 +63,14 @@ export async function readStatus(locks: LockRunner, name: string): Promise<TaskS
     pause: pause && { since: pause.since, until: pause.until, by: pause.by },
     resumed: until === undefined || resumedBy === undefined ? undefined : { at: until, by: resumedBy },
   };
+  const health = assessTask(status, findLateness(state, own, time.wallNow()));
+  // No run is due during a cooldown.
+  const isInCooldown = health.overdueSince !== undefined && (await inspectLock(locks, name)).status === 'held';
+  return { ...status, health: isInCooldown ? assessTask(status) : health };
+}
+
+async function inspectLock(locks: LockRunner, name: string): ReturnType<LockStore['inspect']> {
+  return locks.callStore(taskKey(name), async (store) => store.inspect(taskKey(name)));
 }
 
 /** A run whose node has died stays in the record as running until another node takes the task's lock. */
@@ -69,8 +82,7 @@ async function readMarkingAbandoned(
   const state = await recordStore.read();
   const running = state?.record.runs.find(isRunning);
   if (!running) return state;
-  const key = taskKey(name);
-  const lock = await locks.callStore(key, async (store) => store.inspect(key));
+  const lock = await inspectLock(locks, name);
   if (lock.status === 'held' && lock.token !== 0) return state;
   // The run may just have ended.
   const later = await recordStore.read();

@@ -1,5 +1,3 @@
-import { inspect } from 'node:util';
-import { printable } from '../../../shared/printable.js';
 import type { RecordedRun } from '../../../shared/telemetry.js';
 
 /** How many runs of a task are remembered. */
@@ -7,9 +5,6 @@ export const KEPT_RUNS = 20;
 
 /** How long a record stays in the store, in ms. A monthly task is still there after a deployment. */
 export const KEPT_MS = 35 * 24 * 3_600_000;
-
-/** How many characters of an error are kept. */
-const MAX_ERROR_LENGTH = 200;
 
 /** One attempt at a tick. */
 export interface Attempt {
@@ -93,17 +88,6 @@ export function isSameRecord(one: TaskRecord, other: TaskRecord): boolean {
 
 export function isRunning({ ms, abandoned }: RecordedRun): boolean {
   return ms === undefined && !abandoned;
-}
-
-/** An error's name and first line, short and safe to print. */
-export function formatError(error: unknown): string {
-  const { name, message } = Object(error) as Partial<Error>;
-  const text =
-    typeof message === 'string'
-      ? `${typeof name === 'string' ? name : 'Error'}: ${message.trimStart()}`
-      : inspect(error, { depth: 0, breakLength: Infinity });
-  const line = printable(text.slice(0, MAX_ERROR_LENGTH + 1).split(/\r?\n/, 1)[0] ?? '');
-  return (line.length > MAX_ERROR_LENGTH ? `${line.slice(0, MAX_ERROR_LENGTH - 1)}…` : line).toWellFormed();
 }
 
 export function parseDeclared(value: Declared | undefined): Declared | undefined {

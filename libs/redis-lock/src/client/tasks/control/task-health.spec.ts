@@ -1,0 +1,76 @@
+import { describe, expect, test } from '@jest/globals';
+import type { RecordedRun } from '../../../shared/telemetry.js';
+import { NO_RECORD, type TaskRecord } from '../record/task-record.js';
+import type { TaskSettings } from '../record/task-settings.js';
+import { assessTask, findLateness } from './task-health.js';
+
+const HOUR = 3_600_000;
+
+const running = (tick: number): RecordedRun => ({ at: tick, tick, failed: false, host: 'a', pid: 1 });
+const ok = (tick: number): RecordedRun => ({ ...running(tick), ms: 1 });
+const failed = (tick: number): RecordedRun => ({ ...ok(tick), failed: true });
+const noTick = ({ tick: _, ...run }: RecordedRun): RecordedRun => ({ ...run, by: 'ann' });
+const missed = (tick: number) => ({ tick, count: 1 });
+
+describe('The health of a task', () => {
+  test.each<[string, Parameters<typeof assessTask>[0], string, number?]>([
+    ['a failure during the next run', { runs: [running(3), failed(2), ok(1)] }, 'failed', 2],
+    ['a failure before a good tick', { runs: [ok(3), failed(2)] }, 'ok'],
+    ['a failure before a run without a tick', { runs: [noTick(ok(3)), failed(2)] }, 'failed', 2],
+    ['a failure that has left the runs', { runs: [noTick(ok(3))], lastFailure: failed(2) }, 'failed', 2],
+    ['a failure before the rerun of another tick', { runs: [ok(1), failed(2)] }, 'failed', 2],
+    ['a failure that was rerun', { runs: [ok(2), failed(2)], lastFailure: failed(2) }, 'ok'],
+    ['a failed run without a tick, after a good tick', { runs: [noTick(failed(3)), ok(2)] }, 'ok'],
+    ['a failed interval', { runs: [noTick(failed(3))] }, 'failed'],
+    ['an interval that was a cron job', { schedule: 'every 5 ms', runs: [noTick(ok(3)), failed(2)] }, 'ok'],
+    ['a pending retry', { runs: [failed(2)], retry: {} }, 'retrying', 2],
+    ['a running retry', { runs: [{ ...running(2), attempt: 2 }, failed(2)] }, 'retrying'],
+    ['a miss before a run without a tick', { runs: [noTick(ok(6))], missed: missed(5) }, 'missed', 5],
+    ['a miss before a good tick', { runs: [ok(6)], missed: missed(5) }, 'ok'],
+    ['a miss that was rerun', { runs: [ok(5)], missed: missed(5) }, 'ok'],
+    ['a pause', { runs: [], pause: {} }, 'paused'],
+  ])('with %s', (...[, task, state, tickToRerun]) => {
+    expect(assessTask(task)).toMatchObject({ state, tickToRerun });
+  });
+
+  test('offers each failed or missed tick once, unless it has been repeated or is running', () => {
+    const runs = [running(6), failed(6), ok(5), failed(5), failed(4), failed(4), noTick(failed(3))];
+    expect(assessTask({ runs, lastFailure: failed(6), missed: missed(7) }).undoneTicks).toEqual([7, 4]);
+    expect(assessTask({ runs: [ok(9)], lastFailure: failed(1) }).undoneTicks).toEqual([1]);
+  });
+
+  test('lets newer runs overrule what was late', () => {
+    expect(assessTask({ runs: [ok(5)] }, { overdueSince: 5 }).state).toBe('ok');
+    expect(assessTask({ runs: [running(6), ok(1)] }, { overrunSince: 5 }).state).toBe('running');
+  });
+
+  const cron = { at: 1, schedule: '0 * * * * UTC', nextTick: HOUR };
+  const once = { ...cron, schedule: String(HOUR) };
+  const every = (ms: number) => ({ at: 1, schedule: `every ${ms} ms` });
+  const pauses = (until?: number) => [{ since: 2, until, by: 'ann' }];
+
+  test.each<[string, Partial<TaskRecord>, Partial<TaskSettings>, object]>([
+    ['a tick that has passed', { declared: cron }, {}, { overdueSince: HOUR }],
+    ['a tick of a moment ago', { declared: { ...cron, nextTick: 3 * HOUR - 5_000 } }, {}, {}],
+    ['a pause', { declared: cron }, { pauses: pauses() }, {}],
+    ['a pause that has ended', { declared: cron }, { pauses: pauses(2 * HOUR) }, { overdueSince: 2 * HOUR }],
+    ['a stopped job', { declared: cron }, { stoppedAt: 2 }, { isStopped: true }],
+    ['a restarted job', { declared: { ...cron, at: 3 } }, { stoppedAt: 2 }, { overdueSince: HOUR }],
+    ['a retry', { open: { tick: 1, attempt: 1, retryAt: 9 } }, {}, { overdueSince: 9 }],
+    ['a date that has passed', { declared: once }, {}, { overdueSince: HOUR }],
+    ['a date that has run', { declared: once, tick: HOUR }, {}, {}],
+    ['a date that was paused', { declared: once }, { pauses: pauses(2 * HOUR) }, {}],
+    ['an interval within two periods', { declared: every(HOUR), runs: [ok(1.5 * HOUR)] }, {}, {}],
+    ['an interval after them', { declared: every(HOUR), runs: [ok(9)] }, {}, { overdueSince: 2 * HOUR + 10 }],
+    ['a long run of an interval', { declared: every(HOUR), runs: [running(9)] }, {}, { overrunSince: HOUR + 9 }],
+    [
+      'a long run, while nodes move the next tick on',
+      { declared: cron, runs: [running(1)] },
+      { declared: { ...cron, at: 3 * HOUR, nextTick: 4 * HOUR } },
+      { overrunSince: HOUR },
+    ],
+  ])('three hours later, with %s', (_, record, settings, lateness) => {
+    const state = { record: { ...NO_RECORD, ...record }, settings: { pauses: [], ...settings } };
+    expect(findLateness(state, undefined, 3 * HOUR)).toEqual(lateness);
+  });
+});

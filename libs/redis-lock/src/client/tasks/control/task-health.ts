@@ -1,0 +1,103 @@
+import type { RecordedRun } from '../../../shared/telemetry.js';
+import { latestDeclared, type TaskState } from '../record/record-store.js';
+import { isRunning, isTime, type Declared } from '../record/task-record.js';
+import { currentPause, isPausedTick } from '../record/task-settings.js';
+
+/** How long after its time a run may take to reach the record, in ms. */
+const GRACE_MS = 10_000;
+
+/** How a task is doing. Times are in ms since 1970. */
+export interface TaskHealth {
+  /** The first of these that applies. */
+  readonly state:
+    'overdue' | 'failed' | 'missed' | 'overrunning' | 'retrying' | 'paused' | 'stopped' | 'running' | 'ok';
+  /** When a run was due that no node has started or explained. Usually, no node is up. */
+  readonly overdueSince?: number | undefined;
+  /** The first tick that the current run has outlasted. */
+  readonly overrunSince?: number | undefined;
+  /** Whether a tick has passed since the application stopped or deleted the job. */
+  readonly isStopped?: boolean | undefined;
+  /** The last run if it failed, or else the failure of the last tick, until a run for that tick succeeds. */
+  readonly failure?: RecordedRun | undefined;
+  /** Set if the last tick was missed, until a run for that tick succeeds. */
+  readonly missed?: { readonly tick: number; readonly count: number } | undefined;
+  /** The ticks that are known to have failed or been missed, and aren't done or running. The latest comes first. */
+  readonly undoneTicks: readonly number[];
+  /** The one of `undoneTicks` that `failure` or `missed` is about. Pass it to `runTask`. */
+  readonly tickToRerun?: number | undefined;
+}
+
+type Lateness = Pick<TaskHealth, 'overdueSince' | 'overrunSince' | 'isStopped'>;
+
+interface Outcomes {
+  readonly schedule?: string | undefined;
+  /** The latest first. */
+  readonly runs: readonly RecordedRun[];
+  readonly lastFailure?: RecordedRun | undefined;
+  readonly missed?: TaskHealth['missed'];
+  readonly retry?: object | undefined;
+  readonly pause?: object | undefined;
+}
+
+/** Works out how a task is doing. The runs may be newer than `lateness`, and then overrule it. */
+export function assessTask(task: Outcomes, lateness: Lateness = {}): TaskHealth {
+  const { runs, lastFailure, retry, pause } = task;
+  const running = runs.find(isRunning);
+  const ended = [...runs.filter((run) => !isRunning(run)), ...(lastFailure ? [lastFailure] : [])];
+  // An interval may still have the ticks of the cron schedule that it has replaced.
+  const ticks = intervalOf(task.schedule) ? [] : [...ended, task.missed].flatMap((each) => each?.tick ?? []);
+  const undone = [...new Set(ticks)].filter((tick) => !ended.some((run) => run.tick === tick && !run.failed));
+  const isOpen = (tick: number | undefined): boolean => tick === Math.max(...ticks) && undone.includes(tick);
+  // A run by hand without a tick says nothing about the ticks, whether it succeeds or fails.
+  const last = ended.find(({ tick, by }) => ticks.length === 0 || tick !== undefined || by === undefined);
+  const failure = last?.failed ? last : ended.find(({ tick }) => isOpen(tick));
+  const missed = isOpen(task.missed?.tick) ? task.missed : undefined;
+  const undoneTicks = undone.filter((tick) => tick !== running?.tick).sort((one, other) => other - one);
+  const tickToRerun = undoneTicks.find((tick) => isOpen(tick) || tick === failure?.tick);
+
+  const { overdueSince: due = 0, overrunSince: outlasted = 0, isStopped } = lateness;
+  const isTaken = running ?? runs.find(({ at, tick, by }) => tick === due || (at >= due && by === undefined));
+  const overdueSince = due && !isTaken ? due : undefined;
+  const overrunSince = running && running.at < outlasted ? outlasted : undefined;
+  const isRetrying = retry !== undefined || (running?.attempt ?? 1) > 1;
+  const state =
+    (overdueSince && 'overdue') ||
+    (failure && !isRetrying && 'failed') ||
+    (missed && 'missed') ||
+    (overrunSince && 'overrunning') ||
+    (isRetrying && 'retrying') ||
+    (pause && 'paused') ||
+    (isStopped && 'stopped') ||
+    (running ? 'running' : 'ok');
+  return { state, overdueSince, overrunSince, isStopped, failure, missed, undoneTicks, tickToRerun };
+}
+
+/**
+ * Compares the stored state with the clock. Live nodes move the next tick on, so one in the past means that none has.
+ * @param own this node's schedule, if it follows one.
+ */
+export function findLateness(state: TaskState, own: Omit<Declared, 'at'> | undefined, now: number): Lateness {
+  const { record, settings } = state;
+  const stored = latestDeclared(state);
+  const { schedule, nextTick = Infinity } = own ?? stored ?? {};
+  const periodMs = intervalOf(schedule);
+  const ifPassed = (time: number): number | undefined => (time < now - GRACE_MS ? time : undefined);
+  const [last] = record.runs;
+  if (last && isRunning(last)) {
+    // The record was written when the run began, so its next tick is the first that the run can outlast.
+    const following = periodMs ? last.at + periodMs : (record.declared?.nextTick ?? 0);
+    return { overrunSince: ifPassed(following > Math.max(last.at, last.tick ?? 0) ? following : nextTick) };
+  }
+  if (currentPause(settings, now)) return {};
+  if (!own && (settings.stoppedAt ?? -1) >= (stored?.at ?? 0)) return { isStopped: nextTick <= now };
+  const resumedAt = settings.pauses.at(-1)?.until ?? 0;
+  const isOver = record.tick >= nextTick || (isTime(Number(schedule)) && isPausedTick(settings, nextTick));
+  const idleSince = Math.max(stored?.at ?? now, resumedAt, last ? last.at + (last.ms ?? 0) : 0);
+  // Each node counts an interval from its own start, so two runs can be almost two periods apart.
+  const dueAt = periodMs ? idleSince + 2 * periodMs : isOver ? Infinity : nextTick;
+  return { overdueSince: ifPassed(Math.max(resumedAt, Math.min(dueAt, record.open?.retryAt ?? Infinity))) };
+}
+
+function intervalOf(schedule = ''): number | undefined {
+  return Number(/^every (\S+) ms$/.exec(schedule)?.[1]) || undefined;
+}

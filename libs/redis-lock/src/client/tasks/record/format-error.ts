@@ -1,0 +1,35 @@
+import { inspect } from 'node:util';
+import { printable } from '../../../shared/printable.js';
+
+/** How many characters are kept, and how many errors share them. */
+const [MAX_LENGTH, MAX_ERRORS] = [400, 4];
+
+const SEPARATOR = '; caused by ';
+
+/** An error and its causes on one line, short and safe to print. It starts with `<name>: `, and never throws. */
+export function formatError(error: unknown): string {
+  const errors = new Set([error]);
+  const texts: string[] = [];
+  try {
+    for (const each of errors) {
+      const { name, message, code, cause, errors: several } = Object(each) as Record<string, unknown>;
+      if (typeof message !== 'string') texts.push(inspect(each, { depth: 0, breakLength: Infinity }));
+      else texts.push(`${typeof name === 'string' ? name : 'Error'}: ${message || String(code ?? 'no message')}`);
+      for (const inner of [cause, ...(Array.isArray(several) ? (several as unknown[]).slice(0, MAX_ERRORS) : [])]) {
+        if (inner !== undefined && inner !== null && errors.size < MAX_ERRORS) errors.add(inner);
+      }
+    }
+  } catch {
+    texts.push('Error: unreadable');
+  }
+  const share = Math.floor((MAX_LENGTH + SEPARATOR.length) / texts.length) - SEPARATOR.length;
+  return texts.map((text) => toLine(text, share)).join(SEPARATOR);
+}
+
+/** Drops stack frames, and cuts out the middle: a message of several lines, such as Prisma's, ends with its reason. */
+function toLine(text: string, length: number): string {
+  const lines = text.split('\n').filter((line) => !/^\s+at /.test(line));
+  const line = printable(lines.flatMap((each) => each.trim() || []).join(' '));
+  const half = Math.floor((length - 1) / 2);
+  return (line.length > length ? `${line.slice(0, half)}…${line.slice(-half)}` : line).toWellFormed();
+}
