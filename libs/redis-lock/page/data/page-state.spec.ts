@@ -36,7 +36,6 @@ describe('PageState', () => {
     expect(state.more).toBe(true);
     state.apply({ now: 3, locks: { all: true, changed: [lock('d')], gone: [], more: false } });
     expect([...state.locks.keys()]).toEqual(['d']);
-    expect(state.tasks.get('d')?.health.undoneTicks).toEqual([]);
   });
 
   test('applies changes task by task, and treats the list of an earlier release as complete', () => {

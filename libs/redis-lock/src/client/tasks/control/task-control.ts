@@ -105,8 +105,8 @@ export class TaskControl {
       const command = { key: historyKey(name), text: 'null', keepMs: 1 };
       await locks.callStore(command.key, async (store) => store.keepTrace?.(command));
       const options = { ...BRIEF_LOCK, waitMs: 2 * BRIEF_LOCK.ttlMs };
-      const settingsLock = await locks.acquireInternal(LockKey.of(settingsKey(name)), options);
-      await this.erase(settingsLock).finally(async () => settingsLock.release());
+      await using settingsLock = await locks.acquireInternal(LockKey.of(settingsKey(name)), options);
+      await this.erase(settingsLock);
       await this.erase(lock);
     } finally {
       await lock.release();

@@ -13,8 +13,9 @@ export function formatError(error: unknown): string {
   try {
     for (const each of errors) {
       const { name, message, code, cause, errors: several } = Object(each) as Record<string, unknown>;
+      const fallback = typeof code === 'string' ? code : 'no message';
       if (typeof message !== 'string') texts.push(inspect(each, { depth: 0, breakLength: Infinity }));
-      else texts.push(`${typeof name === 'string' ? name : 'Error'}: ${message || String(code ?? 'no message')}`);
+      else texts.push(`${typeof name === 'string' ? name : 'Error'}: ${message || fallback}`);
       for (const inner of [cause, ...(Array.isArray(several) ? (several as unknown[]).slice(0, MAX_ERRORS) : [])]) {
         if (inner !== undefined && inner !== null && errors.size < MAX_ERRORS) errors.add(inner);
       }
