@@ -10,6 +10,7 @@ import { Violation } from '../ledger.mjs';
  * @property {string} [completed] the run that Redis has recorded as successful
  * @property {'missed' | 'exhausted' | 'abandoned' | 'failed' | 'paused'} [reported]
  * @property {'overlapped' | 'switched off'} [explained] by the record
+ * @property {boolean} [isRecorded] whether its start is. With the default options, a tick also runs if that write fails
  * @property {boolean} [wasLeft] whether a node has skipped it because another had it, and no run was in the way
  */
 
@@ -102,6 +103,7 @@ export class TickLedger {
     }
     this.record = record;
     for (const { tick, attempt = 0, at, ms, failed, by } of record.runs) {
+      if (tick !== undefined) this.of(tick).isRecorded = true;
       if (this.isPlain && ms !== undefined) this.#explain(at, at + ms, 'overlapped');
       if (this.isPlain && tick !== undefined && ms !== undefined && failed) this.of(tick).reported ??= 'failed';
       if (tick === undefined || ms === undefined || failed) continue;
@@ -121,7 +123,8 @@ export class TickLedger {
       this.broken('catch-up', last, `is reported as missed after ${now - last} ms, when it could still run`);
     }
     for (let tick = first; tick <= last; tick += period) {
-      if (this.of(tick).attempt > 0) this.broken('false report', tick, 'is reported as missed after it ran');
+      if (this.of(tick).attempt > 0 && !this.#ranUnrecorded(tick))
+        this.broken('false report', tick, 'is reported as missed after it ran');
       if (this.isPaused(tick)) this.broken('false report', tick, 'is reported as missed, although it was paused');
       const { reported, wasLeft, explained } = this.isCalm ? this.of(tick) : {};
       if (reported === 'missed') this.broken('false report', tick, 'is reported as missed again');
@@ -149,9 +152,18 @@ export class TickLedger {
         reported = this.isPaused(tick) ? 'paused' : explained,
       } = this.of(tick);
       const success = completed === 'hand' ? 'completed by hand' : attempt > 1 ? 'completed by a retry' : 'completed';
-      results.push({ tick, result: completed ? success : reported });
+      results.push({
+        tick,
+        result: completed ? success : this.#ranUnrecorded(tick) ? 'run without a record' : reported,
+      });
     }
     return results;
+  }
+
+  /** @param {number} tick */
+  #ranUnrecorded(tick) {
+    const { attempt, isRecorded } = this.of(tick);
+    return this.isPlain && attempt > 0 && !isRecorded;
   }
 
   /** @param {string} kind @param {number} tick @param {string} what */

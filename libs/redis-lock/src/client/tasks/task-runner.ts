@@ -247,6 +247,8 @@ export class TaskRunner {
       if (record !== plan.record) await this.recorder.write(lock, plan.record);
       this.assertNotShuttingDown();
     }
+    // The record may not have been stored.
+    if (view && !recovery && 'attempt' in run) view.started = Math.max(view.started, run.tick ?? 0);
     return 'attempt' in run ? { lock, record: written ?? record } : run;
   }
 

@@ -33,7 +33,7 @@ export interface ScheduleView {
   last?: number;
   /** The first and last tick that fired here and aren't in the record yet. The last may start until `startBy`. */
   fired?: { readonly firstTick: number; readonly tick: number; readonly startBy: number } | undefined;
-  /** The latest tick whose lock showed that a node had started it, even a node that keeps no record. */
+  /** The latest tick that some node is known to have started, even without a record. */
   started: number;
   /** When the job was last seen stopped or deleted, and when a tick last passed in that state. */
   stoppedAt: number;
