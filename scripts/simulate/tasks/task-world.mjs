@@ -121,6 +121,8 @@ export class TaskWorld extends World {
   /** Only the work and the faults may make a call fail. @param {Promise<unknown>} call */
   #expect(call) {
     call.catch((/** @type {unknown} */ error) => {
+      // A node whose job is switched off asks the others to run a tick, and they may be stopped.
+      if (String(error).includes('no node that has the task')) return;
       // The error of a run on another node is a copy.
       if (String(error) === String(FAILURE) || (this.library.isLockError(error) && error.code !== 'LOCK_ARGUMENT'))
         return;
