@@ -123,7 +123,7 @@ export class JobTracker {
     return next === Infinity ? undefined : next;
   }
 
-  /** Whether the job has fired for no tick, but only because the clocks went back. */
+  /** Whether the job has fired for no tick, but only because of a clock change. */
   isExtraFiring(firedAt: number): boolean {
     const { view } = this;
     return (

@@ -183,17 +183,22 @@ export class Schedule {
   }
 
   /**
-   * When the clocks go back, `cron` fires at times that the expression doesn't name, such as 01:00 for `0 2 * * *`. And a
-   * local time that occurs twice counts once, unless the task is also due an hour before and after it.
+   * Around a clock change, `cron` fires at times that the expression doesn't name, such as 01:00 for `0 2 * * *`. Such a
+   * time counts only in place of a skipped one. A local time that occurs twice counts once, unless the task is also due
+   * an hour before and after it.
    */
   private isTick(date: DateLike): boolean {
     const offsetAt = (agoMs: number): number => (date.minus?.(agoMs).offset ?? 0) * 60_000;
-    const backMs = offsetAt(LONGEST_CHANGE_MS) - offsetAt(-LONGEST_CHANGE_MS);
-    if (backMs <= 0) return true;
+    const forwardMs = offsetAt(-LONGEST_CHANGE_MS) - offsetAt(LONGEST_CHANGE_MS);
+    if (forwardMs === 0) return true;
     const local = date.toMillis() + offsetAt(0);
-    const isNamed = (at: number): boolean => this.time.getNextDateFrom(new Date(at - 1_000), 'UTC').toMillis() === at;
-    const isRepeat = offsetAt(backMs) !== offsetAt(0);
-    return isNamed(local) && (!isRepeat || (isNamed(local - HOUR_MS) && isNamed(local + HOUR_MS)));
+    const firstFrom = (at: number): number => this.time.getNextDateFrom(new Date(at - 1_000), 'UTC').toMillis();
+    const isNamed = (at: number): boolean => firstFrom(at) === at;
+    const followsChange = offsetAt(Math.abs(forwardMs)) !== offsetAt(0);
+    if (!followsChange) return isNamed(local);
+    return forwardMs > 0
+      ? firstFrom(local - forwardMs) <= local
+      : [-HOUR_MS, 0, HOUR_MS].every((ms) => isNamed(local + ms));
   }
 }
 
