@@ -58,6 +58,9 @@ export class TickLedger {
     const { period } = this.task;
     if (declared && this.first === Infinity) this.first = Math.ceil((declared.at + SKEW_MS) / period) * period;
     this.switchedOff(stoppedAt);
+    for (let tick = this.first; tick < (declared?.nextTick ?? 0); tick += period) {
+      if (this.isPaused(tick)) this.of(tick).reported ??= 'paused';
+    }
     // Nodes see the lock of a run that has no end yet, and can't tell whether its node is alive.
     const running = this.record?.runs.find(({ ms, abandoned }) => ms === undefined && !abandoned);
     if (running) this.#explain(running.at, (declared?.nextTick ?? 0) - 1, 'overlapped');

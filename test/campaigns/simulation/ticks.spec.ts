@@ -38,7 +38,7 @@ describe('The simulation of a scheduled task', () => {
     ],
     [
       'a plain task hides its misses',
-      'accounted === undefined || schedule.next(accounted) > until',
+      'accounted !== undefined && schedule.next(accounted) > until',
       'true',
       /: silent: /,
     ],

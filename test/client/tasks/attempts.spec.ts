@@ -96,25 +96,22 @@ describe('attempts', () => {
 
 describe.each([{}, { catchUp: '1h', attempts: 2 } as const])('a task with %j', (options) => {
   // Without these options, a node that is only a moment late runs its tick, since no other would.
-  test.each(
-    'attempts' in options
-      ? ([
-          ['acquire', 200],
-          ['keep', 200],
-        ] as const)
-      : ([['acquire', 5_000]] as const),
-  )('leaves its tick to others if shutdown begins while it retries %s for %i ms', async (command, downMs) => {
-    const { link, locks } = nodes.start(options);
-    await nodes.until(-1);
-    link.before = (name): void => void (link.isDown = name === command && Date.now() < TICK + downMs);
-    await nodes.until(100);
-    internalsOf(locks).engine.shutdown.begin();
-    await nodes.until(downMs + 1_800);
-    expect(nodes.runs).toEqual([]);
-    await nodes.start(options).job.fireOnTick();
-    await nodes.until(downMs + 2_800);
-    expect(nodes.runs).toEqual([[TICK, 1]]);
-  });
+  const downMs = 'attempts' in options ? 200 : 5_000;
+  test.each(['acquire', ...('attempts' in options ? ['keep'] : [])])(
+    'leaves its tick to others if shutdown begins while it retries %s',
+    async (command) => {
+      const { link, locks } = nodes.start(options);
+      await nodes.until(-1);
+      link.before = (name): void => void (link.isDown = name === command && Date.now() < TICK + downMs);
+      await nodes.until(100);
+      internalsOf(locks).engine.shutdown.begin();
+      await nodes.until(downMs + 1_800);
+      expect(nodes.runs).toEqual([]);
+      await nodes.start(options).job.fireOnTick();
+      await nodes.until(downMs + 2_800);
+      expect(nodes.runs).toEqual([[TICK, 1]]);
+    },
+  );
 
   test('runs by hand right after a tick, but never beside it', async () => {
     const gate = deferred();

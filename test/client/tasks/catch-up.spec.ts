@@ -86,11 +86,12 @@ describe('catchUp', () => {
     ['another time zone', () => nodes.start({ catchUp, timeZone: 'Asia/Kolkata' })],
     ['a stopped job', () => nodes.start({ catchUp }).job.stop()],
     ['a lost record', () => Object.assign(nodes, { store: new MemoryLockStore() }).start({ catchUp })],
-  ])('a restart with %s catches up nothing', async (_, restart) => {
+  ])('a restart with %s catches up nothing', async (what, restart) => {
     await downUntil(5 * MINUTE);
     restart();
     await nodes.until(7 * MINUTE);
-    expect([nodes.runs, nodes.problems]).toEqual([[], []]);
+    const missed = what.startsWith('another') ? [expect.objectContaining({ kind: 'missed', tick: TICK })] : [];
+    expect([nodes.runs, nodes.problems]).toEqual([[], missed]);
   });
 
   test.each([200, 5 * MINUTE])('a job that is stopped until %d ms after a tick catches up nothing', async (ms) => {
@@ -208,13 +209,18 @@ describe('catchUp', () => {
     ['Europe/Paris', '2026-10-25T01:00Z'],
     ['Australia/Lord_Howe', '2026-10-03T15:30Z'],
   ])('when the clocks change in %s at %s', (timeZone, change) => {
-    test.each(['15 1,2 * * *', '*/20 * * * *'])('%s runs as often as it fires', async (cronTime) => {
-      jest.setSystemTime(Date.parse(change) - 2 * HOUR - MINUTE);
-      const fired: unknown[] = [];
-      nodes.start({ catchUp, cronTime, timeZone }).job.addCallback(() => void fired.push([Date.now(), 1]));
-      await jest.advanceTimersByTimeAsync(4 * HOUR);
-      expect([nodes.runs, nodes.problems]).toEqual([fired, []]);
-    });
+    test.each(['15 1,2 * * *', '*/20 * * * *'])(
+      '%s runs whenever it fires at a time that it stands for',
+      async (cronTime) => {
+        jest.setSystemTime(Date.parse(change) - 2 * HOUR - MINUTE);
+        const fired: number[][] = [];
+        nodes.start({ catchUp, cronTime, timeZone }).job.addCallback(() => void fired.push([Date.now(), 1]));
+        await jest.advanceTimersByTimeAsync(4 * HOUR);
+        // Before Lord Howe's change by half an hour, cron also fires at 01:45 for 02:15.
+        const extra = cronTime.startsWith('15') ? Date.parse('2026-10-04T01:45+10:30') : 0;
+        expect([nodes.runs, nodes.problems]).toEqual([fired.filter(([at]) => at !== extra), []]);
+      },
+    );
   });
 });
 

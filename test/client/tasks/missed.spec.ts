@@ -72,6 +72,34 @@ describe('a task with the default options', () => {
     expect(nodes.problems).toMatchObject([{ kind: 'abandoned', tick: TICK }]);
   });
 
+  test('reports a tick that passes behind the lease of a crashed run', async () => {
+    const [{ link, job, locks }] = [nodes.start({ work: async () => deferred().promise }), nodes.start({})];
+    await nodes.until(-5_000);
+    locks.runTask('export').catch(() => undefined);
+    await nodes.until(-4_000);
+    link.isDown = true;
+    await job.stop();
+    await nodes.until(2 * MINUTE);
+    expect(nodes.problems).toMatchObject([{ kind: 'missed', tick: TICK }]);
+    expect(codes()).toContain('TASK_ABANDONED');
+  });
+
+  test.each([
+    { cronTime: '30 * * * *' },
+    { timeZone: 'Europe/Paris' },
+    { attempts: 3 },
+    { attempts: 3, cronTime: '30 * * * *' },
+  ])('reports a miss although the restart changes the task to %j', async (options) => {
+    const node = nodes.start({});
+    await nodes.until(-1_000);
+    await node.stop();
+    await nodes.until(5 * MINUTE);
+    nodes.start(options);
+    nodes.start(options);
+    await nodes.until(7 * MINUTE);
+    expect([ran(), nodes.problems]).toMatchObject([[], [{ kind: 'missed', tick: TICK }]]);
+  });
+
   test.each(['scheduler', 'hand', 'direct call'])('misses nothing during a run by the %s', async (by) => {
     const gate = deferred();
     const options = { cronTime: '*/5 * * * *', work: async () => gate.promise };
@@ -154,12 +182,24 @@ describe('a task with the default options', () => {
 });
 
 describe('retryDelay', () => {
-  test('is the first delay, and doubles beyond an hour', async () => {
-    const starts: number[] = [];
-    const work = async () => (starts.push(Math.round((Date.now() - TICK) / MINUTE)), broken());
-    nodes.start({ cronTime: '0 2 * * *', attempts: 3, retryDelay: '40m', work });
-    await nodes.until(122 * MINUTE);
-    expect([starts, nodes.problems]).toMatchObject([[0, 40, 120], [{ kind: 'exhausted', attempt: 3 }]]);
+  const starts = (): number[] => nodes.tokens.map((token) => Math.round((token / 1_000 - TICK) / MINUTE));
+
+  test('is the first delay, and doubles', async () => {
+    nodes.start({ attempts: 3, retryDelay: '2m', work: broken });
+    await nodes.until(7 * MINUTE);
+    expect([starts(), nodes.problems]).toMatchObject([[0, 2, 6], [{ kind: 'exhausted', attempt: 3 }]]);
+  });
+
+  test('of more than an hour is not taken for a wrong clock', async () => {
+    nodes.start({ cronTime: '0 2 * * *', attempts: 2, retryDelay: '2h', work: broken });
+    await nodes.until(MINUTE);
+    expect([starts(), nodes.problems]).toEqual([[0], []]);
+    jest.setSystemTime(TICK + 2 * HOUR - MINUTE);
+    await nodes.until(2 * HOUR + MINUTE);
+    expect(nodes.runs).toEqual([
+      [TICK, 1],
+      [TICK, 2],
+    ]);
   });
 
   test('needs attempts', () => {

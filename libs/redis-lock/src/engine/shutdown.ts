@@ -66,12 +66,15 @@ export class Shutdown {
 
   /** See LockClient.drain. */
   async drain(): Promise<void> {
-    const { keeper, requests, releases, background } = this.deps;
+    const { settings, keeper, requests, releases, background } = this.deps;
     this.state = 'draining';
     time.clearTimeout(this.sweeper);
-    const outlasts = ({ settings, waitsFor }: LockRequest): boolean => settings.outlastsDrain === true && !waitsFor;
+    const outlasts = (request: LockRequest): boolean => request.settings.outlastsDrain === true && !request.waitsFor;
     requests.reject((request) => request.enclosingHolds === undefined && !outlasts(request));
+    const rejectOuter = (): void => requests.reject(({ enclosingHolds }) => enclosingHolds === undefined);
+    const timer = time.setTimeout(rejectOuter, settings.commandTimeoutMs);
     await this.waitUntil(() => keeper.holds.size === 0 && ![...requests].some(outlasts));
+    time.clearTimeout(timer);
     this.state = 'closed';
     requests.reject(() => true);
     await Promise.all([requests.untilEmpty(), background.waitForAll()]);

@@ -32,7 +32,7 @@ export interface LockSettings {
   readonly silent?: boolean;
   /** When the caller made its first request, if this is one of several. */
   readonly firstRequestedAt?: Moment;
-  /** Whether a drain waits for this request instead of rejecting it, unless it finds the lock taken. */
+  /** Whether a drain gives this request the time of one command, unless it has found the lock taken. */
   readonly outlastsDrain?: boolean;
   /** How long a caller that doesn't queue resends a failed command, in ms; see `RetryPolicy`. */
   readonly retryMs?: number | undefined;

@@ -89,7 +89,9 @@ export class CheckTimer {
   private sleep(ms: number): void {
     time.clearTimeout(this.timer);
     // A strong reference keeps a pending retry alive: nothing else may refer to a job for a single date any more.
-    const watch = this.dueAt === 0 && this.task.recovers ? { deref: (): CheckTimer => this } : new WeakRef(this);
+    // And it lets the timer notice that a job has been deleted.
+    const isNeeded = (this.dueAt === 0 && this.task.recovers) || (this.view?.next ?? Infinity) < Infinity;
+    const watch = isNeeded ? { deref: (): CheckTimer => this } : new WeakRef(this);
     this.timer = CheckTimer.timerFor(watch, Math.max(1, ms));
   }
 

@@ -32,7 +32,7 @@ export function accountedUntil(state: TaskState, { text }: Schedule, now: number
   const { schedule, nextTick, at = 0 } = settings.declared ?? record.declared ?? {};
   const isSame = schedule === text && latestDeclared(state)?.schedule === text;
   if (!isSame || nextTick === undefined || at > now + WRONG_CLOCK_MS) return undefined;
-  return Math.max(nextTick - 1, trusted(record.tick, now), trusted(record.missed?.tick, now));
+  return Math.max(nextTick - 1, handledUntil(record, now));
 }
 
 /** The later ticks of such a task, up to a time, that haven't run and that the record doesn't explain. */
@@ -41,14 +41,22 @@ export function unexplainedTicks(
   view: ScheduleView,
   { until, minHoldMs, now }: { until: number; minHoldMs: number; now: number },
 ): TickRange[] {
+  const { record, settings } = state;
   const { schedule } = view;
   const accounted = accountedUntil(state, schedule, now);
-  if (accounted === undefined || schedule.next(accounted) > until) return [];
-  const after = Math.max(accounted, view.started, switchedOffUntil(state, view, now));
-  const runs = state.record.runs.flatMap((run) => explainedBy(run, schedule, minHoldMs));
-  return spansOutside([...state.settings.pauses, ...runs], after, until).flatMap(
-    (span) => schedule.between(...span) ?? [],
-  );
+  if (accounted !== undefined && schedule.next(accounted) > until) return [];
+  const after = Math.max(accounted ?? handledUntil(record, now), view.started, switchedOffUntil(state, view, now));
+  const runs = record.runs.flatMap((run) => explainedBy(run, schedule, minHoldMs));
+  const spans = spansOutside([...settings.pauses, ...runs], after, until);
+  if (accounted !== undefined) return spans.flatMap((span) => schedule.between(...span) ?? []);
+  // Of a schedule that a deployment has replaced, only the next tick is known.
+  const tick = latestDeclared(state)?.nextTick ?? Infinity;
+  const isMissed = tick < view.upSince && spans.some(([from, to]) => from < tick && tick <= to);
+  return isMissed ? [{ firstTick: tick, tick, count: 1 }] : [];
+}
+
+function handledUntil({ tick, missed }: TaskRecord, now: number): number {
+  return Math.max(trusted(tick, now), trusted(missed?.tick, now));
 }
 
 /** A run explains its own tick, and those that it or its cooldown kept from starting. */

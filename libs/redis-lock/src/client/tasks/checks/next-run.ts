@@ -1,6 +1,6 @@
 import { TICK_WINDOW_MS } from '../ticks/schedule.js';
 import type { ScheduleView } from '../ticks/job-tracker.js';
-import type { TaskState } from '../record/record-store.js';
+import { BRIEF_LOCK, type TaskState } from '../record/record-store.js';
 import type { DueRun } from '../task-locks.js';
 import type { Recovery } from '../task-options.js';
 import type { Skipped, TaskProblem } from '../task-reporter.js';
@@ -36,8 +36,17 @@ export function planTask(
   const isClockWrong = Math.max(stored.tick, stored.since, failedAt) > now + WRONG_CLOCK_MS;
   const isPaused = currentPause(settings, now) !== undefined;
   let record = markAbandoned(stored);
-  if (view && recovery)
+  const addMissed = (known: ScheduleView, before: TaskRecord, until: number): void => {
+    const found = withMissed(record, unexplainedTicks({ record: before, settings }, known, { until, minHoldMs, now }));
+    record = found.record;
+    problems.push(...found.problems);
+  };
+  if (view && recovery) {
+    const before = record;
     record = withLocalKnowledge(isClockWrong ? { ...record, since: now, tick: 0 } : record, settings, view, now);
+    // Ticks from before the task had these options or this schedule aren't caught up.
+    if (record.schedule !== before.schedule) addMissed(view, before, Math.min(record.since, now - BRIEF_LOCK.ttlMs));
+  } else if (view) addMissed(view, record, starting === undefined ? now - TICK_WINDOW_MS : starting - 1);
 
   if (record.open) {
     const { tick, attempt, attempts = recovery ? 0 : Infinity } = record.open;
@@ -54,14 +63,8 @@ export function planTask(
     record = { ...record, open: undefined, runs };
   }
 
-  if (!view) return { record, problems, isSettled: true };
-  const until = starting === undefined ? now - TICK_WINDOW_MS : starting - 1;
-  const next: Plan = recovery
-    ? planCatchUp(record, settings, view, recovery, now)
-    : {
-        ...withMissed(record, unexplainedTicks({ record, settings }, view, { until, minHoldMs, now })),
-        isSettled: true,
-      };
+  if (!view || !recovery) return { record, problems, isSettled: true };
+  const next = planCatchUp(record, settings, view, recovery, now);
   return { ...next, problems: [...problems, ...next.problems], run: isPaused ? undefined : next.run };
 }
 

@@ -57,20 +57,25 @@ export class RecordCheck {
     const { record } = state;
     const findLast = (): number | undefined =>
       unexplainedTicks(state, view, { until: now, minHoldMs: this.task.minHoldMs, now }).at(-1)?.tick;
-    const isRelevant = this.leaseEndsAt !== 0 || hasPassedTicks(state, view, now);
-    const run = record.runs.find(isRunning);
-    const lock = isRelevant && run ? await this.deps.taskLocks.inspectTask() : undefined;
-    // A later holder is another node that has come to report the crash.
-    const hasCrashed = run && lock && (lock.status !== 'held' || (lock.heldSince ?? 0) > run.at + TICK_WINDOW_MS);
+    const isElsewhere = record.runs.some(isRunning) && !this.isRunningHere();
+    // Only its own node knows that a run is still going, so that node accounts for the ticks which it outlasts.
+    const isOwed = isElsewhere && hasPassedTicks(state, view, now);
+    const lock =
+      isOwed || (isElsewhere && this.leaseEndsAt !== 0) ? await this.deps.taskLocks.inspectTask() : undefined;
+    const hasCrashed = lock?.status === 'free';
     this.leaseEndsAt ??= now + (lock?.status === 'held' ? lock.remainingMs : 0);
     if (!lock || (now > this.leaseEndsAt && !hasCrashed)) this.leaseEndsAt = 0;
     if (findLast() !== undefined) await this.noteStarted(record, view);
     const last = findLast();
-    if (last === undefined && !hasCrashed) return this.leaseEndsAt === 0;
+    if (last === undefined && !hasCrashed) return this.leaseEndsAt === 0 && !isOwed;
     // A recent tick may still start. And near a tick, the lock could make a node skip it, so its run reports instead.
     const isQuiet = now - (last ?? 0) >= TICK_WINDOW_MS && view.next - now > TICK_WINDOW_MS;
     if (isQuiet) await this.report(view);
     return false;
+  }
+
+  private isRunningHere(): boolean {
+    return this.locks.engine.holdsOf(this.task.key).some(({ settings }) => !settings.silent);
   }
 
   private async report(view: ScheduleView | undefined): Promise<void> {

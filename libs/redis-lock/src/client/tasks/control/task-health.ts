@@ -89,13 +89,14 @@ export function findLateness(state: TaskState, own: Omit<Declared, 'at'> | undef
     return { overrunSince: ifPassed(following > Math.max(last.at, last.tick ?? 0) ? following : nextTick) };
   }
   if (currentPause(settings, now)) return {};
-  if (!own && (settings.stoppedAt ?? -1) >= (stored?.at ?? 0)) return { isStopped: nextTick <= now };
+  // A node that stops its job before it exits explains nothing. A live one notes the stop again at each tick.
+  if (!own && (settings.stoppedAt ?? -1) >= nextTick) return { isStopped: true };
   const resumedAt = settings.pauses.at(-1)?.until ?? 0;
   const isOver = record.tick >= nextTick || (isTime(Number(schedule)) && isPausedTick(settings, nextTick));
   const idleSince = Math.max(stored?.at ?? now, resumedAt, last ? last.at + (last.ms ?? 0) : 0);
   // Each node counts an interval from its own start, so two runs can be almost two periods apart.
   const dueAt = periodMs ? idleSince + 2 * periodMs : isOver ? Infinity : nextTick;
-  return { overdueSince: ifPassed(Math.max(resumedAt, Math.min(dueAt, record.open?.retryAt ?? Infinity))) };
+  return { overdueSince: ifPassed(Math.max(resumedAt, record.open?.retryAt ?? dueAt)) };
 }
 
 function intervalOf(schedule = ''): number | undefined {

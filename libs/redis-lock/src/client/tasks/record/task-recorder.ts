@@ -79,11 +79,7 @@ export class TaskRecorder {
    */
   async declare(state: TaskState, at: number, isDue: boolean, stoppedAt = 0): Promise<void> {
     const { declaration } = this.deps;
-    const stored = latestDeclared(state);
-    const hasRestarted = (state.settings.stoppedAt ?? -1) >= (stored?.at ?? 0) && declaration.active() !== undefined;
-    const declared = (isDue || hasRestarted || declaration.isNewerThan(stored, at)) && {
-      declared: declaration.own(at),
-    };
+    const declared = (isDue || declaration.isNewerThan(latestDeclared(state), at)) && { declared: declaration.own(at) };
     const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
     if (!this.locks.deps.store.answers || !(declared || stopped)) return;
     await this.recordStore.changeSettings((settings) => ({ ...settings, ...declared, ...stopped }), 0);
