@@ -15,7 +15,7 @@ import type { ConnectionOrText } from './store/redis/ioredis/connection-from-env
 import { warnIfMeantAsSeconds } from './shared/duration-unit-warning.js';
 import { unsetHint } from './shared/invalid-option.js';
 import { LockArgumentError } from './shared/lock.errors.js';
-import { checkAsyncContext, runOutsideContext } from './shared/async-context.js';
+import { runOutsideContext } from './shared/async-context.js';
 import type { ClientSettings } from './engine/model/settings.js';
 import type { LockStore } from './store/lock-store.js';
 import { MemoryLockStore } from './store/memory/memory.store.js';
@@ -121,7 +121,6 @@ export function resolveClientDeps(
   checkMethods(options.logger, 'logger', ['warn'], owner);
   const warnings = new Warnings(options.logger ?? defaultLogger, resolveWarningActions(options.warnings, owner));
   warnIfMeantAsSeconds(warnings, options, owner);
-  checkAsyncContext(warnings);
   checkMethods(telemetry, 'telemetry', ['observe'], owner);
   const { connection, nodes } = settings.enabled ? readServers(options, owner, warnings) : options;
   const { credentials } = options;

@@ -1,6 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import {
   Controller,
+  ForbiddenException,
   Get,
   Query,
   Sse,
@@ -11,7 +12,6 @@ import {
 } from '@nestjs/common';
 import { APP_INTERCEPTOR, ApplicationConfig, ExternalContextCreator } from '@nestjs/core';
 import { InterceptorsConsumer } from '@nestjs/core/interceptors/interceptors-consumer.js';
-import { RouterExecutionContext } from '@nestjs/core/router/router-execution-context.js';
 import { LockBusyError, RedisLockModule } from 'nestjs-redis-lock';
 import { concat, lastValueFrom, map, of, tap, timer, type Observable } from 'rxjs';
 import { InlineInterceptor, runInterceptorsInline } from '../../../libs/redis-lock/src/nest/http/inline-interceptor.js';
@@ -92,11 +92,17 @@ class Routes {
     await lastValueFrom(timer(50));
     refuse();
   }
+
+  @Sse('forbidden')
+  async forbidden(): Promise<void> {
+    await lastValueFrom(timer(50));
+    throw new ForbiddenException();
+  }
 }
 
 class OfAnotherCopy extends InlineInterceptor implements NestInterceptor {
   intercept = (): never => {
-    throw new Error('Nest has called it, which would log DEPENDENCY_CHANGED.');
+    throw new Error('Nest has called it as a link of a chain.');
   };
   appliesTo = (): boolean => true;
   mapValue = (value: unknown): string => `${String(value)}, mapped`;
@@ -105,7 +111,6 @@ class OfAnotherCopy extends InlineInterceptor implements NestInterceptor {
 
 describeWithRedis("The module's interceptor", () => {
   const fixture = NestFixture.use();
-  const changes = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('DEPENDENCY_CHANGED'));
 
   describe.each(PLATFORMS)('on %s', (platform) => {
     test.each([
@@ -136,13 +141,15 @@ describeWithRedis("The module's interceptor", () => {
       }
       expect([(await server.get('/guard')).status, seen]).toEqual([500, []]);
       expect((await server.get('/events')).text).toMatch(/data: first[^]*data: System busy, please try later/);
-      expect(changes()).toEqual([]);
     });
 
-    test("sends an event stream's plain result, and its late error, as events", async () => {
+    test("sends an event stream's plain result as an event, and an error before the stream as a status", async () => {
       const server = await fixture.server({ platform, controllers: [Routes] });
-      expect(await server.get('/event')).toMatchObject({ status: 200, text: expect.stringContaining('data: only') });
-      expect(await server.get('/late')).toMatchObject({ status: 200, text: expect.stringContaining('System busy') });
+      for (const _ of ['first request', 'later request']) {
+        expect(await server.get('/event')).toMatchObject({ status: 200, text: expect.stringContaining('data: only') });
+        expect(await server.get('/late')).toMatchObject({ status: 429, json: { error: 'LOCK_BUSY' } });
+        expect((await server.get('/forbidden')).status).toBe(403);
+      }
     });
 
     test('builds no chain for a route that has no other interceptor', async () => {
@@ -175,7 +182,7 @@ describeWithRedis("The module's interceptor", () => {
   test('runs inline beside that of another copy of the library', async () => {
     const providers = [{ provide: APP_INTERCEPTOR, useValue: new OfAnotherCopy() }];
     const server = await fixture.server({ controllers: [Routes], providers });
-    expect([(await server.get('/plain')).text, changes()]).toEqual(['plain, mapped', []]);
+    expect((await server.get('/plain')).text).toBe('plain, mapped');
   });
 
   test('keeps mapping the errors of a served route after another copy of the library has patched Nest', async () => {
@@ -185,12 +192,12 @@ describeWithRedis("The module's interceptor", () => {
     const { intercept } = consumer;
     fixture.closeLater(() => (consumer.intercept = intercept));
     const copy = (await import(BUILT_COPY)) as { runInterceptorsInline: typeof runInterceptorsInline };
-    await copy.runInterceptorsInline(server.app.get(ExternalContextCreator));
+    copy.runInterceptorsInline(server.app.get(ExternalContextCreator));
     expect(consumer.intercept).not.toBe(intercept);
     expect((await server.get('/rejects')).status).toBe(429);
   });
 
-  test('gives the same responses, and warns once, if Nest calls it like any other', async () => {
+  test('gives the same responses if Nest calls it like any other', async () => {
     const server = await fixture.server({ controllers: [Routes] });
     const consumer: { intercept: unknown } = InterceptorsConsumer.prototype;
     const { intercept } = consumer;
@@ -199,33 +206,16 @@ describeWithRedis("The module's interceptor", () => {
     expect(server.app.get(ApplicationConfig).getGlobalInterceptors()).toHaveLength(1);
     expect((await server.get('/plain')).text).toBe('plain');
     expect((await server.get('/rejects')).status).toBe(429);
-    expect(changes()).toEqual([expect.stringContaining('InterceptorsConsumer.intercept')]);
   });
 });
 
-test.each<[string, unknown]>([
-  ['is gone', undefined],
-  ['returns no promise', () => 'result'],
-  [
-    'takes its arguments in another order',
-    async function (this: InterceptorsConsumer, ...[list, args, instance, ...rest]: Parameters<typeof unpatched>) {
-      return unpatched.call(this, list, [instance], args, ...rest);
-    },
-  ],
-])("Nest's method isn't patched if it %s", async (_, intercept) => {
-  const prototype = Object.assign(Object.create(InterceptorsConsumer.prototype) as object, { intercept });
-  await runInterceptorsInline({ interceptorsConsumer: Object.create(prototype) } as unknown as ExternalContextCreator);
-  expect(prototype.intercept).toBe(intercept);
-});
-
-test.each([
-  ['is patched if the router calls it', true],
-  ["isn't patched if the router skips it", false],
-])("Nest's method %s for a route without interceptors", async (_, isCalled) => {
-  const create = jest.spyOn(RouterExecutionContext.prototype, 'create');
-  if (!isCalled) create.mockReturnValue(async () => undefined);
-  const prototype = Object.assign(Object.create(InterceptorsConsumer.prototype) as object, { intercept: unpatched });
-  await runInterceptorsInline({ interceptorsConsumer: Object.create(prototype) } as unknown as ExternalContextCreator);
-  create.mockRestore();
-  expect(prototype.intercept !== unpatched).toBe(isCalled);
+test.each<[string, boolean, unknown]>([
+  ['is as we know it', true, unpatched],
+  ['is wrapped by a tracer', true, (...args: unknown[]) => args],
+  ['is gone', false, undefined],
+  ['has other parameters', false, (call: unknown) => call],
+])("If Nest's method %s, whether it's patched is %s", (_, isPatched, intercept) => {
+  const prototype = { intercept };
+  runInterceptorsInline({ interceptorsConsumer: Object.create(prototype) } as unknown as ExternalContextCreator);
+  expect(prototype.intercept !== intercept).toBe(isPatched);
 });

@@ -118,8 +118,8 @@ describeWithRedis('Middleware and interceptors around an idempotent handler', ()
       }),
     );
     await pay();
-    const warnings = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('DEPENDENCY_CHANGED'));
+    const warnings = (): string[] => fixture.logs.of('warn').filter((line) => line.includes('@IdempotentHandler'));
     await waitFor(() => warnings().length);
-    expect(warnings()).toEqual([expect.stringContaining('ServerResponse.end')]);
+    expect(warnings()).toEqual([expect.stringContaining('[RESPONSE_INCOMPLETE]')]);
   });
 });

@@ -123,7 +123,7 @@ test('two applications with one task name and different schedules log a warning 
   expect(warnings).toContain('TASK_SCHEDULES_DIFFER');
 });
 
-test('a scheduler that no longer exposes its jobs causes a warning, and each tick still runs once', async () => {
+test('each tick still runs once with a scheduler that no longer exposes its jobs', async () => {
   @Injectable()
   class Reports {
     constructor(@Inject(SchedulerRegistry) readonly registry: SchedulerRegistry) {}
@@ -144,5 +144,5 @@ test('a scheduler that no longer exposes its jobs causes a warning, and each tic
   await start(Reports);
   await start(Reports).finally(() => spy.mockRestore());
   await jest.advanceTimersByTimeAsync(70_000);
-  expect([ticks, warnings]).toEqual([[TICK], ['DEPENDENCY_CHANGED', 'DEPENDENCY_CHANGED']]);
+  expect([ticks, warnings]).toEqual([[TICK], []]);
 });

@@ -1,6 +1,5 @@
-import type { ArgumentsHost, HttpServer } from '@nestjs/common';
 import { BaseExceptionFilter } from '@nestjs/core';
-import { LockError, LockShutdownError } from '../shared/lock.errors.js';
+import { LockError } from '../shared/lock.errors.js';
 
 /**
  * Adds `statusCode`, the deprecated alias of `httpStatus`, to all lock errors.
@@ -17,26 +16,6 @@ export function installStatusCode(): void {
   defineDefault('httpStatus', (error) => (definesStatusCode(error) ? error.statusCode : undefined));
   // Handlers that follow the package http-errors then don't send the message to the client.
   defineDefault('expose', () => false);
-}
-
-/** Whether Nest's own filter keeps the key of a lock error out of its response. */
-export function isKeyHiddenFromClients(): boolean {
-  const key = 'the-probed-key';
-  let sent = '';
-  const server: Partial<HttpServer> = {
-    isHeadersSent: () => false,
-    reply(_: unknown, body: unknown): never {
-      sent = JSON.stringify(body);
-      throw new Error('Stops the filter before it logs the error.');
-    },
-  };
-  const host = { getArgByIndex: () => ({}) } as unknown as ArgumentsHost;
-  try {
-    new BaseExceptionFilter(server as HttpServer).catch(new LockShutdownError(key), host);
-  } catch {
-    // Only the response matters. Without one, the filter has changed too much to tell.
-  }
-  return sent !== '' && !sent.includes(key);
 }
 
 function hideFromNest(): void {

@@ -1,7 +1,5 @@
-import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, executionAsyncResource } from 'node:async_hooks';
 import { types } from 'node:util';
-import { warnOfChangedDependency } from './changed-dependency.js';
-import type { Notices } from './warnings.js';
 
 /** The locks that the running code runs inside, as frames; see `engine/holding/scope-context.ts`. */
 export const asyncContext = new AsyncLocalStorage<object>();
@@ -44,23 +42,4 @@ export function enterContext(context: object): void {
 function resourceKey(): symbol | undefined {
   const key: unknown = Reflect.get(asyncContext, 'kResourceStore');
   return typeof key === 'symbol' ? key : undefined;
-}
-
-/** Warns if this version of Node leaves a context behind where {@link enterContext} can't remove it. */
-export function checkAsyncContext(warnings: Notices): void {
-  if (resourceKey() || !contextStaysOnResource()) return;
-  warnOfChangedDependency(warnings, {
-    dependency: 'Node',
-    member: 'AsyncLocalStorage.kResourceStore',
-    consequence: "the next request on a connection may be taken for part of the previous one's transaction",
-  });
-}
-
-function contextStaysOnResource(): boolean {
-  const storage = new AsyncLocalStorage<boolean>();
-  const resource = new AsyncResource('RedisLockProbe');
-  resource.runInAsyncScope(() => storage.enterWith(true));
-  const stays = resource.runInAsyncScope(() => storage.getStore()) === true;
-  storage.disable();
-  return stays;
 }

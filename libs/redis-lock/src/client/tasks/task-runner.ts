@@ -125,7 +125,6 @@ export class TaskRunner {
     if (firedAt !== undefined && this.job.isExtraFiring(firedAt)) return undefined;
     if (firedAt !== undefined) await locks.tasks.startThrottle.wait();
     const call = this.job.identifyCall(job, firedAt) ?? { periodMs: source.intervalMs, isDirect };
-    if (firedAt !== undefined && call.tick === undefined) this.job.warnIfUnreadable(locks.warnings);
     if (!isScheduled(call) && findTask()?.name === task.name) {
       // A task that calls itself is still in the same run.
       return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), async () => work());

@@ -1,11 +1,10 @@
 // As soon as a handler has one interceptor, Nest runs it behind a chain of Observables, with one link per interceptor.
 // That costs a simple route a third more CPU time. No public API can see a handler's errors before the application's
 // interceptors and filters do, so this file wraps the private method that builds the chain.
-import { RequestMethod, type CallHandler, type ExecutionContext, type NestInterceptor } from '@nestjs/common';
+import type { CallHandler, ExecutionContext, NestInterceptor } from '@nestjs/common';
 import { SSE_METADATA } from '@nestjs/common/constants.js';
 import type { ExternalContextCreator } from '@nestjs/core';
-import { RouterExecutionContext } from '@nestjs/core/router/router-execution-context.js';
-import { catchError, from, isObservable, lastValueFrom, map, throwError, type Observable } from 'rxjs';
+import { catchError, from, isObservable, map, of, throwError, type Observable } from 'rxjs';
 import { isThenable } from '../../shared/thenable.js';
 
 /** One call of a handler. */
@@ -75,12 +74,14 @@ export abstract class InlineInterceptor {
   }
 }
 
+type ResultMapper = Pick<InlineInterceptor, 'mapResult'>;
+
 /** A handler's interceptors, without links for the inline ones. */
 interface Plan {
   /** What Nest builds the chain from. */
   readonly links: NestInterceptor[];
   /** The inline interceptors, from the inside out. They also map what the links before them throw. */
-  readonly around: InlineInterceptor[];
+  readonly around: ResultMapper[];
 }
 
 /** A plan is kept on Nest's list of interceptors, where the patch of another copy of the library finds it too. */
@@ -88,28 +89,26 @@ const PLAN = Symbol.for('nestjs-redis-lock.interceptor-plan');
 
 type InterceptorList = NestInterceptor[] & { readonly [PLAN]?: Plan };
 
-const PASS_THROUGH: NestInterceptor = { intercept: (_, next) => next.handle() };
+/** Behind a chain, the plain result of an `@Sse()` handler is an event. Applications may rely on that. */
+const AS_EVENTS: ResultMapper = {
+  mapResult: (result) => result.then((value) => (isObservable(value) ? value : of(value))),
+};
 
-const patches = new WeakMap<object, Promise<void>>();
+const patched = new WeakSet<Consumer>();
 
 /**
- * Takes each {@link InlineInterceptor} out of the chains that Nest builds; handlers without one aren't affected. If this
- * version of Nest works differently, nothing is patched, and Nest calls them like any other interceptor.
+ * Takes each {@link InlineInterceptor} out of the chains that Nest builds; handlers without one aren't affected. If Nest's
+ * method has another shape, nothing is patched, and Nest calls them like any other interceptor.
  */
-export async function runInterceptorsInline(contextCreator: ExternalContextCreator): Promise<void> {
+export function runInterceptorsInline(contextCreator: ExternalContextCreator): void {
   const consumer: unknown = Reflect.get(contextCreator, 'interceptorsConsumer');
   if (typeof consumer !== 'object' || consumer === null) return;
   // The router, the microservices and the gateways have instances of their own.
   const prototype = Object.getPrototypeOf(consumer) as Consumer;
-  if (!patches.has(prototype)) patches.set(prototype, patchIfKnown(prototype, consumer as Consumer));
-  await patches.get(prototype);
-}
-
-async function patchIfKnown(prototype: Consumer, consumer: Consumer): Promise<void> {
   const { intercept } = prototype;
-  const probe = async (): Promise<boolean> =>
-    (await buildsChainsAsKnown(intercept, consumer)) && routerPassesEmptyLists();
-  if (!(await probe().catch(() => false))) return;
+  // A tracer's wrapper may declare no parameters.
+  if (patched.has(prototype) || typeof intercept !== 'function' || ![0, 6].includes(intercept.length)) return;
+  patched.add(prototype);
   prototype.intercept = function interceptInline(interceptors, args, instance, handler, next, type): Promise<unknown> {
     const { links, around } = interceptors[PLAN] ?? createPlan(interceptors, handler, type);
     let result = intercept.call(this, links, args, instance, handler, next, type);
@@ -126,11 +125,10 @@ function createPlan(interceptors: NestInterceptor[], handler: object, type: stri
       continue;
     }
     plan.around.unshift(interceptor);
-    // An event stream keeps its chain: behind one, it opens while the handler runs, and a plain result is an event.
-    if (plan.links.length > 0 || sendsEvents(handler)) {
-      plan.links.push(joinLinks(plan.links.pop() ?? PASS_THROUGH, interceptor));
-    }
+    const outer = plan.links.pop();
+    if (outer) plan.links.push(joinLinks(outer, interceptor));
   }
+  if (plan.around.length > 0 && Reflect.getMetadata(SSE_METADATA, handler) === true) plan.around.push(AS_EVENTS);
   // The router prepares for a chain on each request unless its own list is empty.
   if (type === 'http' && plan.links.length === 0) interceptors.length = 0;
   Object.defineProperty(interceptors, PLAN, { value: plan });
@@ -141,42 +139,9 @@ function isInline(interceptor: object): interceptor is InlineInterceptor {
   return (interceptor as Partial<InlineInterceptor>)[INLINE] === true;
 }
 
-/** Whether a handler has `@Sse()`. */
-export function sendsEvents(handler: object): boolean {
-  return Reflect.getMetadata(SSE_METADATA, handler) === true;
-}
-
 /** Returns one link that does the work of two. */
 function joinLinks(outer: NestInterceptor, inline: InlineInterceptor): NestInterceptor {
   return {
     intercept: (context, next) => outer.intercept(context, { handle: () => inline.interceptInline(context, next) }),
   };
-}
-
-/** Calls Nest's method with and without an interceptor. It may also reject. */
-async function buildsChainsAsKnown(intercept: Consumer['intercept'], consumer: Consumer): Promise<boolean> {
-  const handler = async (): Promise<string> => 'result';
-  const run = (interceptors: NestInterceptor[]): Promise<unknown> =>
-    intercept.call(consumer, interceptors, ['argument'], {}, handler, handler, 'probe').then((result) => result);
-  const describe: NestInterceptor = {
-    intercept: (context, next) =>
-      next.handle().pipe(map((value: string) => [context.getType(), ...context.getArgs<string[]>(), value].join())),
-  };
-  const [plain, chained] = [await run([]), await run([describe])];
-  return plain === 'result' && isObservable(chained) && (await lastValueFrom(chained)) === 'probe,argument,result';
-}
-
-/** Sends a request through a router made of stubs, to see that it calls `intercept` for a route with no interceptors. */
-async function routerPassesEmptyLists(): Promise<boolean> {
-  const called = new Set<string | symbol>();
-  const record = (method: string | symbol): [] => {
-    called.add(method);
-    return [];
-  };
-  const stub = new Proxy({}, { get: (_, method) => () => record(method) });
-  const stubs = Array.from({ length: RouterExecutionContext.length }, () => stub);
-  const router = Reflect.construct(RouterExecutionContext, stubs) as RouterExecutionContext;
-  const controller = { handle: (): void => undefined };
-  await router.create(controller, controller.handle, 'handle', '', RequestMethod.GET)({}, {}, controller.handle);
-  return called.has('intercept');
 }

@@ -2,15 +2,12 @@ import {
   HttpException,
   type CallHandler,
   type ExecutionContext,
-  type InjectionToken,
   type NestInterceptor,
   type Provider,
 } from '@nestjs/common';
-import { APP_INTERCEPTOR, ExternalContextCreator, HttpAdapterHost } from '@nestjs/core';
+import { APP_INTERCEPTOR, ExternalContextCreator, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import type { Observable } from 'rxjs';
-import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
 import { isLockError, LockTimeoutError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
-import type { Notices } from '../../shared/warnings.js';
 import { responseTo, completeResponse, HTTP_RESPONSES, type HttpAnswer, type HttpAnswers } from './error-responses.js';
 import { InlineInterceptor, runInterceptorsInline, type Call } from './inline-interceptor.js';
 import { IntrinsicException } from '../../compat/nest-10.js';
@@ -38,22 +35,24 @@ export class LockGraphqlException extends IntrinsicException {
   }
 }
 
-/** The global interceptor of the lock service with this token. */
-export function lockHttpProvider(service: InjectionToken): Provider {
-  return {
-    provide: APP_INTERCEPTOR,
-    inject: [service, HttpAdapterHost, ExternalContextCreator, { token: HTTP_RESPONSES, optional: true }],
-    useFactory: async (
-      locks: { readonly warnings?: Notices } | undefined,
-      adapterHost: HttpAdapterHost,
-      contextCreator: ExternalContextCreator,
-      responses: HttpAnswers | false = {},
-    ) => {
-      await runInterceptorsInline(contextCreator);
-      return new LockHttpInterceptor(responses, adapterHost, locks?.warnings);
-    },
-  };
-}
+/** The global interceptor of an instance of the module. */
+export const lockHttpProvider: Provider = {
+  provide: APP_INTERCEPTOR,
+  inject: [ModulesContainer, HttpAdapterHost, ExternalContextCreator, { token: HTTP_RESPONSES, optional: true }],
+  useFactory: (
+    modules: ModulesContainer,
+    adapterHost: HttpAdapterHost,
+    contextCreator: ExternalContextCreator,
+    responses: HttpAnswers | false | undefined,
+  ) => {
+    // A named instance can't inject the option of an unnamed one that isn't global, and leaves the errors to that one.
+    const isHidden = !responses && [...modules.values()].some(({ providers }) => providers.has(HTTP_RESPONSES));
+    // Nest skips a provider that has no interceptor.
+    if (responses === false || isHidden) return null;
+    runInterceptorsInline(contextCreator);
+    return new LockHttpInterceptor(responses ?? {}, adapterHost);
+  },
+};
 
 /**
  * Turns lock errors into HTTP and GraphQL responses. It's an interceptor rather than a filter, because a catch-all
@@ -61,32 +60,20 @@ export function lockHttpProvider(service: InjectionToken): Provider {
  * logged like any unexpected error.
  */
 class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
-  private hasWarned = false;
-
   constructor(
-    private readonly responses: HttpAnswers | false,
+    private readonly responses: HttpAnswers,
     private readonly adapterHost: HttpAdapterHost,
-    /** Missing if a test has replaced the service with a mock. */
-    private readonly warnings: Notices | undefined,
   ) {
     super();
   }
 
   /** Nest only calls this if the interceptor can't run inline. The responses are the same. */
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
-    if (!this.hasWarned && typeof this.warnings?.warn === 'function') {
-      this.hasWarned = true;
-      warnOfChangedDependency(this.warnings, {
-        dependency: '@nestjs/core',
-        member: 'InterceptorsConsumer.intercept',
-        consequence: 'turning lock errors into responses slows down every route',
-      });
-    }
     return this.interceptInline(context, next);
   }
 
   override appliesTo(type: string | undefined): boolean {
-    return this.responses !== false && (type === 'http' || type === 'graphql');
+    return type === 'http' || type === 'graphql';
   }
 
   override mapValue(value: unknown, call: Call): unknown {
@@ -94,7 +81,7 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
   }
 
   override mapError(error: unknown, { type, args }: Call): unknown {
-    if (!isLockError(error) || !this.responses) return error;
+    if (!isLockError(error)) return error;
     const response = responseTo(error, this.responses);
     if (!response) return error;
     if (type === 'graphql') return new LockGraphqlException(error, response);
@@ -106,7 +93,7 @@ class LockHttpInterceptor extends InlineInterceptor implements NestInterceptor {
     try {
       this.adapterHost.httpAdapter.setHeader(response, 'Retry-After', String(Math.max(1, Math.ceil(waitedMs / 1000))));
     } catch {
-      // The response has begun, as an event stream's does at once. The client must still get the lock error.
+      // The response has begun, as an event stream's may have. The client must still get the lock error.
     }
   }
 

@@ -9,7 +9,7 @@ import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { LockBusyError, LockTimeoutError } from '../../shared/lock.errors.js';
 import { withTimeout } from '../../shared/timeout.js';
 import type { LockWarningCode } from '../../shared/warning-codes.js';
-import { LockWarningError, type Notices } from '../../shared/warnings.js';
+import { LockWarningError } from '../../shared/warnings.js';
 import { rawResponse, acquireWhileConnected } from '../http/http-response.js';
 import { HandlerWork } from '../handlers/handler-work.js';
 import type { Method } from '../locked/decorated-method.js';
@@ -18,7 +18,7 @@ import { createKeyError } from './idempotency-key.js';
 import { replay } from './replay.js';
 import { identifyRequest, type IdempotentRequest, type RequestIdentity } from './request-identity.js';
 import { GRACE_MS, ResponseRecorder } from './response-recorder.js';
-import { checkHeldBack, type HttpResponse } from './response-writes.js';
+import type { HttpResponse } from './response-writes.js';
 import { ownHeaders } from './stored-headers.js';
 import { snapshotOf, toStoredResponse, type Outcome, type StoredResponse } from './stored-response.js';
 import { isRolledBack, onWorkReturned } from '../../transactions/holding/after-commit.js';
@@ -60,10 +60,6 @@ export class IdempotentExchange {
   private isAbandoned = false;
   /** Passes the result, or an error, to the outer interceptors while the lock is still held. */
   private emit: (outcome: unknown) => void = () => undefined;
-  /** Logs each warning once, instead of for every request. */
-  private readonly notices: Notices = {
-    warn: (code, message) => this.deps.locks.warnings.warn(code, message, { once: message }),
-  };
 
   constructor(private readonly deps: ExchangeDeps) {
     this.response = deps.context.switchToHttp().getResponse<HttpResponse>();
@@ -107,7 +103,7 @@ export class IdempotentExchange {
 
   private async runOrReplay(): Promise<unknown> {
     const { locks, name, keys, options, context } = this.deps;
-    const identity = await identifyRequest(context.switchToHttp().getRequest<IdempotentRequest>(), this.notices);
+    const identity = await identifyRequest(context.switchToHttp().getRequest<IdempotentRequest>());
     const once = async ([key, ...others]: readonly LockKey[], signal: AbortSignal): Promise<StoredResponse> =>
       locks.idempotent(
         key as LockKey,
@@ -142,7 +138,7 @@ export class IdempotentExchange {
     const { maxBytes = DEFAULT_MAX_BYTES } = options;
     const before = response.getHeaders();
     const ownScope = (): LockScope | undefined => findScope(({ handle }) => handle === lock);
-    this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined, this.notices);
+    this.recorder = new ResponseRecorder(raw, maxBytes, () => ownScope() !== undefined);
     const work = new HandlerWork(method, context, (_, call) => call());
     const handled = lastValueFrom(
       work.run(() => next.handle()),
@@ -168,7 +164,6 @@ export class IdempotentExchange {
     // The response must be stored before a fixed lease ends.
     const limitMs = ownScope()?.hold.settings.renew === false ? lock.remaining / 2 : undefined;
     const recording = await this.recorder.waitForRecording(limitMs);
-    checkHeldBack(response, raw, this.notices);
     const outcome: Outcome = { snapshot, recording, sentStatus: this.recorder.sentStatus, before };
     // The handler may have stopped reading the body halfway, and its response mustn't wait for the rest forever.
     const content = await withTimeout(identity.content(), GRACE_MS, Error).catch(() => undefined);
@@ -222,6 +217,6 @@ export class IdempotentExchange {
           'body, put its @UseInterceptors above @IdempotentHandler.',
       );
     }
-    return replay(stored, this.response, this.raw, this.notices);
+    return replay(stored, this.response, this.raw);
   }
 }

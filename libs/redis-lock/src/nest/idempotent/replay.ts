@@ -1,5 +1,4 @@
 import type { ServerResponse } from 'node:http';
-import type { Notices } from '../../shared/warnings.js';
 import { hasBody, headersIn, hookWrites, type HttpResponse } from './response-writes.js';
 import type { SentResponse, StoredResponse } from './stored-response.js';
 
@@ -10,12 +9,7 @@ const REPLACED = /^(?:content-(?!security)|(?:etag|location|transfer-encoding|tr
  * Prepares a replay, and returns the value for the outer interceptors. They must finish as usual, because they may hold
  * locks or transactions, but the stored response replaces their output.
  */
-export function replay(
-  stored: StoredResponse,
-  response: HttpResponse,
-  raw: ServerResponse,
-  warnings: Notices,
-): unknown {
+export function replay(stored: StoredResponse, response: HttpResponse, raw: ServerResponse): unknown {
   const { sent, noResult, body } = stored;
   const { status, headers } = sent && noResult ? { status: sent.status, headers: {} } : stored;
   response.status(status);
@@ -35,7 +29,6 @@ export function replay(
     raw,
     { ...sent, headers: { ...sent.headers, ...cookies } },
     base64 === undefined ? Buffer.from(text) : Buffer.from(base64, 'base64'),
-    warnings,
   );
   return noResult ? valueOf(sent) : body;
 }
@@ -48,16 +41,11 @@ function valueOf({ headers, text }: SentResponse): unknown {
   }
 }
 
-function sendInstead(
-  response: ServerResponse,
-  { status, headers }: SentResponse,
-  bytes: Buffer,
-  warnings: Notices,
-): void {
+function sendInstead(response: ServerResponse, { status, headers }: SentResponse, bytes: Buffer): void {
   const setAll = (all: SentResponse['headers']): void => {
     for (const [name, value] of Object.entries(all)) if (value !== undefined) response.setHeader(name, value);
   };
-  const unhook = hookWrites(response, warnings, (method, args) => {
+  const unhook = hookWrites(response, (method, args) => {
     const callback = args.find((each) => typeof each === 'function') as (() => void) | undefined;
     if (method === 'write') {
       if (callback) queueMicrotask(callback);

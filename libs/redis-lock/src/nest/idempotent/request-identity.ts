@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import type { Notices } from '../../shared/warnings.js';
 import { elementsOf, isPlain, jsonDigest } from './json-digest.js';
 import { UnreadBody } from './unread-body.js';
 
@@ -27,7 +26,7 @@ export interface RequestIdentity {
 type Upload = Partial<Record<'fieldname' | 'originalname' | 'mimetype' | 'size' | 'buffer' | 'path', unknown>>;
 
 /** Captures the identity of a request before its handler can change the body or move the files. */
-export async function identifyRequest(request: IdempotentRequest, warnings: Notices): Promise<RequestIdentity> {
+export async function identifyRequest(request: IdempotentRequest): Promise<RequestIdentity> {
   const { method, originalUrl, headers, body } = request;
   const raw = (request['raw'] ?? request) as IncomingMessage;
   const rest: unknown[] = [];
@@ -44,7 +43,7 @@ export async function identifyRequest(request: IdempotentRequest, warnings: Noti
   const length = headers['content-length'];
   const hasBody = length === undefined ? 'transfer-encoding' in headers || raw.httpVersionMajor > 1 : length !== '0';
   if (hasBody && raw.readable && !raw.readableDidRead) {
-    const unread = new UnreadBody(raw, warnings);
+    const unread = new UnreadBody(raw);
     return { fingerprint, isPartial: false, content: async () => unread.digest() };
   }
   if (hasBody && body === undefined) rest.push(request['rawBody'] ?? markPartial());

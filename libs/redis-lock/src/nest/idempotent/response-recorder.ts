@@ -1,7 +1,6 @@
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
 import { time } from '../../shared/time.js';
-import type { Notices } from '../../shared/warnings.js';
 import { deferHead, hasBody, headersIn, hookWrites, type WriteMethod } from './response-writes.js';
 
 /** A whole response, as it was written. */
@@ -39,9 +38,8 @@ export class ResponseRecorder {
     private readonly response: ServerResponse,
     private readonly maxBytes: number,
     private readonly isInHandler: () => boolean,
-    warnings: Notices,
   ) {
-    this.unhook = hookWrites(response, warnings, (method, args, proceed) => this.onWrite(method, args, proceed));
+    this.unhook = hookWrites(response, (method, args, proceed) => this.onWrite(method, args, proceed));
     response.once('pipe', (source) => (this.source = source));
     if (response.headersSent) this.head = { status: response.statusCode, headers: {} };
   }

@@ -1,6 +1,4 @@
 import type { OutgoingHttpHeader, OutgoingHttpHeaders, ServerResponse } from 'node:http';
-import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
-import type { Notices } from '../../shared/warnings.js';
 
 /** The methods through which Express, Fastify and handlers send everything. */
 export type WriteMethod = 'writeHead' | 'write' | 'end';
@@ -15,27 +13,14 @@ export interface HttpResponse {
   header(name: string, value: unknown): unknown;
   getHeaders(): OutgoingHttpHeaders;
   send(): unknown;
-  /** Fastify only. */
-  readonly sent?: boolean;
 }
 
-/** Passes every write to a hook, until you call the returned function. Warns if the response ends without it. */
-export function hookWrites(response: ServerResponse, warnings: Notices, hook: WriteHook): () => void {
+/** Passes every write to a hook, until you call the returned function. */
+export function hookWrites(response: ServerResponse, hook: WriteHook): () => void {
   let isHooked = true;
-  // A response that has begun may have been ended already, by middleware that finishes it later.
-  let hasEnded = response.headersSent;
-  response.once('finish', () => {
-    if (hasEnded) return;
-    warnOfChangedDependency(warnings, {
-      dependency: 'HTTP adapter or middleware',
-      member: 'call of ServerResponse.end',
-      consequence: '@IdempotentHandler can neither store nor replay its responses',
-    });
-  });
   for (const method of ['writeHead', 'write', 'end'] as const) {
     const original = response[method] as (...args: unknown[]) => unknown;
     const hooked = (...args: unknown[]): unknown => {
-      hasEnded ||= method === 'end';
       const proceed = (): unknown => original.apply(response, args);
       return isHooked ? hook(method, args, proceed) : proceed();
     };
@@ -43,16 +28,6 @@ export function hookWrites(response: ServerResponse, warnings: Notices, hook: Wr
   }
   // Putting the originals back would also remove what others have wrapped around them since.
   return () => void (isHooked = false);
-}
-
-/** Warns if Fastify doesn't consider a held-back response sent. It relies on `writableEnded`, which we override. */
-export function checkHeldBack(response: HttpResponse, raw: ServerResponse, warnings: Notices): void {
-  if (!raw.writableEnded || response.sent !== false) return;
-  warnOfChangedDependency(warnings, {
-    dependency: 'fastify',
-    member: 'Reply.sent',
-    consequence: 'it may try to respond twice under @IdempotentHandler',
-  });
 }
 
 /** The headers among the arguments of `writeHead`, with lowercase names. */

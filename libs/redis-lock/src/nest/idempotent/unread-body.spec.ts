@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
-import { expect, jest, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { UnreadBody } from './unread-body.js';
 
 test('the digest of a multipart body depends on neither its boundary nor its chunks', async () => {
@@ -10,19 +10,15 @@ test('the digest of a multipart body depends on neither its boundary nor its chu
     const headers = { 'content-type': `multipart/form-data; boundary="${boundary}"` };
     for (let size = 1; size <= body.length; size++) {
       const chunks = Readable.from(body.match(new RegExp(`.{1,${size}}`, 'gsu')) ?? []);
-      digests.add(
-        await new UnreadBody(Object.assign(chunks, { headers }) as IncomingMessage, { warn: jest.fn() }).digest(),
-      );
+      digests.add(await new UnreadBody(Object.assign(chunks, { headers }) as IncomingMessage).digest());
     }
   }
   expect([...digests]).toEqual([expect.stringMatching(/^.{43}$/u)]);
 });
 
-test('warns if the data of a request no longer passes through emit', async () => {
-  const warn = jest.fn();
+test('there is no digest if the data of a request bypasses emit', async () => {
   const request = Object.assign(Readable.from(['ab']), { headers: {} }) as IncomingMessage;
-  const body = new UnreadBody(request, { warn });
+  const body = new UnreadBody(request);
   Reflect.deleteProperty(request, 'emit');
   expect(await body.digest()).toBeUndefined();
-  expect(warn.mock.calls).toEqual([['DEPENDENCY_CHANGED', expect.stringContaining('IncomingMessage.emit')]]);
 });

@@ -1,8 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { finished } from 'node:stream/promises';
-import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
-import type { Notices } from '../../shared/warnings.js';
 
 /**
  * Hashes a body that no parser has read yet, while the handler or an interceptor reads it. A multipart boundary is left
@@ -15,10 +13,7 @@ export class UnreadBody {
   private rest = '';
   private bytes = 0;
 
-  constructor(
-    private readonly request: IncomingMessage,
-    private readonly warnings: Notices,
-  ) {
+  constructor(private readonly request: IncomingMessage) {
     const match = /^multipart\/.*;\s*boundary=(?:"([^"]+)"|([^;\s]+))/iu.exec(request.headers['content-type'] ?? '');
     this.boundary = match ? `--${match[1] ?? match[2]}` : '';
     // Wraps `emit`, because a `data` listener would start the stream before its real reader is attached.
@@ -34,14 +29,8 @@ export class UnreadBody {
     const { request } = this;
     if (request.listenerCount('data') === 0) request.resume();
     await finished(request).catch(() => undefined);
-    if (request.readableDidRead && this.bytes === 0) {
-      warnOfChangedDependency(this.warnings, {
-        dependency: 'Node',
-        member: "IncomingMessage.emit('data')",
-        consequence: "@IdempotentHandler can't compare bodies that no parser has read",
-      });
-      return undefined;
-    }
+    // The data has bypassed `emit`.
+    if (request.readableDidRead && this.bytes === 0) return undefined;
     const isWhole = request.readableEnded && this.bytes >= Number(request.headers['content-length'] ?? 0);
     if (!isWhole) return undefined;
     return this.bytes === 0 ? '' : this.hash.update(this.rest, 'latin1').digest('base64url');

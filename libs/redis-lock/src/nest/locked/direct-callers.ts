@@ -2,24 +2,23 @@ import 'reflect-metadata';
 import type { Type } from '@nestjs/common';
 
 /** A decorator whose package calls a method without interceptors. None of these packages has to be installed. */
-export interface DirectCaller {
+interface DirectCaller {
   readonly decorator: string;
-  readonly dependency: string;
-  /** The private metadata key that the decorator sets. `checkDirectCallers` verifies it. */
+  /** The private metadata key that the decorator sets. */
   readonly key: string;
   /** For a class decorator, the method that is called. */
   readonly method?: string;
 }
 
-export const DIRECT_CALLERS: readonly DirectCaller[] = [
-  { decorator: 'OnEvent', dependency: '@nestjs/event-emitter', key: 'EVENT_LISTENER_METADATA' },
-  { decorator: 'Cron', dependency: '@nestjs/schedule', key: 'SCHEDULE_CRON_OPTIONS' },
-  { decorator: 'Interval', dependency: '@nestjs/schedule', key: 'SCHEDULE_INTERVAL_OPTIONS' },
-  { decorator: 'Timeout', dependency: '@nestjs/schedule', key: 'SCHEDULE_TIMEOUT_OPTIONS' },
-  { decorator: 'Processor', dependency: '@nestjs/bullmq', key: 'bullmq:processor_metadata', method: 'process' },
-  { decorator: 'CommandHandler', dependency: '@nestjs/cqrs', key: '__commandHandler__', method: 'execute' },
-  { decorator: 'QueryHandler', dependency: '@nestjs/cqrs', key: '__queryHandler__', method: 'execute' },
-  { decorator: 'EventsHandler', dependency: '@nestjs/cqrs', key: '__eventsHandler__', method: 'handle' },
+const DIRECT_CALLERS: readonly DirectCaller[] = [
+  { decorator: 'OnEvent', key: 'EVENT_LISTENER_METADATA' },
+  { decorator: 'Cron', key: 'SCHEDULE_CRON_OPTIONS' },
+  { decorator: 'Interval', key: 'SCHEDULE_INTERVAL_OPTIONS' },
+  { decorator: 'Timeout', key: 'SCHEDULE_TIMEOUT_OPTIONS' },
+  { decorator: 'Processor', key: 'bullmq:processor_metadata', method: 'process' },
+  { decorator: 'CommandHandler', key: '__commandHandler__', method: 'execute' },
+  { decorator: 'QueryHandler', key: '__queryHandler__', method: 'execute' },
+  { decorator: 'EventsHandler', key: '__eventsHandler__', method: 'handle' },
 ];
 
 /** Returns the decorator whose package calls this method without interceptors; undefined if none is known. */
@@ -28,7 +27,7 @@ export function findDirectCaller(type: Type, name: PropertyKey): string | undefi
   return found && `@${found.decorator}`;
 }
 
-export function isCalledBy({ key, method }: DirectCaller, type: Type, name: PropertyKey): boolean {
+function isCalledBy({ key, method }: DirectCaller, type: Type, name: PropertyKey): boolean {
   if (method !== undefined) return method === name && Reflect.hasMetadata(key, type);
   const member: unknown = Reflect.get(type.prototype as object, name);
   return typeof member === 'function' && Reflect.hasMetadata(key, member);

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import 'reflect-metadata';
-import { Get } from '@nestjs/common';
+import { METHOD_METADATA, PATH_METADATA } from '@nestjs/common/constants.js';
 import { LockKey, type LockKeys } from '../../client/key/lock-key.js';
 import { KeyTemplate, type Placeholder } from '../../client/key/key-template.js';
 import { isLockError, LockArgumentError, type LockBusyError, type LockTimeoutError } from '../../shared/lock.errors.js';
@@ -165,12 +165,9 @@ export function withRouteHint<Key>(
   };
 }
 
-/** Whether a method has the metadata of Nest's route decorators, whatever keys this version of Nest uses. */
+/** Whether a method has the metadata of Nest's route decorators. */
 export function isRoute(handler: object): boolean {
-  const route = (): void => {};
-  Get()({}, 'route', { value: route });
-  const keys = Reflect.getOwnMetadataKeys(route) as unknown[];
-  return keys.length > 0 && keys.every((key) => Reflect.hasMetadata(key, handler));
+  return Reflect.hasMetadata(PATH_METADATA, handler) && Reflect.hasMetadata(METHOD_METADATA, handler);
 }
 
 function rootReader(

@@ -40,7 +40,7 @@ export function withLockProviders(
         return new LockStartup(modules, instances, locks, name);
       },
     },
-    lockHttpProvider(token),
+    lockHttpProvider,
   ];
   const exported: NonNullable<DynamicModule['exports']> = [token];
   if (name === undefined) {

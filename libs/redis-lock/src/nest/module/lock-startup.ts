@@ -5,7 +5,6 @@ import { ScheduledTasks } from '../schedule/scheduled-tasks.js';
 import type { LockService } from '../service/lock.service.js';
 import type { LockInstances } from './lock-instances.js';
 import { StartupReport } from './startup-report.js';
-import { checkNestInternals } from './nest-internals.js';
 
 /** Checks and starts what the decorators of one instance declare. If that fails, so does the application's startup. */
 export class LockStartup implements OnApplicationBootstrap {
@@ -27,7 +26,6 @@ export class LockStartup implements OnApplicationBootstrap {
     instances.startLast(() => tasks.checkSchedules());
     await instances.start(() => {
       instances.warnOfDuplicate(locks);
-      checkNestInternals(modules, locks);
       new StartupReport(modules, name, locks).start();
       tasks.start();
       new Leaders(modules, locks, name).start();

@@ -34,7 +34,7 @@ export class RedisLockModule extends ConfigurableModuleClass {
     assertOptionsObject(options, 'RedisLockModule.forRoot');
     const module = super.forRoot(options);
     if (options.http !== false) return module;
-    // Leaving out the interceptor also avoids patching how Nest calls handlers.
+    // The provider would leave a `null` in Nest's list of global interceptors.
     const providers = module.providers?.filter((each) => !('provide' in each) || each.provide !== APP_INTERCEPTOR);
     return { ...module, providers };
   }

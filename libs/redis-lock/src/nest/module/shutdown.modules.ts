@@ -89,8 +89,3 @@ function setDistance(modules: ModulesContainer, type: object, distance: number):
   for (const module of modules.values())
     if (module.metatype === type) module.distance = IS_NEST_10 ? -distance : distance;
 }
-
-/** Whether this version of Nest gives its modules the distance that {@link setDistance} changes. */
-export function canSetDistance(modules: ModulesContainer): boolean {
-  return [...modules.values()].every(({ distance }) => typeof distance === 'number');
-}

@@ -1,6 +1,5 @@
 import { Logger, type Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { checkDirectCallers } from '../locked/direct-callers-check.js';
 import { lockDefaultsOf } from '../locked/lock-defaults.decorator.js';
 import { methodName, formatLocation } from '../locked/decorated-method.js';
 import { methodLocksOf, templatesOf, formatMethodLock } from '../locked/method-lock-registry.js';
@@ -36,7 +35,6 @@ export class StartupReport {
   start(): void {
     if (isMock(this.locks)) return;
     const { warnings } = this.locks;
-    checkDirectCallers(this.modules, warnings);
     warnOfForeignPlaceholders(warnings, classesIn(this.modules), this.instance);
     for (const warning of duplicateKeyWarnings(classesIn(this.modules), this.instance))
       warnings.warn('DUPLICATE_IDEMPOTENT_KEY', warning);

@@ -10,7 +10,7 @@ export function watchDataSources(modules: ModulesContainer): void {
   const locks = providers.map(({ instance }): unknown => instance).find(isWatching);
   if (!locks) return;
   const dataSources = providers.flatMap(({ instance }) => watchIn(instance));
-  for (const dataSource of dataSources) watchDataSource(dataSource).hookCheck.warnings = locks.warnings;
+  for (const dataSource of dataSources) watchDataSource(dataSource).warnings = locks.warnings;
 }
 
 /**
@@ -22,11 +22,6 @@ export function watchDataSourcesEarly(modules: ModulesContainer, locks: unknown)
   for (const wrapper of providersOf(modules)) {
     void wrapper.settlementSignal?.asPromise?.().then(() => watchIn(wrapper.instance));
   }
-}
-
-/** Whether this version of Nest has what {@link watchDataSourcesEarly} needs. */
-export function canWatchEarly(modules: ModulesContainer): boolean {
-  return providersOf(modules).some(({ settlementSignal }) => typeof settlementSignal?.asPromise === 'function');
 }
 
 function isWatching(provider: unknown): provider is LockService {

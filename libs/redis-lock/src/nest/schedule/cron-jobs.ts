@@ -1,9 +1,7 @@
 import type { ModulesContainer } from '@nestjs/core';
 import { isCronTime } from '../../client/tasks/ticks/schedule.js';
-import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
-import { warnOfChangedDependency } from '../../shared/changed-dependency.js';
+import type { CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { time } from '../../shared/time.js';
-import type { Notices } from '../../shared/warnings.js';
 import type { LockService } from '../service/lock.service.js';
 import type { CronMetadata } from './schedule-metadata.js';
 
@@ -70,22 +68,6 @@ export class CronJobs {
       this.standIns.set(cron, { cronTime: new CronTime(cron.cronTime, cron.timeZone, cron.utcOffset) });
     }
     return this.standIns.get(cron);
-  }
-
-  /** Warns if the installed scheduler lacks a member that we read. Call it once the jobs exist. */
-  checkMembers(warnings: Notices): void {
-    const job = this.anyJob();
-    if (!job) return;
-    if (!isCronTime(job.cronTime)) return warnOfUnreadableJob(warnings);
-    if (typeof job.lastDate !== 'function') {
-      const consequence = 'a task takes a direct call for its last tick without a warning';
-      warnOfChangedDependency(warnings, { dependency: 'cron', member: 'CronJob.lastDate', consequence });
-    }
-    if (typeof this.orchestrator()?.cronJobs !== 'object') {
-      const consequence = 'a @Cron without a "name" catches up nothing and is not retried';
-      const member = 'SchedulerOrchestrator.cronJobs';
-      warnOfChangedDependency(warnings, { dependency: '@nestjs/schedule', member, consequence });
-    }
   }
 
   private readNames(): void {

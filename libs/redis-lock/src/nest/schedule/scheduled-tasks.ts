@@ -1,7 +1,7 @@
 import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
 import { isCronTime, Schedule } from '../../client/tasks/ticks/schedule.js';
-import type { CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
+import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { needsCronMessage } from '../../client/tasks/task-options.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
@@ -61,7 +61,6 @@ export class ScheduledTasks {
     if (methods.length === 0) return;
     const { warnings } = locks;
     for (const method of methods) this.checkSchedule(method);
-    jobs.checkMembers(warnings);
     const scheduled = methods.filter(({ schedule }) => schedule.decorator).map(({ called }) => called);
     if (jobs.hasScheduler || scheduled.length === 0) return;
     warnings.warn(
@@ -76,6 +75,7 @@ export class ScheduledTasks {
     const { warnings } = this.locks;
     const cron = method.job()?.cronTime;
     if (task.recovery && !schedule.cron && !cron) throw new LockArgumentError(needsCronMessage(called), task.key.text);
+    if (cron && !isCronTime(cron)) warnOfUnreadableJob(warnings);
     const shortestPeriod = (): number | undefined =>
       isCronTime(cron) ? Schedule.of(cron).shortestPeriod(time.wallNow()) : schedule.intervalMs;
     const tooLong = task.warnOfSkippedTicks(warnings, called, shortestPeriod);

@@ -4,9 +4,9 @@ import type { SqlDatabase } from './sql-database.js';
 import { Enlistment, guardsOf } from '../holding/enlistment.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { nextStep } from '../../engine/holding/logical-clock.js';
+import { Warnings, type Notices } from '../../shared/warnings.js';
 import { StatementWatcher } from './statement-watcher.js';
 import { runTransaction } from '../holding/hold-locks.js';
-import { HookCheck } from './hook-check.js';
 import { RunnerMark, type RunnerTransaction } from './runner-mark.js';
 import { classify, effectOf } from '../sql-parsing.js';
 import type { QueryEvent, QueryRunnerLike, TransactionEvent } from './typeorm-types.js';
@@ -24,7 +24,8 @@ const ENDING_ERRORS: readonly unknown[] = [1213, 1020];
 export class TransactionSubscriber {
   /** Whether transactions keep their locks. If not, they're only watched. */
   holdsLocks = false;
-  readonly hookCheck = new HookCheck();
+  /** Without Nest, a data source belongs to no lock client. */
+  warnings: Notices = new Warnings(console);
   private readonly open = new WeakMap<QueryRunnerLike, RunnerTransaction>();
   private readonly watcher: StatementWatcher;
   private hasWatcherFailed = false;
@@ -42,7 +43,6 @@ export class TransactionSubscriber {
 
   /** A helper that connects before it starts the transaction leaves only this mark with its caller. */
   onRunnerCreated(runner: QueryRunnerLike): void {
-    this.hookCheck.hasReported.runner = true;
     addMark(new RunnerMark(runner, this.open));
     if (this.justCreated.push(runner) === 1) void Promise.resolve().then(() => (this.justCreated.length = 0));
   }
@@ -52,7 +52,6 @@ export class TransactionSubscriber {
   }
 
   beforeTransactionStart({ queryRunner }: TransactionEvent): void {
-    this.hookCheck.hasReported.transaction = true;
     // Once the server has ended a transaction, TypeORM's further levels are savepoints in none.
     if (this.findActive(queryRunner) || this.open.get(queryRunner)?.depth) return;
     const innermost = callerTransactions().open.at(-1);
@@ -116,7 +115,7 @@ export class TransactionSubscriber {
       return this.watcher.onStatement(queryRunner, transaction, statement, sql, guards);
     } catch (error) {
       if (!this.hasWatcherFailed) {
-        this.hookCheck.warnings.warn('WATCHER_FAILED', `A statement ran, but wasn't watched. ${String(error)}`);
+        this.warnings.warn('WATCHER_FAILED', `A statement ran, but wasn't watched. ${String(error)}`);
       }
       this.hasWatcherFailed = true;
       return undefined;

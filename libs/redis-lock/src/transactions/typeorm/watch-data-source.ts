@@ -58,9 +58,7 @@ function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSub
   manager.transaction = (...args: unknown[]): Promise<unknown> => {
     // A savepoint commits nothing, so its locks belong to the transaction around it.
     if (manager.queryRunner?.isTransactionActive) return transaction(...args);
-    return subscriber.runCallbackTransaction(() =>
-      transaction(...subscriber.hookCheck.wrapArguments(args, subscriber.holdsLocks)),
-    );
+    return subscriber.runCallbackTransaction(() => transaction(...args));
   };
   return manager;
 }

@@ -1,5 +1,4 @@
 import { runOutsideContext } from '../../../shared/async-context.js';
-import { warnOfChangedDependency } from '../../../shared/changed-dependency.js';
 import { time } from '../../../shared/time.js';
 import type { Notices } from '../../../shared/warnings.js';
 import { isCronTime, Schedule, TICK_WINDOW_MS } from './schedule.js';
@@ -61,7 +60,6 @@ export class JobTracker {
   view: ScheduleView | undefined;
   /** Distinguishes a job that was stopped on purpose from a job that hasn't been started yet. */
   hasBeenActive = false;
-  private hasWarned = false;
   private previous: ScheduleView | undefined;
   private observedAt = time.wallNow();
   /** The firings that have been matched to a call. `cron` makes a new `Date` for each. */
@@ -157,13 +155,6 @@ export class JobTracker {
     const isOwn = firedAt && fired ? now - firedAt < TICK_WINDOW_MS : mayBeCalling(job, now) && !firedAt;
     return { tick, periodMs: tick && view.schedule.periodAfter(tick), isDirect: !isOwn };
   }
-
-  /** Call it for a firing without a tick: a job can't fire by a schedule that has no ticks, unless we misread it. */
-  warnIfUnreadable(warnings: Notices): void {
-    if (this.hasWarned || this.view?.schedule.next(0) !== Infinity) return;
-    this.hasWarned = true;
-    warnOfUnreadableJob(warnings);
-  }
 }
 
 /** A job for a single date stops by itself when it fires, which doesn't count. */
@@ -188,8 +179,11 @@ function lastFiring(job: CronJobLike): Date | null | undefined {
 
 /** Warns of a job whose `cronTime` has an unknown shape, as before version 2.2 of `cron`. */
 export function warnOfUnreadableJob(warnings: Notices): void {
-  const consequence = "a task doesn't know its ticks, and several nodes can run the same one";
-  warnOfChangedDependency(warnings, { dependency: 'cron', member: 'CronTime.getNextDateFrom', consequence });
+  warnings.warn(
+    'DEPENDENCY_CHANGED',
+    "This version of cron has no CronTime.getNextDateFrom, so a task doesn't know its ticks, and several nodes can " +
+      'run the same one. Use cron 2.2 or later, or update nestjs-redis-lock.',
+  );
 }
 
 /**

@@ -1,5 +1,4 @@
 import { time } from '../../../shared/time.js';
-import type { Notices } from '../../../shared/warnings.js';
 import { notWantedError } from '../../store-errors.js';
 import { adaptKeys } from '../capabilities/adapt-script.js';
 import { spansSlots, type Capabilities } from '../capabilities/capabilities.js';
@@ -9,7 +8,7 @@ import type { BatchScript } from '../scripts/define-batch.js';
 import type { Script } from '../scripts/script.js';
 import type { ServerLink } from '../server/server-link.js';
 import { SilenceWatch } from './silence-watch.js';
-import { createSocketGetter, type RedisSocket } from './redis-socket.js';
+import { socketOf, type RedisSocket } from './redis-socket.js';
 import { SocketCork } from './socket-cork.js';
 
 /** The most calls in one batch. Redis serves no other client while a batch runs, so it stays small. */
@@ -43,7 +42,6 @@ export interface ScriptCall extends Command {
 export interface BatchingSenderDeps {
   readonly link: ServerLink;
   readonly commandTimeoutMs: number;
-  readonly warnings: Notices;
   readonly batching: Batching | undefined;
   /** Retries a failed call, or turns its error into a reply or a lock error. */
   readonly recover: (call: ScriptCall, error: unknown, sentWith: Capabilities) => Promise<unknown>;
@@ -72,7 +70,7 @@ export class BatchingSender {
 
   constructor(private readonly deps: BatchingSenderDeps) {
     this.batching = deps.batching;
-    this.socket = createSocketGetter(deps.link.redis, deps.warnings);
+    this.socket = (): RedisSocket | undefined => socketOf(deps.link.redis);
     this.silence = new SilenceWatch(deps.link.redis, this.socket, 2 * deps.commandTimeoutMs);
   }
 

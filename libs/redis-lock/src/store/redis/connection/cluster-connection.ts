@@ -60,8 +60,8 @@ export class ClusterConnection implements Servers {
       startMessage: 'The Cluster is unreachable, so locks cannot be acquired until it is back',
       endMessage: 'The Cluster is back.',
     });
-    this.cluster = openCluster(source, commandTimeoutMs, options.login, warnings);
-    this.slots = new SlotTable(this.cluster, warnings, () => this.onSlotsChanged());
+    this.cluster = openCluster(source, commandTimeoutMs, options.login);
+    this.slots = new SlotTable(this.cluster, () => this.onSlotsChanged());
     this.cluster.on('error', (error: ClusterError) => this.onClusterError(error));
     this.refreshing = time.setInterval(() => this.refresh(), SLOTS_REFRESH_MS).unref();
   }

@@ -42,8 +42,8 @@ export class RedisConnection {
   constructor(private readonly options: ServerLinkOptions & { readonly batching?: Batching }) {
     this.link = new ServerLink(options);
     this.redis = this.link.redis;
-    const { commandTimeoutMs, batching, common: warnings = options.warnings } = options;
-    this.sender = new BatchingSender({ link: this.link, commandTimeoutMs, warnings, batching, recover: this.recover });
+    const { commandTimeoutMs, batching } = options;
+    this.sender = new BatchingSender({ link: this.link, commandTimeoutMs, batching, recover: this.recover });
   }
 
   /** See {@link BatchingSender.resent}. */

@@ -15,11 +15,8 @@ type Callback = (error: Error | null, ranges?: Range[]) => void;
  *   has no host, which stands for the queried node (see CLUSTER SLOTS in the Redis documentation).
  * - A server that isn't Redis may reply. ioredis then only reports that the connection was closed.
  * - The password may have changed.
- * @param onBypassed called if ioredis has read the slots in another way
  */
-export function patchSlotsQuery(cluster: Cluster, login?: Login, onBypassed?: () => void): void {
-  let wasCalled = false;
-  cluster.once('refresh', () => wasCalled || onBypassed?.());
+export function patchSlotsQuery(cluster: Cluster, login?: Login): void {
   cluster.on('+node', (node: Redis) => {
     if (login) authenticate(node, async () => login.recent());
     const duplicate = node.duplicate.bind(node);
@@ -38,7 +35,6 @@ export function patchSlotsQuery(cluster: Cluster, login?: Login, onBypassed?: ()
         callback: Callback,
       ) => Promise<unknown>;
       const querySlots = (subcommand: 'SLOTS', callback: Callback): void => {
-        wasCalled = true;
         const complete: Callback = (error, ranges) =>
           callback(
             error && (protocolError ?? error),

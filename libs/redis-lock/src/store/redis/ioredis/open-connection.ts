@@ -1,14 +1,12 @@
 import { Cluster, Redis, type ClusterNode, type ClusterOptions, type RedisOptions } from 'ioredis';
 import { LockArgumentError } from '../../../shared/lock.errors.js';
 import { withTimeout } from '../../../shared/timeout.js';
-import type { Notices } from '../../../shared/warnings.js';
 import { stayAuthenticated } from './authenticate.js';
 import { parseStartupNodes } from './cluster-nodes.js';
 import { clusterTls } from './cluster-tls.js';
 import { hidePassword } from './hide-password.js';
 import { keepAlive } from './keep-alive.js';
 import type { Login } from './login.js';
-import { checkPrivateClusterMembers, checkPrivateMembers, warnOfChangedIoredis } from './private-members.js';
 import { relaxReadyCheck } from './ready-check.js';
 import { ManagedSentinelConnector } from './sentinel-connector.js';
 import { patchSlotsQuery } from './cluster-slots-query.js';
@@ -62,9 +60,6 @@ const FIRST_REPLY_TIMEOUTS = 2;
  */
 const RESP2: object = { protocol: 2, replyMapping: 'legacy' };
 
-/** For a secondary connection, whose main connection already logs the warnings. */
-const MUTE: Notices = { warn: () => undefined };
-
 function retryDelay(times: number): number {
   return Math.min(1_000, 25 * 2 ** Math.min(times, 10)) * (0.75 + time.random() / 2);
 }
@@ -80,7 +75,6 @@ export function openRedis(
   commandTimeoutMs: number,
   reconnects = true,
   login?: Login,
-  warnings = MUTE,
 ): Redis {
   let droppedSocket: unknown;
   const ours: RedisOptions = {
@@ -117,10 +111,7 @@ export function openRedis(
     failoverDetector: true,
   };
   const redis = connect(source, ours);
-  checkPrivateMembers(redis, warnings);
-  relaxReadyCheck(redis, () =>
-    warnOfChangedIoredis(warnings, 'ready check', 'a server without INFO may be unreachable'),
-  );
+  relaxReadyCheck(redis);
   enforceFirstReplyTimeout(redis, FIRST_REPLY_TIMEOUTS * commandTimeoutMs);
   keepAlive(redis, Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS));
   redis.on('error', hidePassword);
@@ -138,12 +129,7 @@ export function isCluster(source: unknown): source is RedisClusterSource {
  * Opens our own ioredis Cluster, which only discovers the slots. See {@link openRedis} for the options that we set.
  * @throws LockArgumentError
  */
-export function openCluster(
-  source: RedisClusterSource,
-  commandTimeoutMs: number,
-  login?: Login,
-  warnings = MUTE,
-): Cluster {
+export function openCluster(source: RedisClusterSource, commandTimeoutMs: number, login?: Login): Cluster {
   const options: ClusterOptions = source.options ?? {};
   const { nodes, hosts, common } = parseStartupNodes(nodesOf(source));
   const redisOptions = { ...options.redisOptions, ...common };
@@ -178,14 +164,7 @@ export function openCluster(
   const cluster = isClusterClient(source)
     ? (source.duplicate(nodes as never[], ours) as Cluster)
     : new Cluster(nodes, { ...options, ...ours });
-  checkPrivateClusterMembers(cluster, warnings);
-  patchSlotsQuery(cluster, login, () =>
-    warnOfChangedIoredis(
-      warnings,
-      'request for the slots',
-      'a changed password or a node without an address stops all locks',
-    ),
-  );
+  patchSlotsQuery(cluster, login);
   return cluster;
 }
 

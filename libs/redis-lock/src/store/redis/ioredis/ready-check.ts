@@ -7,17 +7,12 @@ type Callback = (error: Error | null | undefined, reply?: string) => void;
  * Lets a connection become ready even if its server refuses INFO. ioredis sends INFO first, and drops the connection if
  * the command is unknown. The replacement passes on only the role, by which ioredis recognizes a Sentinel's master;
  * `sendHandshake` finds out whether the server is still loading its data.
- * @param onBypassed called if ioredis has checked the connection in another way
  */
-export function relaxReadyCheck(redis: Redis, onBypassed?: () => void): void {
-  let wasCalled = false;
-  const info = async (callback: Callback): Promise<unknown> => {
-    wasCalled = true;
-    return redis.call('info', 'replication', (error, reply) => {
+export function relaxReadyCheck(redis: Redis): void {
+  const info = async (callback: Callback): Promise<unknown> =>
+    redis.call('info', 'replication', (error, reply) => {
       if (error && !isRefusal(error)) callback(error);
       else callback(null, /^role:.*$/m.exec(String(reply))?.[0] ?? '');
     });
-  };
-  if (typeof redis.info === 'function') redis.once('ready', () => wasCalled || onBypassed?.());
   redis.info = info as unknown as Redis['info'];
 }

@@ -113,14 +113,6 @@ export function warnOncePerSentinel(warnings: Notices): (error: SentinelError) =
   };
 }
 
-/** Whether ioredis has the private members that a client's {@link ManagedSentinelConnector}, if any, relies on. */
-export function isSentinelConnectorCompatible(redis: Redis): boolean {
-  const { connector } = redis as unknown as { connector: unknown };
-  if (!(connector instanceof ManagedSentinelConnector)) return true;
-  const overridden = ['resolve', 'connectToSentinel'].every((name) => name in Base.prototype);
-  return overridden && typeof connector.connecting === 'boolean' && typeof connector.options === 'object';
-}
-
 /** See {@link ManagedSentinelConnector.pendingReason}. */
 export function describePendingSentinel(redis: Redis): Error | undefined {
   const { connector } = redis as unknown as { connector: unknown };

@@ -82,7 +82,7 @@ export class ServerLink {
     this.ownWarnings = dedupeWarnings(warnings);
     const until = isOneOfMany ? '' : ', so locks cannot be acquired until it is back';
     this.outage = new Outage({ warnings, startMessage: `Redis is unreachable${until}`, endMessage: 'Redis is back.' });
-    this.redis = openRedis(source, commandTimeoutMs, true, options.login, options.common ?? this.ownWarnings);
+    this.redis = openRedis(source, commandTimeoutMs, true, options.login);
     this.reachability = new Reachability(this.redis, this.outage);
     this.adapter = new ScriptAdapter({ ...options, warnings: options.common ?? this.ownWarnings, call: this.call });
     this.redis.on('connecting', () => (this.unusableReason = undefined));

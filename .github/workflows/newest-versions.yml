@@ -1,0 +1,37 @@
+# Finds out every week whether a new version of another package has changed a member that the library uses.
+name: newest-versions
+
+on:
+  schedule:
+    - cron: '43 4 * * 1'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  # These rows install the newest Nest of each major version.
+  matrix:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: latest
+      - run: sudo env "PATH=$PATH" npm run matrix -- --only newcomer-nest10,newcomer-nest11,newcomer-nest12
+
+  specs:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: latest
+      - run: sudo --preserve-env=CI env "PATH=$PATH" node scripts/setup/index.mjs --build
+      - run: >-
+          sudo env "PATH=$PATH" npm install --no-save --force
+          @nestjs/{common,core,testing,platform-express,platform-fastify,schedule,event-emitter,bullmq,cqrs}@latest
+          cron@latest typeorm@latest ioredis@5 ioredis6@npm:ioredis@latest
+      - run: sudo --preserve-env=CI env "PATH=$PATH" npm test
