@@ -31,7 +31,7 @@ jobs:
           node-version: latest
       - run: sudo --preserve-env=CI env "PATH=$PATH" node scripts/setup/index.mjs --build
       - run: >-
-          sudo env "PATH=$PATH" npm install --no-save --force
+          sudo env "PATH=$PATH" npm install --save-dev --force
           @nestjs/{common,core,testing,platform-express,platform-fastify,schedule,event-emitter,bullmq,cqrs}@latest
           cron@latest typeorm@latest ioredis@5 ioredis6@npm:ioredis@latest
       - run: sudo --preserve-env=CI env "PATH=$PATH" npm test

@@ -145,7 +145,8 @@ describeWithRedis("The module's interceptor", () => {
 
     test("sends an event stream's plain result as an event, and an error before the stream as a status", async () => {
       const server = await fixture.server({ platform, controllers: [Routes] });
-      for (const _ of ['first request', 'later request']) {
+      // The first request changes the route's list of interceptors.
+      for (let round = 0; round < 2; round++) {
         expect(await server.get('/event')).toMatchObject({ status: 200, text: expect.stringContaining('data: only') });
         expect(await server.get('/late')).toMatchObject({ status: 429, json: { error: 'LOCK_BUSY' } });
         expect((await server.get('/forbidden')).status).toBe(403);
