@@ -15,7 +15,7 @@ import type { ConnectionOrText } from './store/redis/ioredis/connection-from-env
 import { warnIfMeantAsSeconds } from './shared/duration-unit-warning.js';
 import { unsetHint } from './shared/invalid-option.js';
 import { LockArgumentError } from './shared/lock.errors.js';
-import { runOutsideContext } from './shared/async-context.js';
+import { runInBackground } from './shared/async-context.js';
 import type { ClientSettings } from './engine/model/settings.js';
 import type { LockStore } from './store/lock-store.js';
 import { MemoryLockStore } from './store/memory/memory.store.js';
@@ -147,11 +147,10 @@ export function resolveClientDeps(
   }
   if (connection !== undefined) {
     const { prefix, commandTimeoutMs, watchdog } = settings;
-    // The client may be created inside a lock, and its sockets outlive that lock.
     const acks = [settings.lock, ...own].flatMap(({ replicas }) =>
       replicas && replicas.ack ? [numberFromText(replicas.ack)] : [],
     );
-    const redis = runOutsideContext(
+    const redis = runInBackground(
       () => new RedisLockStore({ connection, login: logins[0], prefix, commandTimeoutMs, watchdog, warnings, acks }),
     );
     return { ...deps, store: redis, ownsStore: true };
@@ -159,7 +158,7 @@ export function resolveClientDeps(
   if (nodes !== undefined) {
     // Checked before any connection is opened.
     assertSupported({ unsupported: REDLOCK_UNSUPPORTED }, settings.lock, owner);
-    const redlock = runOutsideContext(() => new RedlockLockStore({ ...settings, nodes, logins, warnings }));
+    const redlock = runInBackground(() => new RedlockLockStore({ ...settings, nodes, logins, warnings }));
     return { ...deps, store: redlock, ownsStore: true };
   }
   if ((store === 'memory' || store instanceof MemoryLockStore) && process.env['NODE_ENV'] === 'production') {

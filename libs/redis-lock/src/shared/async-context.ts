@@ -1,4 +1,4 @@
-import { AsyncLocalStorage, executionAsyncResource } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource, executionAsyncResource } from 'node:async_hooks';
 import { types } from 'node:util';
 
 /** The locks that the running code runs inside, as frames; see `engine/holding/scope-context.ts`. */
@@ -12,10 +12,25 @@ export function isInContext(): boolean {
   return asyncContext.getStore() !== undefined;
 }
 
-/** Runs work outside the caller's context. Use it to create timers and sockets that outlive the caller. */
+/** Runs the caller's own work outside its locks. Its other contexts, such as its trace, stay. */
 export function runOutsideContext<T>(work: () => T): T {
   // `exit` would turn context tracking off and on again.
   return asyncContext.getStore() ? asyncContext.run(undefined as never, work) : work();
+}
+
+/**
+ * An empty context. The package may be loaded inside a request, and Node has no public way to leave all storages, so
+ * this clears what the resource has inherited. Where those members are missing, it's the context of the first import.
+ */
+const root = new AsyncResource('RedisLock');
+for (const key of Object.getOwnPropertySymbols(root)) {
+  if (key.description === 'kResourceStore' || key.description === 'context_frame') Reflect.set(root, key, undefined);
+}
+
+/** Runs work in no caller's context. Use it to start whatever callers share, or whatever outlives its caller. */
+export function runInBackground<T>(work: () => T): T {
+  // Before Node 24, `run` and `enterWith` write to the current resource, so the work must not run in the root itself.
+  return root.runInAsyncScope(() => new AsyncResource('RedisLock')).runInAsyncScope(work);
 }
 
 /** The functions that undo the calls of {@link enterContext} since the last microtask, oldest first. */

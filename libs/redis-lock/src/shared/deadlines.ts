@@ -1,5 +1,5 @@
 import { LinkedList, type Link } from './linked-list.js';
-import { runOutsideContext } from './async-context.js';
+import { runInBackground } from './async-context.js';
 import { setTimeoutAfterIo } from './timeout.js';
 import { time } from './time.js';
 
@@ -124,7 +124,7 @@ class DeadlineList {
   }
 
   private wakeIn(ms: number): NodeJS.Timeout {
-    const timer = runOutsideContext(() => setTimeoutAfterIo(() => this.wake(), Math.min(ms, LINGER_MS)));
+    const timer = runInBackground(() => setTimeoutAfterIo(() => this.wake(), Math.min(ms, LINGER_MS)));
     return this.keepAliveCount > 0 ? timer : timer.unref();
   }
 

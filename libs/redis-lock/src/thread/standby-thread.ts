@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
+import { runInBackground } from '../shared/async-context.js';
 import { time } from '../shared/time.js';
 import type { Login } from '../store/redis/ioredis/login.js';
 import { moduleUrl } from './module-url.js';
@@ -62,7 +63,7 @@ export class StandbyThread {
     logins: User['logins'],
     onFailure: User['onFailure'],
   ): { thread: StandbyThread; client: number } {
-    const thread = StandbyThread.current ?? new StandbyThread();
+    const thread = StandbyThread.current ?? runInBackground(() => new StandbyThread());
     const client = ++StandbyThread.clients;
     try {
       thread.post({ opened: client, source, secrets: logins.map((login) => login?.last) });

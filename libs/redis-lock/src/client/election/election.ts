@@ -5,7 +5,7 @@ import type { Warnings } from '../../shared/warnings.js';
 import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockOptions } from '../options/lock-options.js';
 import { LockShutdownError } from '../../shared/lock.errors.js';
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { LeaderTerm, type ElectionCallbacks, type RevocationReason } from './leader-term.js';
 import { time } from '../../shared/time.js';
 
@@ -38,7 +38,7 @@ export class Election implements AsyncDisposable {
 
   /** @internal */
   constructor(private readonly deps: ElectionDeps) {
-    this.campaign = runOutsideContext(async () => this.runForElection());
+    this.campaign = runInBackground(async () => this.runForElection());
   }
 
   /** The key of the election. */

@@ -3,7 +3,7 @@ import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 import type { Notices } from '../../shared/warnings.js';
 import type { LockLossReason, LockLostError } from '../../shared/lock.errors.js';
 import { findScope } from '../../engine/holding/scope-context.js';
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { time } from '../../shared/time.js';
 
 /**
@@ -39,6 +39,8 @@ export interface LeaderTermDeps {
 
 /** How long the callbacks may keep running after the end of their term before the library logs a warning, in ms. */
 const SLOW_STOP_MS = 10_000;
+const SLOW_TO_STOP =
+  'this node cannot be re-elected until onElected and onRevoked have settled. Stop the work when its signal aborts';
 
 /** Runs the callbacks of one term. */
 export class LeaderTerm {
@@ -65,9 +67,11 @@ export class LeaderTerm {
   end(reason: RevocationReason): void {
     if (this.endedBy) return;
     this.endedBy = reason;
-    this.leadership.end(reason);
-    const revoked = this.runCallback('onRevoked', () => this.deps.callbacks.onRevoked?.(reason, this.leadership));
-    void this.close(revoked);
+    // Neither the signal's listeners nor the callback belong to the code that ended the term.
+    runInBackground(() => {
+      this.leadership.end(reason);
+      void this.close(this.runCallback('onRevoked', () => this.deps.callbacks.onRevoked?.(reason, this.leadership)));
+    });
   }
 
   /** Whether the calling code runs inside `onElected` or `onRevoked` of this term. */
@@ -77,17 +81,7 @@ export class LeaderTerm {
 
   private async close(revoked: Promise<unknown>): Promise<void> {
     const { lock, warn } = this.deps;
-    const slowStopTimer = runOutsideContext(() =>
-      time
-        .setTimeout(() => {
-          warn(
-            'LEADER_SLOW_TO_STOP',
-            'this node cannot be re-elected until onElected and onRevoked have settled. Stop the work when its ' +
-              'signal aborts',
-          );
-        }, SLOW_STOP_MS)
-        .unref(),
-    );
+    const slowStopTimer = time.setTimeout(() => warn('LEADER_SLOW_TO_STOP', SLOW_TO_STOP), SLOW_STOP_MS).unref();
     await revoked;
     await this.work;
     time.clearTimeout(slowStopTimer);
@@ -98,8 +92,7 @@ export class LeaderTerm {
   /** Runs a callback and returns whether it succeeded. Its errors are logged and not rethrown. */
   private async runCallback(name: keyof ElectionCallbacks, callback: () => unknown): Promise<boolean> {
     try {
-      // The callback must not run in the async context of the code that ended the term.
-      await runOutsideContext(() => this.deps.lock.inScope(callback));
+      await this.deps.lock.inScope(callback);
       return true;
     } catch (error) {
       if (name === 'onElected' && this.isAbort(error)) return true;

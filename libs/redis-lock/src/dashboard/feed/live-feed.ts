@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { inspect } from 'node:util';
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockClient } from '../../client/lock-client.js';
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { stripKeyValues } from '../../shared/key-label.js';
 import { clientOf } from '../../store/layout.js';
 import type { Frame, LockRow } from '../frames.js';
@@ -95,7 +95,7 @@ export class LiveFeed {
   /** Sends a page the full state, then the changes. Returns a function to call when the page closes. */
   add(viewer: Viewer): () => void {
     const { key } = viewer;
-    if (this.viewers.size === 0) runOutsideContext(() => this.start());
+    if (this.viewers.size === 0) runInBackground(() => this.start());
     const viewerState: ViewerState = { isUpToDate: false, sentAt: 0, open: undefined };
     this.viewers.set(viewer, viewerState);
     if (key !== undefined) {

@@ -1,4 +1,4 @@
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { backoffDelay } from '../../shared/backoff.js';
 import { elapsedSince, now, type Moment } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
@@ -115,7 +115,7 @@ export class Releases {
 
   private retry(leftover: Leftover, first?: FailedRelease): Promise<ReleaseOutcome> {
     if (this.stopped) return unknown();
-    const task = runOutsideContext(() => this.retryUntilReply(leftover, first));
+    const task = runInBackground(() => this.retryUntilReply(leftover, first));
     this.pendingRetries.add(task);
     return task.finally(() => this.pendingRetries.delete(task));
   }

@@ -8,7 +8,7 @@ import { measureRenewalLag, type RenewalLag } from './renewal-lag.js';
 import { MinHeap } from '../../shared/min-heap.js';
 import { LONG_HOLD_MS, leaseOf, type LockSettings } from '../model/settings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import type { Monitor } from '../observing/monitor.js';
 import { time } from '../../shared/time.js';
 
@@ -129,9 +129,7 @@ export class Watchdog {
   private sleep(): void {
     const ms = Math.min(LINGER_MS, Math.max(1, Math.ceil(this.wakeAt - time.now())));
     this.timerSource = time.setTimeout;
-    runOutsideContext(() => {
-      this.timer = time.setTimeout(() => this.wake(), ms).unref();
-    });
+    this.timer = runInBackground(() => time.setTimeout(() => this.wake(), ms).unref());
   }
 
   private wake(): void {

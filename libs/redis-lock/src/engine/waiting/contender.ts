@@ -1,4 +1,4 @@
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { backoffDelay } from '../../shared/backoff.js';
 import { elapsedSince, now, type Moment } from '../../shared/clock.js';
 import type { Link } from '../../shared/linked-list.js';
@@ -432,9 +432,7 @@ export class Contender implements GrantReceiver {
 
   private scheduleRetry(ms: number): void {
     time.clearTimeout(this.retryTimer);
-    runOutsideContext(() => {
-      this.retryTimer = time.setTimeout(() => this.sendAttempt(), ms);
-    });
+    this.retryTimer = runInBackground(() => time.setTimeout(() => this.sendAttempt(), ms));
   }
 
   // 6. Ending

@@ -1,6 +1,6 @@
 import type { ForcedNotice, Grant, GrantInbox, GrantListener, LockStore } from '../../store/lock-store.js';
 import { LeanMap } from '../../shared/lean-map.js';
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { time } from '../../shared/time.js';
 
 /** Receives the messages for a member that waits in the store. */
@@ -148,7 +148,7 @@ export class Inbox implements GrantListener {
       }, STAGGER_MS);
       this.staggerTimers.add(timer);
     };
-    runOutsideContext(sleep);
+    runInBackground(sleep);
   }
 
   async close(): Promise<void> {

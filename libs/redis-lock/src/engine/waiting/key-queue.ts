@@ -1,4 +1,4 @@
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground, runOutsideContext } from '../../shared/async-context.js';
 import { now, type Moment } from '../../shared/clock.js';
 import { LinkedList } from '../../shared/linked-list.js';
 import { LockUnavailableError, type LockBusyError } from '../../shared/lock.errors.js';
@@ -234,7 +234,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
 
   /**
    * Starts or cancels contenders to match the waiting callers and the admission's limit. The newest are cancelled
-   * first. `at` is the current time.
+   * first. `at` is the current time, if the caller has just asked for the lock: only then is an attempt its own.
    */
   private adjustContenders(at?: Moment): void {
     const { contenders, requests } = this;
@@ -246,7 +246,7 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
         ? new Contender(this.deps, this, this.key, true)
         : new DedicatedContender(this.deps, this, first);
       contender.listEntry = contenders.add(contender);
-      runOutsideContext(() => contender.sendAttempt(at));
+      (at ? runOutsideContext : runInBackground)(() => contender.sendAttempt(at));
     }
   }
 

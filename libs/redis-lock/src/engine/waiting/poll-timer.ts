@@ -1,7 +1,7 @@
 import { POLL_CAP_MS } from '../../store/lock-store.js';
 import { UNREACHABLE_FRACTION } from '../commands/command-timeout.js';
 import type { LockRequest } from './request.js';
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { now, type Moment } from '../../shared/clock.js';
 import { time } from '../../shared/time.js';
 
@@ -41,7 +41,7 @@ export class PollTimer {
     // Scheduling iterates over all callers, so defer it. On a busy key the grant arrives first, which saves that cost
     // at every turn.
     if (this.wakeAt === Infinity) {
-      runOutsideContext(() => {
+      runInBackground(() => {
         time.clearTimeout(this.scheduleTimer);
         this.scheduleTimer = time.setTimeout(() => this.schedule(), EARLIEST * this.commandTimeoutMs);
       });
@@ -64,9 +64,7 @@ export class PollTimer {
     if (at >= this.wakeAt) return;
     time.clearTimeout(this.timer);
     this.wakeAt = at;
-    runOutsideContext(() => {
-      this.timer = time.setTimeout(() => this.wake(), at - time.now());
-    });
+    this.timer = runInBackground(() => time.setTimeout(() => this.wake(), at - time.now()));
   }
 
   /** Polls. The next poll is scheduled first, so that it happens even if this one fails or its caller leaves. */

@@ -1,4 +1,4 @@
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import { clientOf } from '../layout.js';
 import type { ForcedNotice, Grant, GrantInbox, GrantListener, HeldReply, QueuePlace } from '../lock-store.js';
 import { time } from '../../shared/time.js';
@@ -51,7 +51,7 @@ export class MemoryInboxes {
 
   /** Runs outside the caller's context, because a listener's work doesn't belong to the caller's lock. */
   private deliverLater(instance: string, notify: (listener: GrantListener) => void): void {
-    runOutsideContext(() =>
+    runInBackground(() =>
       time.setImmediate(() => {
         const listener = this.listeners.get(instance);
         if (listener) notify(listener);

@@ -1,4 +1,4 @@
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import type { LockPeers, PeerListener, PeerSubscription } from '../lock-store.js';
 import { time } from '../../shared/time.js';
 
@@ -8,12 +8,12 @@ export class MemoryPeers implements LockPeers {
 
   listen(channels: readonly [string, ...string[]], listener: PeerListener): PeerSubscription {
     this.listeners.set(listener, channels);
-    runOutsideContext(() => time.setImmediate(() => this.listeners.has(listener) && listener.opened?.()));
+    runInBackground(() => time.setImmediate(() => this.listeners.has(listener) && listener.opened?.()));
     return { close: async () => void this.listeners.delete(listener) };
   }
 
   async say(channel: string, message: string): Promise<void> {
-    runOutsideContext(() =>
+    runInBackground(() =>
       time.setImmediate(() => {
         for (const [listener, channels] of this.listeners) if (channels.includes(channel)) listener.heard(message);
       }),

@@ -1,4 +1,4 @@
-import { runOutsideContext } from '../../shared/async-context.js';
+import { runInBackground } from '../../shared/async-context.js';
 import type { Grant, GrantInbox, GrantListener } from '../lock-store.js';
 import { RedisGrantInbox, type RedisGrantInboxOptions } from '../redis/grant-inbox.js';
 import { dedupeWarnings } from '../redis/server/dedupe-warnings.js';
@@ -75,7 +75,7 @@ export class WakeInbox implements GrantInbox {
     }
     const hint: Hint = {
       votes: 1,
-      timer: runOutsideContext(() =>
+      timer: runInBackground(() =>
         time
           .setTimeout(() => {
             this.hints.delete(member);

@@ -1,4 +1,4 @@
-import { runOutsideContext } from '../../../shared/async-context.js';
+import { runInBackground } from '../../../shared/async-context.js';
 import { backoffDelay } from '../../../shared/backoff.js';
 import { time } from '../../../shared/time.js';
 import type { LockRunner } from '../../running/lock-runner.js';
@@ -97,6 +97,6 @@ export class CheckTimer {
 
   /** Deleting a job emits no event, so the timer must not keep a settled task alive. */
   private static timerFor(watch: { deref(): CheckTimer | undefined }, ms: number): NodeJS.Timeout {
-    return runOutsideContext(() => time.setTimeout(() => void watch.deref()?.wake(), ms).unref());
+    return runInBackground(() => time.setTimeout(() => void watch.deref()?.wake(), ms).unref());
   }
 }

@@ -1,5 +1,4 @@
 import { hostname } from 'node:os';
-import { runOutsideContext } from '../../../shared/async-context.js';
 import { LockArgumentError, LockShutdownError, LockUnavailableError } from '../../../shared/lock.errors.js';
 import { time } from '../../../shared/time.js';
 import { setTimeoutAfterIo } from '../../../shared/timeout.js';
@@ -153,9 +152,7 @@ export class TaskPeers {
     if (this.serving.has(id) || typeof by !== 'string' || by === '' || !isTime(tick ?? 0)) return;
     this.serving.add(id);
     const reply = async (message: Reply): Promise<void> => this.send({ ...message, id });
-    const heartbeat = runOutsideContext(() =>
-      time.setInterval(() => void reply({ type: 'alive' }), HEARTBEAT_MS).unref(),
-    );
+    const heartbeat = time.setInterval(() => void reply({ type: 'alive' }), HEARTBEAT_MS).unref();
     const task = this.locks.tasks.find(taskKey(name));
     let hasStarted = false;
     try {

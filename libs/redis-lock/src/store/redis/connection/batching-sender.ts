@@ -1,3 +1,4 @@
+import { runInBackground } from '../../../shared/async-context.js';
 import { time } from '../../../shared/time.js';
 import { notWantedError } from '../../store-errors.js';
 import { adaptKeys } from '../capabilities/adapt-script.js';
@@ -79,23 +80,25 @@ export class BatchingSender {
     if (!(isBusy || this.resuming > 1) || !this.activeBatching?.script.scripts.includes(call.script)) {
       this.flush();
       this.send([call]);
-    } else if (this.pending.push(call) >= this.batchSize) this.flush();
+    } else if (this.pending.push(call) >= this.batchSize) this.flush(call);
     else if (this.pending.length === 1) {
+      const flush = (): void => this.flush(call);
       // The callers of one reply resume in step, so a microtask is enough to collect their next calls.
-      if (!isBusy) void Promise.resolve().then(this.flush);
+      if (!isBusy) void Promise.resolve().then(flush);
       // Requests from different sockets arrive in different callbacks, which only an immediate waits for.
-      else if (this.batching?.mayBlock) process.nextTick(this.flush);
-      else time.setImmediate(this.flush);
+      else if (this.batching?.mayBlock) process.nextTick(flush);
+      else time.setImmediate(flush);
     }
   }
 
-  /** Sends the pending calls. */
-  readonly flush = (): void => {
+  /** Sends the pending calls. They belong to no caller, unless the only one is `own`, the current caller's. */
+  flush(own?: ScriptCall): void {
     const { pending } = this;
     if (pending.length === 0) return;
     this.pending = [];
-    this.send(pending);
-  };
+    if (pending.length === 1 && pending[0] === own) this.send(pending);
+    else runInBackground(() => this.send(pending));
+  }
 
   private get batchSize(): number {
     return this.resuming === 0 ? BATCH_SIZE : Math.min(BATCH_SIZE, Math.ceil(this.resuming / 2));

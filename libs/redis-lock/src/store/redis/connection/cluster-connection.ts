@@ -1,7 +1,7 @@
 import type { Cluster, Redis } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
-import { runOutsideContext } from '../../../shared/async-context.js';
+import { runInBackground } from '../../../shared/async-context.js';
 import { Outage } from '../server/outage.js';
 import { isOverdue, TIMEOUT_FRACTION, type ServerLinkOptions } from '../server/server-link.js';
 import { closedWithoutReplyError, silentServerError } from '../errors/first-reply-timeout.js';
@@ -186,7 +186,7 @@ export class ClusterConnection implements Servers {
     const onBroken = (): void => this.refresh();
     const options = { ...this.options, source: this.optionsOf(address), warnings, isOneOfMany: true, onBroken };
     const ownSlot = (): number => oneSlotPerMaster(this.slots.table).get(address) ?? 0;
-    const node = runOutsideContext(() => new RedisConnection({ ...options, ownSlot }));
+    const node = runInBackground(() => new RedisConnection({ ...options, ownSlot }));
     this.nodes.set(address, node);
     return node;
   }
@@ -205,7 +205,7 @@ export class ClusterConnection implements Servers {
   }
 
   private refresh(): void {
-    if (!this.closed) runOutsideContext(() => this.slots.refresh());
+    if (!this.closed) runInBackground(() => this.slots.refresh());
   }
 
   /** Connects to every master in the slot table, and retires the other nodes unless they are receiving a slot. */

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
-import { runOutsideContext } from '../../../shared/async-context.js';
+import { runInBackground } from '../../../shared/async-context.js';
 import { markLogged } from '../../../shared/logger.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { adaptKeys } from '../capabilities/adapt-script.js';
@@ -179,7 +179,7 @@ export class RedisConnection {
   get replicaPool(): ReplicaPool<RedisConnection> {
     const { onBroken: _, ...options } = { ...this.options, warnings: MUTE, common: MUTE };
     this.pool ??= new ReplicaPool(
-      () => runOutsideContext(() => new RedisConnection(options)),
+      () => runInBackground(() => new RedisConnection(options)),
       this.options.common ?? MUTE,
     );
     return this.pool;

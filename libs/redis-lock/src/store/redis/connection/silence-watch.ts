@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis';
-import { runOutsideContext } from '../../../shared/async-context.js';
+import { runInBackground } from '../../../shared/async-context.js';
 import { setTimeoutAfterIo } from '../../../shared/timeout.js';
 import { time } from '../../../shared/time.js';
 import type { RedisSocket } from './redis-socket.js';
@@ -47,7 +47,7 @@ export class SilenceWatch {
     const stream = this.socket();
     if (!stream) return;
     this.bytesRead = stream.bytesRead;
-    runOutsideContext(() => {
+    runInBackground(() => {
       this.timer = setTimeoutAfterIo(() => {
         this.timer = undefined;
         if (this.pendingReplies === 0 || this.socket() !== stream) return;

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis';
-import { runOutsideContext } from '../../../shared/async-context.js';
+import { runInBackground } from '../../../shared/async-context.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { isRefusal } from '../errors/redis-errors.js';
 import { closeRedis } from '../ioredis/open-connection.js';
@@ -35,10 +35,12 @@ export class Subscription {
   /** Subscribes, or verifies the existing subscription. */
   open(): void {
     if (this.closed) return;
-    if (this.redis?.status === 'ready') return void this.subscribe(this.redis);
-    if (this.redis || this.reconnecting) return;
-    this.redis = runOutsideContext(() => this.connect());
-    if (!this.redis) this.openLater();
+    runInBackground(() => {
+      if (this.redis?.status === 'ready') return void this.subscribe(this.redis);
+      if (this.redis || this.reconnecting) return;
+      this.redis = this.connect();
+      if (!this.redis) this.openLater();
+    });
   }
 
   async close(): Promise<void> {
@@ -65,12 +67,10 @@ export class Subscription {
     this.redis = undefined;
     if (this.closed) return;
     const ms = RECONNECT_MS * (0.5 + time.random());
-    runOutsideContext(() => {
-      this.reconnecting = time.setTimeout(() => {
-        this.reconnecting = undefined;
-        this.open();
-      }, ms);
-    });
+    this.reconnecting = time.setTimeout(() => {
+      this.reconnecting = undefined;
+      this.open();
+    }, ms);
   }
 
   /**

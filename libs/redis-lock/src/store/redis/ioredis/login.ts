@@ -1,4 +1,4 @@
-import { runOutsideContext } from '../../../shared/async-context.js';
+import { runInBackground } from '../../../shared/async-context.js';
 import type { Notices } from '../../../shared/warnings.js';
 import { time } from '../../../shared/time.js';
 
@@ -62,7 +62,7 @@ export class Login {
 
   /** Fetches a secret from the source. Concurrent callers share one call. */
   async fresh(): Promise<Secret | undefined> {
-    if (!this.isFetching && time.now() >= this.cooldownUntil) this.#fetching = runOutsideContext(() => this.fetch());
+    if (!this.isFetching && time.now() >= this.cooldownUntil) this.#fetching = runInBackground(() => this.fetch());
     return this.#fetching;
   }
 

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import type { Notices } from '../../../shared/warnings.js';
-import { runOutsideContext } from '../../../shared/async-context.js';
+import { runInBackground } from '../../../shared/async-context.js';
 import { withRemedy } from '../errors/redis-errors.js';
 import { RefusalProbe } from '../errors/refusal-probe.js';
 import { explainProtocolError } from '../errors/protocol-errors.js';
@@ -50,7 +50,7 @@ export class Outage {
   investigate(client: Redis, guess: Error | undefined): void {
     if (guess) this.reason ??= new Error(NO_RESPONSE);
     if (this.probe || this.stopped) return;
-    const probe = runOutsideContext(() => new RefusalProbe(client));
+    const probe = runInBackground(() => new RefusalProbe(client));
     this.probe = probe;
     this.probed = probe.reason.then((probeReason) => {
       if (this.probe !== probe) return;
