@@ -6,10 +6,11 @@ import { parseArgs } from 'node:util';
 import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
 import { lineOf } from '../lib/counts.mjs';
 import { tryApp } from './app-row.mjs';
+import { tryBun } from './bun-row.mjs';
 import { tryAsNewcomer } from './newcomer-row.mjs';
 import { tryNode } from './node-row.mjs';
 import { Project } from './project.mjs';
-import { appRows, newcomerRows, nodeRows, scriptRows, typesRows } from './rows.mjs';
+import { appRows, bunRow, newcomerRows, nodeRows, scriptRows, typesRows } from './rows.mjs';
 import { tryScript } from './script-row.mjs';
 import { Sources } from './sources.mjs';
 import { tryTypes } from './types-row.mjs';
@@ -31,6 +32,7 @@ const all = [
   ...appRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryApp(row, ...on, !values.reduced) })),
   ...newcomerRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryAsNewcomer(row, ...on) })),
   ...typesRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryTypes(row, ...on) })),
+  { ...bunRow, attempt: (...on) => tryBun(bunRow, ...on) },
   ...nodeRows.map((row) => ({
     ...row,
     attempt: /** @type {Attempt} */ (project) => tryNode(row, project, !values.reduced),

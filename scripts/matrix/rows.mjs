@@ -2,6 +2,7 @@
 import { metricsPackages, oldestPeers } from './promised.mjs';
 
 /** @typedef {{ name: string, what: string, reduced?: boolean }} Row `what`: for the table; `reduced`: whether `--reduced` has it */
+/** @typedef {Row & { packages: Record<string, string> }} PlainRow */
 /** @typedef {typeof appRows[number]} AppRow */
 /** @typedef {typeof newcomerRows[number]} NewcomerRow */
 /** @typedef {typeof scriptRows[number]} ScriptRow */
@@ -172,6 +173,12 @@ export const nodeRows = [
   { name: 'node-24', what: 'Node 24: the quick tests that run in parallel', node: '24' },
   { name: 'node-26', what: 'Node 26: the quick tests that run in parallel', node: '26', reduced: true },
 ];
+
+export const bunRow = {
+  name: 'bun',
+  what: 'Bun, Nest 12: a lock, a task, an election and the watchdog thread',
+  packages: { bun: '1.5.0', '@nestjs/common': '12.5.1', '@nestjs/core': '12.5.1', ...common, ...ioredis5 },
+};
 
 /** What the types are checked with: every peer, the optional ones too. */
 export const typesPackages = {

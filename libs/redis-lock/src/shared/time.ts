@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 export const time = {
   /** The monotonic clock, in ms. Only differences are meaningful. */
   now: (): number => performance.now(),
-  /** The monotonic clock that all threads and processes of this machine share, in ms. */
+  /** The monotonic clock that all threads of this process share, in ms. */
   machineNow: (): number => Number(process.hrtime.bigint()) / 1e6,
   /** The wall clock, in ms since 1970. It can jump when the system time is set. */
   wallNow: (): number => Date.now(),

@@ -21,7 +21,13 @@ interface Client {
   readonly receive: (node: number, secret: Secret) => void;
 }
 
-const pulse = workerData as Pulse;
+const { pulse, clockOrigin } = workerData as { pulse: Pulse; clockOrigin: number };
+if (process.versions['bun']) {
+  // Bun starts this clock at zero in each thread, so set it to the owner's. Only this step relies on the wall clock.
+  const { machineNow } = time;
+  const behindMs = time.wallNow() - machineNow() - clockOrigin;
+  time.machineNow = () => machineNow() + behindMs;
+}
 const clients = new Map<number, Client>();
 const slots: Slot[] = [];
 let timer: NodeJS.Timeout | undefined;

@@ -34,7 +34,7 @@ export class StandbyThread {
   private constructor() {
     this.heartbeat();
     this.worker = new Worker(threadFile(), {
-      workerData: this.pulse,
+      workerData: { pulse: this.pulse, clockOrigin: time.wallNow() - time.machineNow() },
       // Flags such as --import, also in NODE_OPTIONS, would load what the application needs, and the thread doesn't.
       execArgv: [],
       env: {},

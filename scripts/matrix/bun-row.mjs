@@ -1,0 +1,15 @@
+import { readFile } from 'node:fs/promises';
+import { withRedis } from './running-app.mjs';
+
+/**
+ * Runs a Nest application with Bun, whose binary the package `bun` brings.
+ *
+ * @param {import('./rows.mjs').PlainRow} row
+ * @param {import('./project.mjs').Project} project
+ * @param {import('./sources.mjs').Sources} sources
+ */
+export async function tryBun({ packages }, project, { tarball }) {
+  project.write('main.mjs', await readFile(new URL('bun/main.mjs', import.meta.url), 'utf8'));
+  await project.install(packages, tarball, { allowScripts: { bun: true } });
+  await withRedis(async (url) => void (await project.bin('bun', ['main.mjs'], { REDIS_URL: url, DO_NOT_TRACK: '1' })));
+}
