@@ -10,7 +10,7 @@ permissions:
   contents: read
 
 jobs:
-  # These rows install the newest Nest of each major version.
+  # The newest Nest of each major version, and the newest compatible tracers and Bun.
   matrix:
     runs-on: ubuntu-latest
     timeout-minutes: 30
@@ -19,7 +19,7 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: latest
-      - run: sudo env "PATH=$PATH" npm run matrix -- --only newcomer-nest10,newcomer-nest11,newcomer-nest12
+      - run: sudo env "PATH=$PATH" npm run matrix -- --latest --only newcomer-nest10,newcomer-nest11,newcomer-nest12,tracing,bun
 
   specs:
     runs-on: ubuntu-latest

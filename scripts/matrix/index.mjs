@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 // Installs the package into fresh projects, and uses it there. `--only <row,…>` tries some of the rows, `--reduced`
 // those that stand for all, built without Nest's CLI; `--counts <file>` or `--json <file>` writes how many passed and failed.
+// `--latest` takes the newest version that is compatible with each pinned one, except in the row `oldest`.
 import { writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
 import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
@@ -10,15 +11,17 @@ import { tryBun } from './bun-row.mjs';
 import { tryAsNewcomer } from './newcomer-row.mjs';
 import { tryNode } from './node-row.mjs';
 import { Project } from './project.mjs';
-import { appRows, bunRow, newcomerRows, nodeRows, scriptRows, typesRows } from './rows.mjs';
+import { appRows, bunRow, newcomerRows, nodeRows, scriptRows, tracingRow, typesRows } from './rows.mjs';
 import { tryScript } from './script-row.mjs';
 import { Sources } from './sources.mjs';
+import { tryTracing } from './tracing-row.mjs';
 import { tryTypes } from './types-row.mjs';
 
 const { values } = parseArgs({
   options: {
     only: { type: 'string' },
     reduced: { type: 'boolean', default: false },
+    latest: { type: 'boolean', default: false },
     counts: { type: 'string' },
     json: { type: 'string' },
   },
@@ -32,6 +35,7 @@ const all = [
   ...appRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryApp(row, ...on, !values.reduced) })),
   ...newcomerRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryAsNewcomer(row, ...on) })),
   ...typesRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryTypes(row, ...on) })),
+  { ...tracingRow, attempt: (...on) => tryTracing(tracingRow, ...on) },
   { ...bunRow, attempt: (...on) => tryBun(bunRow, ...on) },
   ...nodeRows.map((row) => ({
     ...row,
@@ -68,7 +72,7 @@ function choose() {
 
 /** @param {string} name */
 function makeProject(name) {
-  const project = new Project(name);
+  const project = new Project(name, values.latest && name !== 'oldest');
   cleanup.add(() => project.remove());
   return project;
 }

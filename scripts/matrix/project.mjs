@@ -9,9 +9,11 @@ const commandWithinMs = 10 * 60_000;
 /** A project of somebody who uses the package: outside of the repository, with packages of its own. */
 export class Project {
   #janitor;
+  #latest;
 
-  /** @param {string} name */
-  constructor(name) {
+  /** @param {string} name @param {boolean} [latest] whether it takes newer versions than the pinned ones */
+  constructor(name, latest = false) {
+    this.#latest = latest;
     /** Where its package.json is. */
     this.folder = mkdtempSync(join(tmpdir(), `redis-lock-matrix-${name}-`));
     this.#janitor = new Janitor(this.folder);
@@ -38,9 +40,22 @@ export class Project {
    * @param {object} [manifest] more of its package.json
    */
   async install(packages, tarball, manifest = {}) {
-    const dependencies = { ...packages, 'nestjs-redis-lock': `file:${tarball}` };
+    const dependencies = { ...this.versionsOf(packages), 'nestjs-redis-lock': `file:${tarball}` };
     this.write('package.json', { name: 'app', private: true, ...manifest, dependencies });
-    await this.run('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error']);
+    await this.npmInstall();
+  }
+
+  /** @param {string[]} added */
+  async npmInstall(...added) {
+    const cache = this.#latest ? '--prefer-online' : '--prefer-offline';
+    await this.run('npm', ['install', cache, '--no-audit', '--no-fund', '--loglevel=error', ...added]);
+  }
+
+  /** What its package.json asks for. @param {Record<string, string>} packages */
+  versionsOf(packages) {
+    const widen = (/** @type {string} */ version) =>
+      this.#latest ? version.replace(/^\d+\.\d+\.\d+$/, '^$&') : version;
+    return Object.fromEntries(Object.entries(packages).map(([name, version]) => [name, widen(version)]));
   }
 
   /**

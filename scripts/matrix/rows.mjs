@@ -180,6 +180,33 @@ export const bunRow = {
   packages: { bun: '1.5.0', '@nestjs/common': '12.5.1', '@nestjs/core': '12.5.1', ...common, ...ioredis5 },
 };
 
+/** OpenTelemetry's instrumentation doesn't support Nest 12. */
+export const tracingRow = {
+  name: 'tracing',
+  what: 'An app that takes no lock, under OpenTelemetry and Sentry: Nest 11, Node 24',
+  packages: {
+    node: '24',
+    '@nestjs/common': nest11['@nestjs/common'],
+    '@nestjs/core': nest11['@nestjs/core'],
+    '@nestjs/platform-express': nest11['@nestjs/platform-express'],
+    '@nestjs/platform-fastify': '11.2.8',
+    '@nestjs/graphql': '13.4.5',
+    graphql: '16.15.0',
+    typeorm: '1.1.1',
+    'sql.js': '1.13.0',
+    // The SDK accepts no later minor version.
+    '@opentelemetry/api': '1.9',
+    '@opentelemetry/instrumentation-ioredis': '0.71.0',
+    '@opentelemetry/instrumentation-nestjs-core': '0.70.0',
+    '@opentelemetry/sdk-trace-node': '2.12.2',
+    '@sentry/nestjs': '11.21.0',
+    typescript: nest11.typescript,
+    ...common,
+    ...schedule11,
+    ...ioredis5,
+  },
+};
+
 /** What the types are checked with: every peer, the optional ones too. */
 export const typesPackages = {
   '@nestjs/common': '12.5.1',

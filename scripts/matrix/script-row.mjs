@@ -11,7 +11,7 @@ import { withRedis } from './running-app.mjs';
  * @param {import('./sources.mjs').Sources} sources
  */
 export async function tryScript(row, project, sources) {
-  project.write('package.json', { name: 'script', private: true, dependencies: row.packages });
+  project.write('package.json', { name: 'script', private: true, dependencies: project.versionsOf(row.packages) });
   await sources.install(row, project);
   const installed = await readdir(join(project.folder, 'node_modules', row.pnpm ? '.pnpm' : ''));
   assert.deepStrictEqual(

@@ -42,10 +42,9 @@ export class Sources {
       project.write('pnpm-workspace.yaml', { onlyBuiltDependencies: [`nestjs-redis-lock@${source}`] });
       await project.run('npx', ['--yes', `pnpm@${pnpm}`, 'add', source], { NODE_ENV: 'production' });
     } else {
-      const install = ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
       // What the project has comes first, as in an existing app.
-      await project.run('npm', install);
-      await project.run('npm', [...install, source]);
+      await project.npmInstall();
+      await project.npmInstall(source);
     }
     await project.run('diff', ['-rq', '-x', 'node_modules', this.unpacked, 'node_modules/nestjs-redis-lock/']);
   }

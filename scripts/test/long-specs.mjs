@@ -26,6 +26,8 @@ const LONG = [
   'store/redis/ioredis-6/(contract|topologies)',
   'store/redis/services',
   'scripts/topologies',
+  // One app, started with and without the module
+  'nest/guest',
   // Chromium, Prometheus, Valkey, Lua, PostgreSQL
   'dashboard/(accessibility|connection|lock|locks|mount-paths|task-actions|views|support)',
   'flash-sale/page',

@@ -19,7 +19,7 @@ describeWithRedisServer("The application's async context", () => {
   const sendersOf = (part: string): unknown[] => sent.filter(({ text }) => text.includes(part)).map(({ by }) => by);
   const key = (name: string): string => fixture.redisKey(name);
   const untilSent = async (part: string, times = 1): Promise<unknown> => waitFor(() => sendersOf(part).length >= times);
-  const expectInNoRequest = (): void => expect(sent.filter(({ by }) => by)).toEqual([]);
+  const sentInRequests = (): unknown[] => sent.filter(({ by }) => by);
 
   beforeEach(() => {
     sent = [];
@@ -45,7 +45,7 @@ describeWithRedisServer("The application's async context", () => {
     const handshakes = sendersOf('info').length;
     await fixture.redis.call('client', 'kill', 'type', 'normal');
     await untilSent('info', handshakes + 1);
-    expectInNoRequest();
+    expect(sentInRequests()).toEqual([]);
   });
 
   test("stays with a caller's own acquire and release, also while another command is in flight", async () => {
@@ -73,7 +73,7 @@ describeWithRedisServer("The application's async context", () => {
     await Promise.all([untilSent(key('b'), 2), untilSent('subscribe')]);
     await fixture.replaceHolder('b');
     expect(await lost.promise).toBeUndefined();
-    expectInNoRequest();
+    expect(sentInRequests()).toEqual([]);
   });
 
   test("does not reach a waiter's polls, and is there again when the waiter runs", async () => {
@@ -124,7 +124,7 @@ describeWithRedisServer("The application's async context", () => {
     await waitFor(() => election.isLeader);
     await request.run('operator', async () => election.stop());
     expect(seen).toStrictEqual({ elected: undefined, aborted: undefined, revoked: undefined });
-    expectInNoRequest();
+    expect(sentInRequests()).toEqual([]);
   });
 
   test('does not reach the retry of a task that a request has resumed', async () => {

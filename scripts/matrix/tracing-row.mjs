@@ -1,0 +1,44 @@
+import assert from 'node:assert';
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { root } from '../lib/run.mjs';
+import { withRedis } from './running-app.mjs';
+
+const app = join(root, 'test/nest/guest');
+
+/**
+ * Runs an app that takes no lock under OpenTelemetry and under Sentry. The module must add no span and no warning.
+ *
+ * @param {import('./rows.mjs').PlainRow} row
+ * @param {import('./project.mjs').Project} project
+ * @param {import('./sources.mjs').Sources} sources
+ */
+export async function tryTracing({ packages }, project, { tarball }) {
+  for (const name of await readdir(app)) {
+    if (!name.endsWith('.spec.ts')) project.write(`src/${name}`, await readFile(join(app, name), 'utf8'));
+  }
+  project.write('traced.cjs', await readFile(new URL('tracing/traced.cjs', import.meta.url), 'utf8'));
+  const decorators = { experimentalDecorators: true, emitDecoratorMetadata: true };
+  const compilerOptions = { target: 'ES2023', module: 'nodenext', outDir: 'dist', noCheck: true, ...decorators };
+  project.write('tsconfig.json', { compilerOptions, include: ['src'] });
+  await project.install(packages, tarball, { allowScripts: { node: true } });
+  await project.bin('tsc', []);
+  const node = join(project.folder, 'node_modules/node/bin/node');
+  await withRedis(async (url) => {
+    /** @param {string} tracer @param {'with' | 'without'} module @returns {Promise<{ spans: object }>} */
+    const trace = async (tracer, module) => {
+      await project.run(node, ['traced.cjs', tracer, module, 'seen.json'], { REDIS_URL: url });
+      return JSON.parse(await readFile(join(project.folder, 'seen.json'), 'utf8'));
+    };
+    for (const tracer of ['otel', 'sentry']) {
+      const alone = await trace(tracer, 'without');
+      for (const span of [/^control > .*get/i, /Create Nest App/, /> .*emitsPromise/]) {
+        assert.ok(
+          Object.keys(alone.spans).some((line) => span.test(line)),
+          `${tracer} has recorded no span like ${span}`,
+        );
+      }
+      assert.deepStrictEqual({ tracer, ...(await trace(tracer, 'with')) }, { tracer, ...alone });
+    }
+  });
+}
