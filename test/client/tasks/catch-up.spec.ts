@@ -90,8 +90,8 @@ describe('catchUp', () => {
     await downUntil(5 * MINUTE);
     restart();
     await nodes.until(7 * MINUTE);
-    const missed = what.startsWith('another') ? [expect.objectContaining({ kind: 'missed', tick: TICK })] : [];
-    expect([nodes.runs, nodes.problems]).toEqual([[], missed]);
+    const missed = what.startsWith('another') ? [{ kind: 'missed', tick: TICK }] : [];
+    expect([nodes.runs, nodes.problems]).toMatchObject([[], missed]);
   });
 
   test.each([200, 5 * MINUTE])('a job that is stopped until %d ms after a tick catches up nothing', async (ms) => {

@@ -57,6 +57,8 @@ export class TaskRunner {
   private warnIfReplaced: (() => void) | undefined;
   /** How many calls are trying to start their run. */
   private pendingCalls = 0;
+  /** The latest run on this node. */
+  private current: Started | undefined;
   /** The last call, if it has failed. */
   private failure: { readonly tick: number | undefined; readonly cause: unknown } | undefined;
 
@@ -76,6 +78,7 @@ export class TaskRunner {
     this.recordCheck = new RecordCheck(locks, task, {
       taskLocks,
       hasPendingCall: () => this.pendingCalls > 0,
+      isRunningHere: ({ at }) => this.current?.record.runs[0]?.at === at && this.current.lock.held,
       startRun: (due, view) => this.startCatchUp(due, view),
       updateRecord: (lock, view) => this.planAndRecordStart(lock, undefined, undefined, view),
     });
@@ -297,6 +300,7 @@ export class TaskRunner {
       );
       return result;
     };
+    this.current = { lock, record };
     runsByLock.set(lock, { name: task.name, tick, attempt });
     try {
       return await locks.complete(asCall(lock, { name: source.called }), run, task.options.onLost);

@@ -1,5 +1,6 @@
 import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
 import { LockBusyError, LockShutdownError } from '../../../shared/lock.errors.js';
+import type { RecordedRun } from '../../../shared/telemetry.js';
 import { time } from '../../../shared/time.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import { TICK_WINDOW_MS } from '../ticks/schedule.js';
@@ -15,6 +16,7 @@ interface RecordCheckDeps {
   readonly taskLocks: TaskLocks;
   /** Whether a call of the task's function is trying to start its run on this node. */
   hasPendingCall(): boolean;
+  isRunningHere(run: RecordedRun): boolean;
   /** Resolves once the run has started or was skipped. */
   startRun(due: DueRun, view: ScheduleView | undefined): Promise<void>;
   /** Reports the problems in the record and stores it, without starting a run. */
@@ -57,7 +59,7 @@ export class RecordCheck {
     const { record } = state;
     const findLast = (): number | undefined =>
       unexplainedTicks(state, view, { until: now, minHoldMs: this.task.minHoldMs, now }).at(-1)?.tick;
-    const isElsewhere = record.runs.some(isRunning) && !this.isRunningHere();
+    const isElsewhere = record.runs.some((run) => isRunning(run) && !this.deps.isRunningHere(run));
     // Only its own node knows that a run is still going, so that node accounts for the ticks which it outlasts.
     const isOwed = isElsewhere && hasPassedTicks(state, view, now);
     const lock =
@@ -74,15 +76,15 @@ export class RecordCheck {
     return false;
   }
 
-  private isRunningHere(): boolean {
-    return this.locks.engine.holdsOf(this.task.key).some(({ settings }) => !settings.silent);
-  }
-
   private async report(view: ScheduleView | undefined): Promise<void> {
     const lock = await this.locks.acquireInternal(this.task.key, BRIEF_LOCK).catch((error: unknown) => {
       if (!(error instanceof LockBusyError)) throw error;
     });
-    if (lock) await this.deps.updateRecord(lock, view).finally(async () => lock.release());
+    try {
+      if (lock) await this.deps.updateRecord(lock, view);
+    } finally {
+      await lock?.release();
+    }
   }
 
   /** Notes a tick whose lock is in its cooldown: a node of an earlier release may leave no other trace of its run. */
