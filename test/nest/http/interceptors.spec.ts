@@ -180,6 +180,18 @@ describeWithRedis("The module's interceptor", () => {
     });
   });
 
+  test('starts only the lazy query that Nest awaits', async () => {
+    const started: string[] = [];
+    // oxlint-disable-next-line unicorn/no-thenable
+    const query = (name: string) => ({
+      then: (resolve: (value: string) => void) => resolve((started.push(name), name)),
+    });
+    const configure = (app: INestApplication) =>
+      void app.useGlobalInterceptors({ intercept: () => of(query('first'), query('last')) });
+    const server = await fixture.server({ controllers: [Routes], configure });
+    expect([(await server.get('/plain')).text, started]).toEqual(['last', ['last']]);
+  });
+
   test('runs inline beside that of another copy of the library', async () => {
     const providers = [{ provide: APP_INTERCEPTOR, useValue: new OfAnotherCopy() }];
     const server = await fixture.server({ controllers: [Routes], providers });

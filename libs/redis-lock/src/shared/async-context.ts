@@ -18,19 +18,21 @@ export function runOutsideContext<T>(work: () => T): T {
   return asyncContext.getStore() ? asyncContext.run(undefined as never, work) : work();
 }
 
-/**
- * An empty context. The package may be loaded inside a request, and Node has no public way to leave all storages, so
- * this clears what the resource has inherited. Where those members are missing, it's the context of the first import.
- */
-const root = new AsyncResource('RedisLock');
-for (const key of Object.getOwnPropertySymbols(root)) {
-  if (key.description === 'kResourceStore' || key.description === 'context_frame') Reflect.set(root, key, undefined);
-}
+/** Bun's resources don't expose their context, so background work gets that of the first import. */
+const firstImport = 'bun' in process.versions ? new AsyncResource('RedisLock') : undefined;
 
-/** Runs work in no caller's context. Use it to start whatever callers share, or whatever outlives its caller. */
+/**
+ * Runs work outside every `AsyncLocalStorage`. Use it to start whatever callers share, or whatever outlives its caller.
+ * Node has no public way to leave all storages, so this clears what a new resource has inherited.
+ */
 export function runInBackground<T>(work: () => T): T {
-  // Before Node 24, `run` and `enterWith` write to the current resource, so the work must not run in the root itself.
-  return root.runInAsyncScope(() => new AsyncResource('RedisLock')).runInAsyncScope(work);
+  if (firstImport) return firstImport.runInAsyncScope(work);
+  const resource = new AsyncResource('RedisLock');
+  for (const key of Object.getOwnPropertySymbols(resource)) {
+    if (key.description === 'kResourceStore' || key.description === 'context_frame')
+      Reflect.set(resource, key, undefined);
+  }
+  return resource.runInAsyncScope(work);
 }
 
 /** The functions that undo the calls of {@link enterContext} since the last microtask, oldest first. */

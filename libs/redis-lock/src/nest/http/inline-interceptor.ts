@@ -66,9 +66,15 @@ export abstract class InlineInterceptor {
     );
   }
 
-  /** Nest awaits a promise that is the last value. It ignores earlier ones, whose rejections may be handled already. */
-  private mapEmittedPromise(promise: PromiseLike<unknown>, call: Call): Promise<unknown> {
-    const mapped = this.mapResult(Promise.resolve(promise), call);
+  /**
+   * Nest awaits a promise that is the last value. It ignores earlier ones, whose rejections may be handled already, and
+   * which mustn't be started if they're lazy, as query builders are.
+   */
+  private mapEmittedPromise(promise: PromiseLike<unknown>, call: Call): PromiseLike<unknown> {
+    const start = async (): Promise<unknown> => this.mapResult(Promise.resolve(promise), call);
+    // oxlint-disable-next-line unicorn/no-thenable
+    if (!(promise instanceof Promise)) return { then: async (...callbacks) => start().then(...callbacks) };
+    const mapped = start();
     mapped.catch(() => undefined);
     return mapped;
   }
