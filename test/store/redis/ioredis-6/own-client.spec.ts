@@ -39,7 +39,8 @@ describeWithRedisServer("The user's client of ioredis 6, and a library with iore
         expect(await next.release()).toBe('released');
       }
       await untilListening(fixture, 2);
-      expect(fixture.warnings).toEqual([]);
+      const codes = fixture.warnings.map((line) => line.split(' ')[0]);
+      expect(codes).toEqual(options.keyPrefix ? ['[KEY_PREFIX_IGNORED]'] : []);
       await client.close();
       expect(own.status).toBe('ready');
       expect(own.options).toEqual(before);
