@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs';
-import type { ConnectionOptions, PeerCertificate } from 'node:tls';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+import { createRequire } from 'node:module';
+import type { ConnectionOptions, PeerCertificate, TLSSocket } from 'node:tls';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { Cluster, Redis } from 'ioredis';
 import { clusterTls } from '../../../../libs/redis-lock/src/store/redis/ioredis/cluster-tls.js';
 import { freePort } from '../../../../scripts/lib/servers.mjs';
@@ -39,6 +42,25 @@ describeWithTls('A Cluster whose slots name an IP address that its certificate l
     expect(await client.run('order', () => 'served', { wait: '30s' })).toBe('served');
     expect(fixture.warnings).toEqual([]);
   });
+
+  test.each(['a Cluster', 'one server'])(
+    'ignores the errors of a socket to %s that it closes in mid-handshake',
+    async (kind) => {
+      const silent = createServer().listen(0, '127.0.0.1');
+      await once(silent, 'listening');
+      const url = `rediss://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+      const connect = jest.spyOn(createRequire(import.meta.url)('node:tls'), 'connect');
+      const client = fixture.client({ connection: kind === 'a Cluster' ? { cluster: [url] } : url });
+      const [accepted] = await once(silent, 'connection');
+      const socket = connect.mock.results[0]?.value as TLSSocket;
+      connect.mockRestore();
+      await client.close();
+      await waitFor(() => socket.writableEnded || socket.destroyed);
+      accepted.destroy();
+      silent.close();
+      expect([1, 2].map(() => socket.emit('error', new Error('decode error')))).toEqual([true, true]);
+    },
+  );
 
   test('passes the doctor', async () => {
     const { all } = await runDoctor([

@@ -2,6 +2,7 @@ import type { Cluster, Redis } from 'ioredis';
 import { explainProtocolError } from '../errors/protocol-errors.js';
 import { authenticate } from './authenticate.js';
 import { hidePassword } from './hide-password.js';
+import { ignoreLateErrors } from './late-errors.js';
 import type { Login } from './login.js';
 
 /** A range of slots, and the nodes that serve them. */
@@ -24,6 +25,7 @@ export function patchSlotsQuery(cluster: Cluster, login?: Login): void {
     node.duplicate = (override) => {
       const connection = duplicate(override);
       if (login) authenticate(connection, async () => login.recent());
+      ignoreLateErrors(connection);
       let protocolError: Error | undefined;
       connection.on('error', (error) => {
         hidePassword(error);

@@ -5,6 +5,7 @@ import { stayAuthenticated } from './authenticate.js';
 import { parseStartupNodes } from './cluster-nodes.js';
 import { clusterTls } from './cluster-tls.js';
 import { hidePassword } from './hide-password.js';
+import { ignoreLateErrors } from './late-errors.js';
 import { keepAlive } from './keep-alive.js';
 import type { Login } from './login.js';
 import { relaxReadyCheck } from './ready-check.js';
@@ -115,6 +116,7 @@ export function openRedis(
   enforceFirstReplyTimeout(redis, FIRST_REPLY_TIMEOUTS * commandTimeoutMs);
   keepAlive(redis, Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS));
   redis.on('error', hidePassword);
+  ignoreLateErrors(redis);
   if (login) stayAuthenticated(redis, login);
   if (redis.status === 'wait') redis.connect().catch(() => undefined);
   return redis;

@@ -3,6 +3,7 @@ import type { Notices } from '../../../shared/warnings.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { SentinelQuery, type SentinelError } from './sentinel-query.js';
 import { hidePassword } from './hide-password.js';
+import { ignoreLateErrors } from './late-errors.js';
 import { keepAlive } from './keep-alive.js';
 import { RefusalProbe } from '../errors/refusal-probe.js';
 
@@ -84,6 +85,7 @@ export class ManagedSentinelConnector extends Base {
     const ours = { commandTimeout: undefined, disableClientInfo: true, disconnectTimeout: 50 };
     const client = super.connectToSentinel(address, { ...options, ...ours });
     client.on('error', hidePassword);
+    ignoreLateErrors(client);
     if (options) keepAlive(client, this.options.sentinelCommandTimeout);
     this.clients.add(client);
     client.once('end', () => this.clients.delete(client));
