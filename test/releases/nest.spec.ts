@@ -56,13 +56,16 @@ describeWithRedisServer('Nest apps:', () => {
       }
     });
 
-    test('a response that a release stored under a key with a comma is replayed', async () => {
-      const [older, newer] = first.checkout === release ? [first, second] : [second, first];
-      for (const version of [older, newer]) {
-        const response = await (await startShop(version)).post('/idempotent-envelope', { 'idempotency-key': '1,2' });
-        expect([response.status, await response.json()]).toEqual([201, { data: { by: release.name } }]);
-      }
-    });
+    // Later releases refuse such a key.
+    if (!isSince(release, '78974f5')) {
+      test('a response that a release stored under a key with a comma is replayed', async () => {
+        const [older, newer] = first.checkout === release ? [first, second] : [second, first];
+        for (const version of [older, newer]) {
+          const response = await (await startShop(version)).post('/idempotent-envelope', { 'idempotency-key': '1,2' });
+          expect([response.status, await response.json()]).toEqual([201, { data: { by: release.name } }]);
+        }
+      });
+    }
 
     test('a handler that sent its own response neither runs again nor hangs', async () => {
       const request = ['/idempotent-written', { 'idempotency-key': 'k' }] as const;
