@@ -57,7 +57,7 @@ export class TaskRunner {
   private warnIfReplaced: (() => void) | undefined;
   /** How many calls are trying to start their run. */
   private pendingCalls = 0;
-  /** The latest run on this node. */
+  /** The run whose work is going on this node. */
   private current: Started | undefined;
   /** The last call, if it has failed. */
   private failure: { readonly tick: number | undefined; readonly cause: unknown } | undefined;
@@ -269,6 +269,8 @@ export class TaskRunner {
     const { tick, attempt = 1 } = record.runs[0] ?? {};
     // In a transaction that holds the lock, the outcome is known only once that has ended.
     const end = async (failure?: { readonly cause: unknown }): Promise<void> => {
+      // The stored run ends now, however long the write takes, so it explains no later tick.
+      if (this.current?.lock === lock) this.current = undefined;
       const error = failure ? formatError(failure.cause) : lock.lost && formatError(lock.lost);
       const ended = withEnd(record, error, time.wallNow(), this.recovery);
       if (tick !== undefined && ended.runs[0]?.exhausted && !lock.lost) {
