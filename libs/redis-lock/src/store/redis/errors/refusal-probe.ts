@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis';
 import { time } from '../../../shared/time.js';
 import { withTimeout } from '../../../shared/timeout.js';
+import { ignoreLateErrors } from '../ioredis/late-errors.js';
 import { CLOSES_ON_INFO, isDisconnectNoise } from './redis-errors.js';
 import { isClosedByPeer, isAwaitingFirstReply, silentServerError } from './first-reply-timeout.js';
 
@@ -39,6 +40,7 @@ export class RefusalProbe {
   constructor(client: Redis) {
     const redis = client.duplicate(MUTE);
     this.redis = redis;
+    ignoreLateErrors(redis);
     const outcome = new Promise<Error | undefined>((resolve) => {
       let isSending = false;
       let awaitsInfo = false;
