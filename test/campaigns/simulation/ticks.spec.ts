@@ -1,10 +1,17 @@
 import { describe, expect, test } from '@jest/globals';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
-import { PatchedCopy } from '../history/patched-copy.js';
+import { PatchedCopy, type Patch } from '../history/patched-copy.js';
 import { simulate, type Outcome } from './simulate.js';
 
 async function simulateTicks(seed: number, ...args: string[]): Promise<Outcome> {
   return simulate('--ticks', '3000', '--seed', String(seed >>> 0), '--json', ...args);
+}
+
+async function expectViolation(patch: Patch, violation: RegExp, seed = 1): Promise<void> {
+  const copy = await PatchedCopy.make([patch]);
+  const { code, figures } = await simulateTicks(seed, '--library', copy.folder);
+  await copy.remove();
+  expect([code, figures['broken rules']?.details]).toEqual([1, [expect.stringMatching(violation)]]);
 }
 
 describe('The simulation of a scheduled task', () => {
@@ -26,9 +33,14 @@ describe('The simulation of a scheduled task', () => {
     }
   }, 600_000);
 
+  test('fails if nodes check too rarely', async () => {
+    const patch = { find: 'initialMs: 500, maxMs: 5_000', put: 'initialMs: 50_000, maxMs: 50_000' };
+    // Few plans leave a tick to a later check, because a call outlasts most faults. This one does.
+    await expectViolation(patch, /could have begun/, 374);
+  }, 600_000);
+
   test.each([
     ['nothing is caught up', 'ageMs < catchUpMs', 'false', /: catch-up: /],
-    ['nodes check too rarely', 'initialMs: 500, maxMs: 5_000', 'initialMs: 50_000, maxMs: 50_000', /could have begun/],
     ['missed ticks are not reported', "missed.map((range) => ({ kind: 'missed', ...range }))", '[]', /: silent: /],
     [
       'pauses are ignored',
@@ -44,14 +56,5 @@ describe('The simulation of a scheduled task', () => {
     ],
     ['a shutdown gives a claimed tick back', '!due.claimedAt ||', 'true ||', /: dropped: /],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
-  ])(
-    'fails if %s',
-    async (_, find, put, violation) => {
-      const copy = await PatchedCopy.make([{ find, put }]);
-      const { code, figures } = await simulateTicks(1, '--library', copy.folder);
-      await copy.remove();
-      expect([code, figures['broken rules']?.details]).toEqual([1, [expect.stringMatching(violation)]]);
-    },
-    600_000,
-  );
+  ])('fails if %s', async (_, find, put, violation) => expectViolation({ find, put }, violation), 600_000);
 });
