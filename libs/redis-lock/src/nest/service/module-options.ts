@@ -1,5 +1,4 @@
 import type { LockClientConfig, LockClientOptions } from '../../create-lock-client.js';
-import type { OrText } from '../../shared/env-values.js';
 import type { HttpAnswers } from '../http/error-responses.js';
 
 /** Options of `RedisLockModule.forRoot`: those of a lock client, plus what Nest adds. */
@@ -25,7 +24,7 @@ export interface RedisLockModuleOptions extends LockClientOptions {
  */
 export interface RedisLockModuleConfig extends LockClientConfig, Pick<RedisLockModuleOptions, 'http'> {
   /** See {@link RedisLockModuleOptions.watchTransactions}. */
-  watchTransactions?: OrText<boolean> | undefined;
+  watchTransactions?: boolean | string | undefined;
 }
 
 /** The interface of a class that you pass to `forRootAsync` as `useClass` or `useExisting`. */
