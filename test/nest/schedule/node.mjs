@@ -36,7 +36,7 @@ const app = await NestFactory.createApplicationContext(
     imports: [ScheduleModule.forRoot(), RedisLockModule.forRoot({ connection: url, prefix })],
     providers: [Tasks],
   },
-  { logger: ['error', 'warn'] },
+  { logger: { log() {}, warn: (message) => say('warned', { message }), error: console.error } },
 );
 app.get(LockService).events.on('skipped', ({ key, code, tick }) => {
   const at = tick === undefined ? second() : tick / 1000;

@@ -41,10 +41,23 @@ class Nodes {
   /** The ticks since all nodes started, except the latest ones, which may not have reached every node yet. */
   ticks(task: string): number[] {
     const first = Math.max(
-      ...this.all.map((node) => (node.events[1] as unknown as Fired | undefined)?.tick ?? Infinity),
+      ...this.all.map((node) => Number(node.events.find((event) => 'tick' in event)?.['tick'] ?? Infinity)),
     );
     const ticks = [...new Set(this.fired(task).map(({ tick }) => tick))].sort((one, other) => one - other);
     return ticks.filter((tick) => tick > first && tick < Number(ticks.at(-1)) - 2);
+  }
+
+  /** The warnings, except those about a tick that really didn't run: a node whose clock is ahead can cost one as it joins. */
+  falseWarnings(): string[] {
+    const warned = this.all.flatMap((node) => node.events.filter(({ event }) => event === 'warned'));
+    return warned
+      .map((event) => String(event['message']))
+      .filter((message) => {
+        const [, task, missed = ''] = /TASK_MISSED] Tasks\.(\w+) missed its tick.* (\S+Z):/.exec(message) ?? [];
+        return (
+          !task || this.fired(task).some(({ event, tick }) => event === 'ran' && tick * 1_000 === Date.parse(missed))
+        );
+      });
   }
 
   end(): void {
@@ -74,7 +87,7 @@ describeWithFaketime('A scheduled task in several processes', () => {
         .filter(({ fired }) => fired.filter(({ event }) => event === 'ran').length !== 1),
     );
     const errors = nodes.all.flatMap((node) => node.errors.split('\n').filter((line) => line && !LATE.test(line)));
-    return [...wrong, ...errors];
+    return [...wrong, ...errors, ...nodes.falseWarnings()];
   }
 
   test('case 37, 38: runs once per tick with 5 ms of work and clocks 700 ms apart, also with minHold: 1s and after a node is killed', async () => {
