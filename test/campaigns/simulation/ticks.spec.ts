@@ -7,11 +7,12 @@ async function simulateTicks(seed: number, ...args: string[]): Promise<Outcome> 
   return simulate('--ticks', '3000', '--seed', String(seed >>> 0), '--json', ...args);
 }
 
-async function expectViolation(patch: Patch, violation: RegExp, seed = 1): Promise<void> {
+/** The exit code and the broken rules of a library with a fault. */
+async function simulateWith(patch: Patch, seed = 1): Promise<unknown[]> {
   const copy = await PatchedCopy.make([patch]);
   const { code, figures } = await simulateTicks(seed, '--library', copy.folder);
   await copy.remove();
-  expect([code, figures['broken rules']?.details]).toEqual([1, [expect.stringMatching(violation)]]);
+  return [code, figures['broken rules']?.details];
 }
 
 describe('The simulation of a scheduled task', () => {
@@ -36,7 +37,7 @@ describe('The simulation of a scheduled task', () => {
   test('fails if nodes check too rarely', async () => {
     const patch = { find: 'initialMs: 500, maxMs: 5_000', put: 'initialMs: 50_000, maxMs: 50_000' };
     // Few plans leave a tick to a later check, because a call outlasts most faults. This one does.
-    await expectViolation(patch, /could have begun/, 374);
+    expect(await simulateWith(patch, 374)).toEqual([1, [expect.stringMatching(/could have begun/)]]);
   }, 600_000);
 
   test.each([
@@ -56,5 +57,11 @@ describe('The simulation of a scheduled task', () => {
     ],
     ['a shutdown gives a claimed tick back', '!due.claimedAt ||', 'true ||', /: dropped: /],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
-  ])('fails if %s', async (_, find, put, violation) => expectViolation({ find, put }, violation), 600_000);
+  ])(
+    'fails if %s',
+    async (_, find, put, violation) => {
+      expect(await simulateWith({ find, put })).toEqual([1, [expect.stringMatching(violation)]]);
+    },
+    600_000,
+  );
 });

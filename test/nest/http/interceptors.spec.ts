@@ -184,6 +184,7 @@ describeWithRedis("The module's interceptor", () => {
     const started: string[] = [];
     // oxlint-disable-next-line unicorn/no-thenable
     const query = (name: string) => ({
+      // oxlint-disable-next-line unicorn/no-thenable -- like a query builder, which starts when it's awaited
       then: (resolve: (value: string) => void) => resolve((started.push(name), name)),
     });
     const configure = (app: INestApplication) =>

@@ -36,7 +36,13 @@ const app = await NestFactory.createApplicationContext(
     imports: [ScheduleModule.forRoot(), RedisLockModule.forRoot({ connection: url, prefix })],
     providers: [Tasks],
   },
-  { logger: { log() {}, warn: (message) => say('warned', { message }), error: console.error } },
+  {
+    logger: {
+      log() {},
+      warn: (message) => say('warned', { message }),
+      error: (message) => process.stderr.write(`${message}\n`),
+    },
+  },
 );
 app.get(LockService).events.on('skipped', ({ key, code, tick }) => {
   const at = tick === undefined ? second() : tick / 1000;
