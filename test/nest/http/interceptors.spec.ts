@@ -182,7 +182,6 @@ describeWithRedis("The module's interceptor", () => {
 
   test('starts only the lazy query that Nest awaits', async () => {
     const started: string[] = [];
-    // oxlint-disable-next-line unicorn/no-thenable
     const query = (name: string) => ({
       // oxlint-disable-next-line unicorn/no-thenable -- like a query builder, which starts when it's awaited
       then: (resolve: (value: string) => void) => resolve((started.push(name), name)),
