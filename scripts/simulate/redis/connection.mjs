@@ -103,6 +103,10 @@ export class SimulatedRedis extends EventEmitter {
     return this.#send('publish', [channel, message]);
   }
 
+  ping() {
+    return this.#send('ping', []);
+  }
+
   time() {
     return this.#send('time', []);
   }

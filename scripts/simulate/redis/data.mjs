@@ -1,3 +1,5 @@
+import { isRefusal, optionsOf, refuse, refuseAny } from './refusals.mjs';
+
 /**
  * @typedef {Map<string, string>} Hash
  * @typedef {{ member: string, score: number }[]} SortedSet by score, then by member
@@ -15,6 +17,7 @@
 /**
  * The data of a Redis server, with the commands that the library's scripts use. They take and return what Lua does: lists
  * begin at 1, and false stands for nil. `test/campaigns/simulation/redis.spec.ts` compares them with a real server.
+ * Each refuses the options that it doesn't implement.
  */
 export class RedisData {
   /** The server's clock in ms, which stands still while a script runs. */
@@ -49,26 +52,32 @@ export class RedisData {
     try {
       return call();
     } catch (error) {
-      if (error instanceof TypeError) throw error;
+      if (isRefusal(error)) throw error;
       return { err: error instanceof Error ? error.message : String(error) };
     }
   }
 
-  /** @param {string} channel @param {string} message */
-  PUBLISH(channel, message) {
+  /** @param {string} channel @param {string} message @param {unknown[]} rest */
+  PUBLISH(channel, message, ...rest) {
+    refuseAny('PUBLISH', rest);
     return this.messages.publish(channel, message);
   }
 
-  /** @param {string} _ always NUMSUB @param {string} channel */
-  PUBSUB(_, channel) {
-    return [0, channel, this.messages.listeners(channel)];
+  /** @param {string} subcommand @param {string[]} channels */
+  PUBSUB(subcommand, ...channels) {
+    if (subcommand.toUpperCase() !== 'NUMSUB') refuse('PUBSUB', subcommand);
+    return [0, ...channels.flatMap((channel) => [channel, this.messages.listeners(channel)])];
   }
 
-  TIME() {
+  /** @param {unknown[]} rest */
+  TIME(...rest) {
+    refuseAny('TIME', rest);
     return [0, String(Math.floor(this.nowUs / 1e6)), String(Math.floor(this.nowUs % 1e6))];
   }
 
-  INFO() {
+  /** @param {unknown[]} sections */
+  INFO(...sections) {
+    optionsOf('INFO', sections, { SERVER: 0 });
     return 'run_id:simulated';
   }
 
@@ -86,15 +95,17 @@ export class RedisData {
     return count;
   }
 
-  /** @param {string} key */
-  PTTL(key) {
+  /** @param {string} key @param {unknown[]} rest */
+  PTTL(key, ...rest) {
+    refuseAny('PTTL', rest);
     const entry = this.#find(key);
     if (!entry) return -2;
     return entry.expiresAt === Infinity ? -1 : entry.expiresAt - this.nowMs;
   }
 
-  /** @param {string} key @param {number | string} ms */
-  PEXPIRE(key, ms) {
+  /** @param {string} key @param {number | string} ms @param {unknown[]} rest */
+  PEXPIRE(key, ms, ...rest) {
+    refuseAny('PEXPIRE', rest);
     const entry = this.#find(key);
     if (!entry) return 0;
     if (!Number.isInteger(Number(ms))) throw new Error('ERR value is not an integer or out of range');
@@ -103,23 +114,24 @@ export class RedisData {
     return 1;
   }
 
-  /** @param {string} key */
-  GET(key) {
+  /** @param {string} key @param {unknown[]} rest */
+  GET(key, ...rest) {
+    refuseAny('GET', rest);
     const value = this.#find(key)?.value;
     if (value === undefined) return false;
     return typeof value === 'string' ? value : wrongType();
   }
 
-  /** @param {string} key @param {unknown} value @param {unknown[]} options */
-  SET(key, value, ...options) {
+  /** @param {string} key @param {unknown} value @param {unknown[]} words */
+  SET(key, value, ...words) {
+    const { PX, KEEPTTL, GET, XX } = optionsOf('SET', words, { PX: 1, KEEPTTL: 0, GET: 0, XX: 0 });
+    if (PX && KEEPTTL) throw new Error('ERR syntax error');
     const before = this.#find(key);
-    const px = options.indexOf('PX');
-    const kept = options.includes('KEEPTTL') && before ? before.expiresAt : Infinity;
-    const expiresAt = px < 0 ? kept : this.nowMs + Number(options[px + 1]);
-    if (before && options.includes('GET') && typeof before.value !== 'string') return wrongType();
-    this.entries.set(key, { value: textOf(value), expiresAt });
-    if (options.includes('GET')) return /** @type {string | undefined} */ (before?.value) ?? false;
-    return { ok: 'OK' };
+    const previous = GET && this.GET(key);
+    if (XX && !before) return false;
+    const kept = KEEPTTL && before ? before.expiresAt : Infinity;
+    this.entries.set(key, { value: textOf(value), expiresAt: PX ? this.nowMs + Number(PX[0]) : kept });
+    return previous ?? { ok: 'OK' };
   }
 
   /** @param {string} key @param {unknown[]} fields each followed by its value */
@@ -130,8 +142,9 @@ export class RedisData {
     return hash.size - size;
   }
 
-  /** @param {string} key @param {string} field */
-  HGET(key, field) {
+  /** @param {string} key @param {string} field @param {unknown[]} rest */
+  HGET(key, field, ...rest) {
+    refuseAny('HGET', rest);
     return this.#hash(key)?.get(field) ?? false;
   }
 
@@ -141,8 +154,9 @@ export class RedisData {
     return [0, ...fields.map((field) => hash?.get(field) ?? false)];
   }
 
-  /** @param {string} key */
-  HKEYS(key) {
+  /** @param {string} key @param {unknown[]} rest */
+  HKEYS(key, ...rest) {
+    refuseAny('HKEYS', rest);
     return [0, ...(this.#hash(key)?.keys() ?? [])];
   }
 
@@ -157,13 +171,14 @@ export class RedisData {
 
   /** @param {string} key @param {unknown[]} args */
   ZADD(key, ...args) {
-    const onlyNew = args[0] === 'NX';
-    const [score, member] = onlyNew ? args.slice(1) : args;
+    const condition = /^[NX]X$/i.test(String(args[0])) ? String(args.shift()).toUpperCase() : undefined;
+    if (args.length !== 2) refuse('ZADD', ...args);
+    const [score, member] = [scoreOf('ZADD', args[0]), textOf(args[1])];
+    const at = this.#sorted(key)?.findIndex((each) => each.member === member) ?? -1;
+    if (condition === (at < 0 ? 'XX' : 'NX')) return 0;
     const set = this.#sorted(key) ?? this.#create(key, /** @type {SortedSet} */ ([]));
-    const at = set.findIndex((each) => each.member === member);
-    if (at >= 0 && onlyNew) return 0;
     if (at >= 0) set.splice(at, 1);
-    const own = { member: textOf(member), score: Number(score) };
+    const own = { member, score };
     const after = set.findIndex(
       (each) => each.score > own.score || (each.score === own.score && each.member > own.member),
     );
@@ -171,13 +186,15 @@ export class RedisData {
     return at < 0 ? 1 : 0;
   }
 
-  /** @param {string} key */
-  ZCARD(key) {
+  /** @param {string} key @param {unknown[]} rest */
+  ZCARD(key, ...rest) {
+    refuseAny('ZCARD', rest);
     return this.#sorted(key)?.length ?? 0;
   }
 
-  /** @param {string} key @param {string} member */
-  ZSCORE(key, member) {
+  /** @param {string} key @param {string} member @param {unknown[]} rest */
+  ZSCORE(key, member, ...rest) {
+    refuseAny('ZSCORE', rest);
     const found = this.#sorted(key)?.find((each) => each.member === member);
     return found ? String(found.score) : false;
   }
@@ -196,24 +213,27 @@ export class RedisData {
     return count;
   }
 
-  /** @param {string} key */
-  ZPOPMIN(key) {
+  /** @param {string} key @param {unknown[]} rest */
+  ZPOPMIN(key, ...rest) {
+    refuseAny('ZPOPMIN', rest);
     const set = this.#sorted(key);
     const first = set?.shift();
     if (set?.length === 0) this.entries.delete(key);
     return first ? [0, first.member, String(first.score)] : [0];
   }
 
-  /** @param {string} key @param {unknown} from @param {unknown} to @param {string[]} options */
-  ZRANGE(key, from, to, ...options) {
+  /** @param {string} key @param {unknown} from @param {unknown} to @param {unknown[]} words */
+  ZRANGE(key, from, to, ...words) {
+    const { BYSCORE, WITHSCORES, LIMIT } = optionsOf('ZRANGE', words, { BYSCORE: 0, WITHSCORES: 0, LIMIT: 2 });
+    if (LIMIT && (!BYSCORE || LIMIT.some((each) => Number(each) < 0))) refuse('ZRANGE', ...words);
     const set = this.#sorted(key) ?? [];
-    const place = (/** @type {unknown} */ index) => (Number(index) < 0 ? set.length + Number(index) : Number(index));
-    const least = from === '-inf' ? -Infinity : Number(from);
-    const found = options.includes('BYSCORE')
-      ? set.filter(({ score }) => score >= least && score <= Number(to))
-      : set.slice(Math.max(0, place(from)), place(to) + 1);
-    const withScores = options.includes('WITHSCORES');
-    return [0, ...found.flatMap(({ member, score }) => (withScores ? [member, String(score)] : [member]))];
+    const [least, most] = [scoreOf('ZRANGE', from), scoreOf('ZRANGE', to)];
+    const place = (/** @type {number} */ index) => (index < 0 ? set.length + index : index);
+    const [offset = 0, count = Infinity] = LIMIT?.map(Number) ?? [];
+    const found = BYSCORE
+      ? set.filter(({ score }) => score >= least && score <= most).slice(offset, offset + count)
+      : set.slice(Math.max(0, place(least)), Math.max(0, place(most) + 1));
+    return [0, ...found.flatMap(({ member, score }) => (WITHSCORES ? [member, String(score)] : [member]))];
   }
 
   /** @param {string} key */
@@ -246,6 +266,12 @@ export class RedisData {
 /** @param {unknown} value a text, or a number that Lua passes to a command */
 function textOf(value) {
   return typeof value === 'string' ? value : String(value);
+}
+
+/** Refuses what is no number, such as the exclusive bound `(1`. @param {string} command @param {unknown} word */
+function scoreOf(command, word) {
+  const score = typeof word === 'number' ? word : Number(String(word).replace(/inf$/, 'Infinity'));
+  return Number.isNaN(score) ? refuse(command, word) : score;
 }
 
 /** @returns {never} */

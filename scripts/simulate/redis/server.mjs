@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { compileLua } from './lua.mjs';
 import { RedisData } from './data.mjs';
+import { optionsOf, refuse, refuseAny } from './refusals.mjs';
 
 /** What the server says about itself. */
 const INFO = 'redis_version:7.0.15\r\nrole:master\r\nloading:0\r\nmaxmemory_policy:noeviction\r\n';
@@ -57,10 +58,10 @@ export class RedisServer {
    * @param {readonly Arg[]} args
    * @param {number} now in ms of the true time
    * @param {Subscriber} connection
-   * @throws the error that the server answers
+   * @throws the error that the server answers, or a TypeError for what it doesn't implement
    */
   run(name, args, now, connection) {
-    switch (name) {
+    switch (name.toLowerCase()) {
       case 'evalsha':
         if (!this.scripts.has(/** @type {string} */ (args[0]))) throw new Error('NOSCRIPT No matching script.');
         return this.#evaluate(/** @type {string} */ (args[0]), args, now);
@@ -69,19 +70,18 @@ export class RedisServer {
         this.scripts.add(digest);
         return this.#evaluate(digest, args, now);
       }
-      case 'SCRIPT': {
+      case 'script': {
+        if (String(args[0]).toUpperCase() !== 'LOAD' || args.length !== 2) refuse('SCRIPT', args[0]);
         const digest = digestOf(/** @type {string} */ (args[1]));
         this.scripts.add(digest);
         return digest;
       }
-      case 'INFO':
+      case 'info':
+        optionsOf('INFO', args, { SERVER: 0, REPLICATION: 0, MEMORY: 0, PERSISTENCE: 0 });
         return INFO;
-      case 'time':
-        this.tick(now);
-        return this.data.TIME().slice(1);
-      case 'publish':
-      case 'PUBLISH':
-        return this.publish(/** @type {string} */ (args[0]), /** @type {string} */ (args[1]));
+      case 'ping':
+        refuseAny('PING', args);
+        return 'PONG';
       case 'subscribe':
         for (const channel of /** @type {string[]} */ (args)) {
           const subscribers = this.channels.get(channel) ?? new Set();
@@ -89,8 +89,16 @@ export class RedisServer {
         }
         return args.length;
       default:
-        throw new Error(`ERR unknown command '${name}'`);
+        return this.#runOnData(name.toUpperCase(), args, now);
     }
+  }
+
+  /** @param {string} name @param {readonly Arg[]} args @param {number} now */
+  #runOnData(name, args, now) {
+    const command = Reflect.get(this.data, name);
+    if (typeof command !== 'function') refuse(name);
+    this.tick(now);
+    return answerOf(command.apply(this.data, args.map(String)));
   }
 
   /** The Lua of a script. @param {string} digest */

@@ -1,3 +1,4 @@
+import { isRefusal } from '../redis/refusals.mjs';
 import { PHASE } from './scheduler.mjs';
 
 /**
@@ -23,6 +24,12 @@ export class Network {
   slow = { share: 0, ms: 0 };
   /** The part of the published messages that are held up for seconds, with all behind them. */
   deaf = 0;
+  /** What is added to every round trip, in ms. */
+  latencyMs = 0;
+  /** @type {Set<(line: Line) => boolean>} */
+  #partitions = new Set();
+  /** What waits for a partition to end, in order. @type {{ line: Line, to: Machine, arrived: () => void }[]} */
+  #held = [];
 
   /** @type {import('../story.mjs').Story | undefined} */
   story;
@@ -41,9 +48,31 @@ export class Network {
   /** When something arrives that is sent now, behind what was sent before. @param {number} before */
   arrival(before) {
     const { random, slow } = this;
-    let ms = TRIP_MS.min + random() * (TRIP_MS.max - TRIP_MS.min);
+    let ms = this.latencyMs / 2 + TRIP_MS.min + random() * (TRIP_MS.max - TRIP_MS.min);
     if (slow.share > 0 && random() < slow.share) ms += random() * slow.ms;
     return Math.max(before, this.scheduler.now + ms);
+  }
+
+  /**
+   * Lets nothing through some lines, even new ones, and tells neither end. Returns what ends the partition; then
+   * everything arrives, since TCP sends it again.
+   *
+   * @param {(line: Line) => boolean} separates
+   */
+  partition(separates) {
+    this.#partitions.add(separates);
+    return () => {
+      this.#partitions.delete(separates);
+      for (const { line, to, arrived } of this.#held.splice(0)) this.deliver(line, to, this.scheduler.now, arrived);
+    };
+  }
+
+  /** @param {Line} line @param {Machine} to @param {number} at @param {() => void} arrived */
+  deliver(line, to, at, arrived) {
+    this.scheduler.schedule(to, PHASE.arrival, at, () => {
+      for (const separates of this.#partitions) if (separates(line)) return void this.#held.push({ line, to, arrived });
+      arrived();
+    });
   }
 }
 
@@ -98,7 +127,7 @@ export class Line {
         answer = server.run(name, args, this.network.scheduler.now, this.#subscriber);
       } catch (error) {
         // This isn't an error of Redis: a script does what the simulation doesn't know yet.
-        if (error instanceof TypeError) throw error;
+        if (isRefusal(error)) throw error;
         answer = error;
       }
       this.network.story?.answered(this, name, args, answer);
@@ -134,21 +163,21 @@ export class Line {
   #noticed() {
     const { scheduler, random } = this.network;
     const at = Math.max(this.#up, scheduler.now + random() * NOTICES_MS);
-    scheduler.schedule(this.server.machine, PHASE.arrival, at, () => this.server.forget(this.#subscriber));
+    this.network.deliver(this, this.server.machine, at, () => this.server.forget(this.#subscriber));
   }
 
   /** @param {() => void} arrived */
   #toServer(arrived) {
     const { network } = this;
     this.#up = network.arrival(Math.max(this.#up, this.heldUntil));
-    network.scheduler.schedule(this.server.machine, PHASE.arrival, this.#up, arrived);
+    network.deliver(this, this.server.machine, this.#up, arrived);
   }
 
   /** @param {() => void} arrived */
   #toClient(arrived) {
     const { network } = this;
     this.#down = network.arrival(Math.max(this.#down, this.heldUntil));
-    network.scheduler.schedule(this.machine, PHASE.arrival, this.#down, () => {
+    network.deliver(this, this.machine, this.#down, () => {
       if (this.isOpen) arrived();
     });
   }

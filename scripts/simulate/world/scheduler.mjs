@@ -144,9 +144,24 @@ export class Scheduler {
     }
   }
 
+  /** Runs only the next thing that happens, however late. Returns whether there was one. */
+  runNext() {
+    this.#goal = Infinity;
+    const happening = this.#take();
+    if (happening) this.#happen(happening);
+    return happening !== undefined;
+  }
+
   #step = () => {
     const happening = this.#isDone() ? undefined : this.#take();
     if (!happening) return this.#finish();
+    this.#happen(happening);
+    // Node runs all microtasks, however many there are, before the next tick that one of them asks for.
+    queueMicrotask(this.#next);
+  };
+
+  /** @param {Happening} happening */
+  #happen(happening) {
     this.happened++;
     this.machine = happening.machine;
     try {
@@ -154,9 +169,7 @@ export class Scheduler {
     } catch (error) {
       this.failed(error);
     }
-    // Node runs all microtasks, however many there are, before the next tick that one of them asks for.
-    queueMicrotask(this.#next);
-  };
+  }
 
   /** The next thing that happens, if there is one before the goal. */
   #take() {
@@ -164,7 +177,7 @@ export class Scheduler {
       const [first] = this.#heap;
       const at = this.#times[0] ?? Infinity;
       if (!first || at > this.#goal) {
-        this.now = this.#goal;
+        if (this.#goal < Infinity) this.now = this.#goal;
         return undefined;
       }
       this.#removeFirst();
