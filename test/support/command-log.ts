@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { acquireScript } from '../../libs/redis-lock/src/store/redis/scripts/acquire.js';
 import { batchScript } from '../../libs/redis-lock/src/store/redis/scripts/batch.js';
@@ -47,34 +47,37 @@ const names = new Map<string, ScriptName>([
 /** `+1339518083.107412 [0 127.0.0.1:60866] "evalsha" "…"`. A command from inside a script has the address `lua`. */
 const MONITORED = /^\+(?<time>[\d.]+) \[(?<db>\d+) (?<source>\S+)\] (?<command>".*")$/;
 
-/**
- * Records a server's commands in order, with MONITOR. It uses a raw socket, because ioredis's monitor breaks while
- * other clients are busy.
- */
+/** A server's commands in order. */
 export class CommandLog {
-  private readonly commands: Command[] = [];
-  private echoes = 0;
+  /** @param all returns every command so far */
+  constructor(
+    private readonly all: () => Promise<readonly Command[]>,
+    readonly stop: () => void,
+  ) {}
 
-  private constructor(
-    private readonly redis: Redis,
-    private readonly socket: Socket,
-  ) {
-    createInterface({ input: socket }).on('line', (line) => {
-      const { time, source, command } = MONITORED.exec(line)?.groups ?? {};
-      if (command && source !== 'lua')
-        this.commands.push({ at: Number(time) * 1000, source, command: quoted(command) });
-    });
-  }
-
+  /** Records with MONITOR. It uses a raw socket, because ioredis's monitor breaks while other clients are busy. */
   static async start(redis: Redis): Promise<CommandLog> {
     const { host, port = 0, username, password } = redis.options;
     const socket = connect(port, host);
     await once(socket, 'connect');
-    const log = new CommandLog(redis, socket);
+    const commands: Command[] = [];
+    createInterface({ input: socket }).on('line', (line) => {
+      const { time, source, command } = MONITORED.exec(line)?.groups ?? {};
+      if (command && source !== 'lua') commands.push({ at: Number(time) * 1000, source, command: quoted(command) });
+    });
+    let echoes = 0;
+    const all = async (): Promise<readonly Command[]> => {
+      await waitFor(async () => {
+        const echo = `log-${++echoes}`;
+        await redis.echo(echo);
+        return commands.findLast(({ command }) => command[1] === echo);
+      });
+      return commands;
+    };
     if (password) socket.write(`AUTH ${username ?? 'default'} ${password}\r\n`);
     socket.write('MONITOR\r\n');
-    await log.all();
-    return log;
+    await all();
+    return new CommandLog(all, () => socket.destroy());
   }
 
   /** The script calls so far, optionally only those of one script or one Redis key. */
@@ -124,20 +127,6 @@ export class CommandLog {
   async sentBy(redis: Redis): Promise<(readonly string[])[]> {
     const { localPort } = redis.stream;
     return (await this.all()).filter(({ source }) => source === `127.0.0.1:${localPort}`).map(({ command }) => command);
-  }
-
-  stop(): void {
-    this.socket.destroy();
-  }
-
-  /** Every command so far. */
-  private async all(): Promise<readonly Command[]> {
-    await waitFor(async () => {
-      const echo = `log-${++this.echoes}`;
-      await this.redis.echo(echo);
-      return this.commands.findLast(({ command }) => command[1] === echo);
-    });
-    return this.commands;
   }
 }
 

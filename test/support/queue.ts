@@ -1,13 +1,13 @@
 import type { LockClient } from 'nestjs-redis-lock';
-import type { LockFixture } from './lock-fixture.js';
+import type { RedisFixture } from './redis-fixture.js';
 import { waitFor } from './wait-for.js';
 
 /** The members that wait for a key in Redis, in their order. */
-export async function queueOf(fixture: LockFixture, key: string): Promise<string[]> {
+export async function queueOf(fixture: RedisFixture, key: string): Promise<string[]> {
   return fixture.redis.zrange(`${fixture.redisKey(key)}:queue`, 0, -1);
 }
 
-export async function untilQueued(fixture: LockFixture, key: string, count: number): Promise<string[]> {
+export async function untilQueued(fixture: RedisFixture, key: string, count: number): Promise<string[]> {
   return waitFor(
     async () => {
       const queue = await queueOf(fixture, key);
@@ -21,7 +21,7 @@ export async function untilQueued(fixture: LockFixture, key: string, count: numb
  * This test's grant channels that have a subscriber. It leaves out those of current holders, because a holder also
  * subscribes once it has held its lock for a second.
  */
-export async function inboxes({ redis, prefix }: Pick<LockFixture, 'redis' | 'prefix'>): Promise<string[]> {
+export async function inboxes({ redis, prefix }: Pick<RedisFixture, 'redis' | 'prefix'>): Promise<string[]> {
   const locks = await redis.keys(`${prefix}:{*}`);
   const fields = await Promise.all(locks.map(async (lock) => redis.hkeys(lock).catch(() => [])));
   const holders = new Set(fields.flat().map((field) => `${prefix}:inbox:${field.replace(/#.*$/, '')}`));
@@ -29,7 +29,7 @@ export async function inboxes({ redis, prefix }: Pick<LockFixture, 'redis' | 'pr
   return channels.filter((channel) => !holders.has(channel));
 }
 
-export async function untilListening(fixture: LockFixture, count: number): Promise<string[]> {
+export async function untilListening(fixture: RedisFixture, count: number): Promise<string[]> {
   return waitFor(
     async () => {
       const channels = await inboxes(fixture);
@@ -40,12 +40,12 @@ export async function untilListening(fixture: LockFixture, count: number): Promi
 }
 
 /** The inbox of a waiting member. */
-export function inboxOf(fixture: Pick<LockFixture, 'prefix'>, member: string): string {
+export function inboxOf(fixture: Pick<RedisFixture, 'prefix'>, member: string): string {
   return `${fixture.prefix}:inbox:${member.replace(/#.*$/, '')}`;
 }
 
 /** Makes each client wait once, so that its inbox is open and no command is in flight. */
-export async function openInboxes(fixture: LockFixture, ...clients: LockClient[]): Promise<void> {
+export async function openInboxes(fixture: RedisFixture, ...clients: LockClient[]): Promise<void> {
   const before = (await inboxes(fixture)).length;
   const holder = fixture.client();
   const lock = await holder.acquire('warm-up', { ttl: '1m' });
@@ -58,7 +58,7 @@ export async function openInboxes(fixture: LockFixture, ...clients: LockClient[]
 }
 
 /** How often Redis has run a command since the statistics were reset, including calls from scripts. */
-export async function callsOf(fixture: LockFixture, command: string): Promise<number> {
+export async function callsOf(fixture: RedisFixture, command: string): Promise<number> {
   const stats = await fixture.redis.info('commandstats');
   return Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(stats)?.[1] ?? 0);
 }

@@ -1,5 +1,5 @@
 import { withFrozenClock } from './frozen-clock.js';
-import type { LockFixture } from './lock-fixture.js';
+import type { RedisFixture } from './redis-fixture.js';
 import { rejection } from './outcomes.js';
 import { inboxOf, untilQueued } from './queue.js';
 import { waitFor } from './wait-for.js';
@@ -10,7 +10,7 @@ import { waitFor } from './wait-for.js';
  *
  * The caller must be the only waiter, and its client must not have waited before.
  */
-export async function timingOut(fixture: LockFixture, key: string, call: () => Promise<unknown>): Promise<unknown> {
+export async function timingOut(fixture: RedisFixture, key: string, call: () => Promise<unknown>): Promise<unknown> {
   const { error } = await withFrozenClock(async () => {
     const error = rejection(call());
     // A client opens its inbox once it has read the reply.

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { time } from '../../libs/redis-lock/src/shared/time.js';
 
 /** A process takes 1 s to start, and ten times as long on a busy machine. */
 const TIMEOUT_MS = 30_000;
@@ -20,7 +20,7 @@ export async function waitFor<T>(
     const answer = await condition();
     if (answer) return answer as NonNullable<Exclude<T, false>>;
     if (performance.now() > deadline) throw new Error(`Still not so after ${timeoutMs} ms: ${what}`);
-    await sleep(5);
+    await time.pause(5);
   }
 }
 
@@ -36,7 +36,7 @@ export async function leftOf<T>(
   for (;;) {
     const left = await list();
     if (left.length === 0 || performance.now() > deadline) return left;
-    await sleep(5);
+    await time.pause(5);
   }
 }
 

@@ -55,7 +55,12 @@ export default class Environment extends TestEnvironment {
 
   /** @param {import('@jest/types').Circus.Event} event */
   handleTestEvent(event) {
-    if (event.name === 'test_done' && event.test.errors.length > 0) this.#hasFailed = true;
+    if (event.name === 'test_start') this.global['failureNote'] = undefined;
+    if (event.name !== 'test_done' || event.test.errors.length === 0) return;
+    this.#hasFailed = true;
+    // A fixture can say how to repeat the test, but only the environment learns that it has failed.
+    const note = this.global['failureNote'];
+    if (typeof note === 'string') event.test.errors.push(Object.assign(new Error(note), { stack: note }));
   }
 
   /** @override */
