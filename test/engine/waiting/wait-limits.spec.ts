@@ -1,21 +1,10 @@
-import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
-import { expect, jest, test } from '@jest/globals';
-import { LockBusyError, LockTimeoutError, LockUnavailableError } from 'nestjs-redis-lock';
-import { internalsOf } from '../../support/internals.js';
+import { describe, expect, test } from '@jest/globals';
+import { LockBusyError, LockTimeoutError } from 'nestjs-redis-lock';
 import { rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
-interface Refusal {
-  readonly result: unknown;
-  readonly ms: number;
-  /** Whether Redis had replied by then that the key is held. */
-  readonly wasHeld: boolean;
-}
-
-describeWithRedisServer('Acquiring: how long a caller waits, and the lease that it gets', () => {
-  const fixture = LockFixture.use();
+describe('Acquiring: how long a caller waits, and the lease that it gets', () => {
+  const fixture = VirtualFixture.use();
 
   test('case 3: wait 0 acquires a free key with one command', async () => {
     const client = fixture.client();
@@ -53,49 +42,23 @@ describeWithRedisServer('Acquiring: how long a caller waits, and the lease that 
     await fixture.expectNothingLeft();
   });
 
-  test('case 3: wait 100 on a held key ends within 100 ms plus a round trip, 200 times', async () => {
+  test('case 3: wait 100 on a held key ends after 100 ms, 200 times', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const keys = Array.from({ length: 20 }, (_, n) => `order-${n}`);
     const locks = await Promise.all(keys.map(async (key) => holder.acquire(key, { ttl: '5m' })));
-    const { store } = internalsOf(client).deps;
-    const acquire = store.acquire.bind(store);
-    const current = new Map<string, { wasHeld: boolean }>();
-    jest.spyOn(store, 'acquire').mockImplementation(async (command) => {
-      const call = current.get(command.key);
-      const reply = await acquire(command);
-      if (call && reply.status === 'held') call.wasHeld = true;
-      return reply;
-    });
-    // A busy machine delays all timers alike, so each call races against a timer. A deadline first lets Node read its
-    // sockets, so that timer does too.
-    const late = async (): Promise<string> =>
-      sleep(100)
-        .then(async () => sleep(50))
-        .then(async () => turn('late'));
-    const refusal = async (key: string): Promise<Refusal> => {
-      const call = { wasHeld: false };
-      current.set(key, call);
-      const outcome = await timed(async () => Promise.race([rejection(client.acquire(key, { wait: 100 })), late()]));
-      return { ...outcome, ...call };
-    };
 
-    // Twenty parallel sequences of ten calls, so that the test takes one second instead of twenty.
-    const rows = await Promise.all(
+    await Promise.all(
       keys.map(async (key) => {
-        const row: Refusal[] = [];
-        while (row.filter(({ wasHeld }) => wasHeld).length < 10) row.push(await refusal(key));
-        return row;
+        for (let call = 0; call < 10; call++) {
+          const { result, ms } = await timed(async () => rejection(client.acquire(key, { wait: 100 })));
+          expect(result).toBeInstanceOf(LockTimeoutError);
+          expect(ms).toBeGreaterThanOrEqual(100);
+          // Timers count whole milliseconds.
+          expect(ms).toBeLessThanOrEqual(101);
+        }
       }),
     );
 
-    const all = rows.flat();
-    expect(all.filter(({ result }) => result === 'late')).toEqual([]);
-    expect(all.filter(({ result }) => result instanceof LockTimeoutError)).toHaveLength(200);
-    // On a busy machine, Redis may reply too late for all twenty at once.
-    for (const { result, wasHeld } of all)
-      expect(result).toBeInstanceOf(wasHeld ? LockTimeoutError : LockUnavailableError);
-    // A timer of Node may fire a millisecond early.
-    expect(Math.min(...all.map(({ ms }) => ms))).toBeGreaterThan(95);
     await Promise.all(locks.map(async (lock) => lock.release()));
     await fixture.expectNothingLeft();
   });
@@ -103,26 +66,17 @@ describeWithRedisServer('Acquiring: how long a caller waits, and the lease that 
   test('case 5: a caller that waited longer than its lease still gets the whole lease, locally and in Redis', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
     const first = await holder.acquire('order', { ttl: '1m' });
-    const acquired = await untilItWaited(client.acquire('order', { ttl: 1_500, wait: '1m' }), 1_800, () =>
-      first.release(),
-    );
+    const acquiring = timed(async () => client.acquire('order', { ttl: 1_500, wait: '1m' }));
+    await fixture.sleep(1_800);
+    await first.release();
+    const { result: lock, ms } = await acquiring;
 
-    expect(acquired.waitedMs).toBeGreaterThan(1_800);
-    expect(acquired.lock.remaining).toBeGreaterThan(750);
-    expect(await fixture.lease('order')).toBeGreaterThan(750);
-    expect(await acquired.lock.release()).toBe('released');
+    expect(ms).toBeGreaterThan(1_800);
+    expect(ms).toBeLessThan(1_802);
+    // The client allows for clock drift.
+    expect(lock.remaining).toBeGreaterThan(1_480);
+    expect(await fixture.lease('order')).toBeGreaterThanOrEqual(1_499);
+    expect(await lock.release()).toBe('released');
+    await fixture.expectNothingLeft();
   });
-
-  /** The scenario: a caller waits this long, and only then is the lock released. */
-  async function untilItWaited<T>(
-    acquiring: Promise<T>,
-    ms: number,
-    makeFree: () => Promise<unknown>,
-  ): Promise<{ lock: T; waitedMs: number }> {
-    const started = performance.now();
-    await waitFor(() => performance.now() - started > ms);
-    await makeFree();
-    const lock = await acquiring;
-    return { lock, waitedMs: performance.now() - started };
-  }
 });
