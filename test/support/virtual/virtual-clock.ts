@@ -8,6 +8,9 @@ import { PHASE, Scheduler, type Happening } from '../../../scripts/simulate/worl
 /** The async resources that continue code without the scheduler. */
 const CONTINUATIONS = new Set(['PROMISE', 'TickObject', 'Microtask']);
 
+/** More readings of the clock in one step than any test needs. */
+const BUSY_READINGS = 100_000;
+
 /** A machine whose clocks agree with all others. */
 export function newMachine(name: string): Machine {
   return new Machine(name, { wallMs: Date.UTC(2026, 0, 1) });
@@ -32,7 +35,7 @@ export class VirtualClock extends Scheduler {
     this.restorers.push(install(time, this, random));
     const { setTimeout, clearTimeout, setInterval, clearInterval, now, wallNow } = time;
     const timers = { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate: time.setImmediate };
-    this.replace(globalThis, { ...timers, performance: { now } });
+    this.replace(globalThis, { ...timers, performance: { now: this.refusingBusyLoops(now) } });
     this.replace(Date, { now: wallNow });
     this.replace(AbortSignal, { timeout: abortAfter });
     this.followContinuations();
@@ -113,6 +116,17 @@ export class VirtualClock extends Scheduler {
       },
     }).enable();
     this.restorers.push(() => hook.disable());
+  }
+
+  /** A loop that waits for this clock would never end, and not even Jest's timeout could interrupt it. */
+  private refusingBusyLoops(now: () => number): () => number {
+    let [step, readings] = [0, 0];
+    return () => {
+      readings = step === this.happened ? readings + 1 : 0;
+      step = this.happened;
+      if (readings > BUSY_READINGS) throw new Error('Virtual time stands still in a busy loop. Use fixture.block().');
+      return now();
+    };
   }
 
   private replace(target: object, members: Record<string, unknown>): void {

@@ -108,6 +108,20 @@ describe('Virtual time', () => {
     expect([signal.aborted, Date.now() - before]).toEqual([true, 500]);
   });
 
+  test('ends a busy loop with an error', () => {
+    expect(() => {
+      while (performance.now() < 100);
+    }).toThrow('Use fixture.block()');
+  });
+
+  test('replaces a holder', async () => {
+    const lock = await fixture.client().acquire('order', { ttl: '3s' });
+    const theirs = await fixture.replaceHolder('order');
+    await fixture.sleep(1_500);
+    expect(lock.signal.reason).toMatchObject({ reason: 'taken' });
+    expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(theirs);
+  });
+
   test.each<[string, () => unknown, string]>([
     ['leaves a timer', () => setInterval(() => undefined, 1_000), 'left open: a timer of 1000 ms'],
     ['sleeps in real time', async () => realSleep(1), 'real timer'],

@@ -107,6 +107,14 @@ export class VirtualFixture extends RedisFixture {
     return this.firstServer.commandLog();
   }
 
+  /** Replaces the current holder of a key with another owner, as a failover or an operator can. */
+  async replaceHolder(key: string): Promise<Record<string, string>> {
+    const theirs = { 'somebody-else#1/9000000000000000': '9000000000000' };
+    for (const { data } of this.servers)
+      data.entries.set(this.redisKey(key), { value: new Map(Object.entries(theirs)), expiresAt: Infinity });
+    return theirs;
+  }
+
   /** Looks at every server, or into the memory store. */
   override async expectNothingLeft(): Promise<void> {
     const left = async (): Promise<string[]> => {
