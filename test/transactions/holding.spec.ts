@@ -11,6 +11,7 @@ import { deferred } from '../support/wait-for.js';
 import { addInvoice, DatabaseFixture, Invoice, nextNumber, pay, upTo } from './support/database.js';
 import { deadlock } from './support/deadlock.js';
 import { EACH_OPENER, isGuessed, OPENERS, rolledBack } from './support/openers.js';
+import { describeRefusedCommits } from './support/refusals.js';
 
 describeWithRedis('holdLocksUntilCommit', () => {
   describeWithMariadb('on MariaDB', () => {
@@ -95,6 +96,8 @@ describeWithRedis('holdLocksUntilCommit', () => {
         expect(await database.numbers()).toEqual([]);
       });
     });
+
+    describeRefusedCommits(fixture, database);
 
     test('the commit of a query runner checks with Redis that the lock is still held', async () => {
       const one = await node();

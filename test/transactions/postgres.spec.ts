@@ -4,12 +4,15 @@ import { NestFixture } from '../nest/support/nest-fixture.js';
 import { describeWithPostgres, describeWithRedis } from '../support/redis.js';
 import { addInvoice, DatabaseFixture, pay, upTo } from './support/database.js';
 import { EACH_OPENER } from './support/openers.js';
+import { describeRefusedCommits } from './support/refusals.js';
 
 describeWithRedis('Locks and transactions', () => {
   describeWithPostgres('on PostgreSQL', () => {
     const fixture = NestFixture.use();
     const database = DatabaseFixture.use(fixture, 'postgres');
     type Node = Awaited<ReturnType<typeof database.node>>;
+
+    describeRefusedCommits(fixture, database);
 
     /** Any first statement takes the snapshot. */
     const readThenAdd =

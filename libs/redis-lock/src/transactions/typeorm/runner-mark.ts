@@ -11,6 +11,10 @@ export interface RunnerTransaction {
   depth: number;
   /** The step at which each savepoint was set. */
   readonly savepoints: Map<string, number>;
+  /** Whether a commit has been refused. */
+  isRefused?: boolean;
+  /** The rollback that follows a refusal, if the application has left it out. */
+  rollback?: Promise<void>;
 }
 
 /** The mark of a query runner, or of one transaction that is starting on it. */

@@ -27,6 +27,8 @@ export class TransactionSubscriber {
   /** Without Nest, a data source belongs to no lock client. */
   warnings: Notices = new Warnings(console);
   private readonly open = new WeakMap<QueryRunnerLike, RunnerTransaction>();
+  /** The runners that are wrapped. SQLite has one runner for everything. */
+  private readonly wrapped = new WeakSet<QueryRunnerLike>();
   private readonly watcher: StatementWatcher;
   private hasWatcherFailed = false;
   /** The runners that were created since the last `await`. */
@@ -43,12 +45,10 @@ export class TransactionSubscriber {
 
   /** A helper that connects before it starts the transaction leaves only this mark with its caller. */
   onRunnerCreated(runner: QueryRunnerLike): void {
+    if (this.wrapped.has(runner)) return;
+    this.wrapRunner(runner);
     addMark(new RunnerMark(runner, this.open));
     if (this.justCreated.push(runner) === 1) void Promise.resolve().then(() => (this.justCreated.length = 0));
-  }
-
-  hasTransaction(runner: QueryRunnerLike): boolean {
-    return this.open.has(runner);
   }
 
   beforeTransactionStart({ queryRunner }: TransactionEvent): void {
@@ -75,7 +75,8 @@ export class TransactionSubscriber {
     if (!current || current.depth > 1) return undefined;
     const { transaction } = current;
     transaction.isCommitting = true;
-    return transaction.misuse || transaction.requiredHolds.size > 0 ? transaction.verify() : undefined;
+    if (!transaction.misuse && transaction.requiredHolds.size === 0) return undefined;
+    return transaction.verify().catch((error: unknown) => this.refuse(queryRunner, current, error));
   }
 
   afterTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> | undefined {
@@ -104,10 +105,14 @@ export class TransactionSubscriber {
     if (statement.kind === 'savepoint') current?.savepoints.set(statement.name, nextStep());
     else if (statement.kind === 'rollbackTo') {
       transaction?.rolledBackTo(current?.savepoints.get(statement.name) ?? transaction.beganAt);
-    } else if (statement.kind === 'commit' && transaction) {
-      // A rejection would go unhandled where this hook isn't awaited, so a commit in SQL can't wait for the store.
-      if (current?.depth === 0) transaction.assertCanCommit();
-      transaction.isCommitting = true;
+    } else if (current && (statement.kind === 'commit' || (statement.kind === 'begin' && current.isRefused))) {
+      // MySQL also commits on `BEGIN`. Some versions don't await this hook, so it can't wait for the store.
+      try {
+        current.transaction.assertCanCommit();
+      } catch (error) {
+        this.refuse(queryRunner, current, error);
+      }
+      current.transaction.isCommitting = true;
     }
     try {
       const touchesRows = statement.kind === 'select' || statement.kind === 'other';
@@ -137,8 +142,41 @@ export class TransactionSubscriber {
     return hasEnded ? this.end(queryRunner, false) : undefined;
   }
 
+  /** The rollback waits for the runner's release, because the application's own would fail after it. */
+  private refuse(runner: QueryRunnerLike, current: RunnerTransaction, error: unknown): never {
+    current.isRefused = true;
+    if (!this.wrapped.has(runner)) this.wrapRunner(runner);
+    throw error;
+  }
+
+  /**
+   * No hook reports a runner that is released in mid-transaction. Its locks would be renewed forever, and the next user
+   * of its connection would commit what was refused.
+   */
+  private wrapRunner(runner: QueryRunnerLike): void {
+    this.wrapped.add(runner);
+    const release = runner.release.bind(runner);
+    const releaseIn = async (current: RunnerTransaction): Promise<void> => {
+      if (current.isRefused) await (current.rollback ??= rollBack(runner, current.transaction));
+      await release();
+      if (runner.isReleased) await this.end(runner, false);
+    };
+    runner.release = (): Promise<void> => {
+      const current = this.open.get(runner);
+      return current ? releaseIn(current) : release();
+    };
+    const dispose = runner[Symbol.asyncDispose]?.bind(runner);
+    if (!dispose) return;
+    // Disposing commits past all savepoints, which looks to the hooks as if it left only one of them.
+    runner[Symbol.asyncDispose] = (): Promise<void> => {
+      const current = this.open.get(runner);
+      if (current?.depth) current.depth = 1;
+      return dispose();
+    };
+  }
+
   /** Settles the runner's transaction, and ends it unless `transaction()` is going to. */
-  end(runner: QueryRunnerLike, isCommitted: boolean): Promise<void> | undefined {
+  private end(runner: QueryRunnerLike, isCommitted: boolean): Promise<void> | undefined {
     const current = this.open.get(runner);
     current?.transaction.settle(isCommitted);
     return current?.transaction.hasCallback ? undefined : current?.transaction.end();
@@ -185,6 +223,13 @@ export class TransactionSubscriber {
   private newTransaction(hasCallback: boolean): Transaction {
     return new Transaction({ holdsLocks: this.holdsLocks, hasCallback, database: this.database });
   }
+}
+
+/** Never rejects: the application has had the refusal, and a connection that has broken commits nothing. */
+async function rollBack(runner: QueryRunnerLike, transaction: Transaction): Promise<void> {
+  if (!transaction.isSettled) await runner.rollbackTransaction().catch(() => undefined);
+  // TypeORM undoes only the innermost savepoint, and nothing of a transaction that was started in SQL.
+  if (!transaction.isSettled) await runner.query('ROLLBACK').catch(() => undefined);
 }
 
 /** mysql2 takes an object with `sql`, and pg one with `text`. */

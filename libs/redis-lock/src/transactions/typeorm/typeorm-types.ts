@@ -5,7 +5,11 @@ export interface QueryRunnerLike {
   readonly isReleased: boolean;
   /** Resolves with the driver's own connection. */
   connect(): Promise<unknown>;
+  query(sql: string): Promise<unknown>;
+  rollbackTransaction(): Promise<void>;
   release(): Promise<void>;
+  /** Since TypeORM 1. */
+  [Symbol.asyncDispose]?(): Promise<void>;
   getReplicationMode?(): string;
 }
 

@@ -27,14 +27,9 @@ export function holdLocksInDataSource(dataSource: DataSourceLike): void {
   if (subscriber.holdsLocks) return;
   subscriber.holdsLocks = true;
   if (!rootManagers.has(dataSource.manager)) wrapTransactions(dataSource.manager, subscriber);
-  // SQLite has one runner for everything.
-  const runners = new WeakSet<QueryRunnerLike>();
   const create = dataSource.createEntityManager.bind(dataSource);
   dataSource.createEntityManager = (runner?: QueryRunnerLike): EntityManagerLike => {
-    if (runner && !runners.has(runner)) {
-      runners.add(runner);
-      watchRunner(runner, subscriber);
-    }
+    if (runner) subscriber.onRunnerCreated(runner);
     return wrapTransactions(create(runner), subscriber);
   };
 }
@@ -61,15 +56,4 @@ function wrapTransactions(manager: EntityManagerLike, subscriber: TransactionSub
     return subscriber.runCallbackTransaction(() => transaction(...args));
   };
   return manager;
-}
-
-function watchRunner(runner: QueryRunnerLike, subscriber: TransactionSubscriber): void {
-  subscriber.onRunnerCreated(runner);
-  // No hook reports a runner that is released in mid-transaction, whose locks would be renewed forever.
-  const release = runner.release.bind(runner);
-  runner.release = (): Promise<void> => {
-    const released = release();
-    if (!subscriber.hasTransaction(runner)) return released;
-    return released.then(async () => (runner.isReleased ? subscriber.end(runner, false) : undefined));
-  };
 }
