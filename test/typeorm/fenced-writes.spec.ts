@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { FencedError, LockArgumentError } from 'nestjs-redis-lock';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
-import { DataSource, EntitySchema, In } from 'typeorm';
+import { DataSource, EntitySchema, In, IsNull, Raw } from 'typeorm';
 import { startMariadb, type MariadbServer } from '../../scripts/lib/servers.mjs';
 import { LockFixture } from '../support/lock-fixture.js';
+import { rejection } from '../support/outcomes.js';
 import { describeWithMariadb, describeWithRedisServer } from '../support/redis.js';
 
 interface Row {
@@ -11,8 +12,10 @@ interface Row {
   stock: number;
   token: number | null;
   deletedAt?: Date;
+  shelf?: { id: number };
 }
 
+const Shelf = new EntitySchema<{ id: number }>({ name: 'shelf', columns: { id: { type: 'int', primary: true } } });
 const Item = new EntitySchema<Row>({
   name: 'item',
   columns: {
@@ -21,6 +24,7 @@ const Item = new EntitySchema<Row>({
     token: { type: 'bigint', name: 'fence', nullable: true },
     deletedAt: { type: 'datetime', deleteDate: true, nullable: true },
   },
+  relations: { shelf: { type: 'many-to-one', target: 'shelf', createForeignKeyConstraints: false } },
 });
 const Unfenced = new EntitySchema<{ id: number }>({
   name: 'unfenced',
@@ -49,13 +53,13 @@ describeWithMariadb('fencedUpdate', () => {
       const items = source().getRepository(Item);
       await items.clear();
       await items.insert([
-        { id: 1, stock: 10, token: null },
+        { id: 1, stock: 10, token: null, shelf: { id: 7 } },
         { id: 2, stock: 10, token: 50 },
       ]);
     });
 
     const connect = async (more: object = {}): Promise<DataSource> =>
-      new DataSource({ type: 'mariadb', url: mariadb.url, entities: [Item, Unfenced], ...more }).initialize();
+      new DataSource({ type: 'mariadb', url: mariadb.url, entities: [Item, Shelf, Unfenced], ...more }).initialize();
     const source = (): DataSource => sources[0] as DataSource;
     const row = async (id: number): Promise<Row> => {
       const { stock, token } = await source().getRepository(Item).findOneByOrFail({ id });
@@ -127,6 +131,40 @@ describeWithMariadb('fencedUpdate', () => {
       expect(await row(2)).toEqual({ id: 2, stock: 9, token: 70 });
     });
 
+    test.each([
+      [{ shelf: { id: 7 } }, [0, 10]],
+      [{ id: 2, shelf: {} }, [10, 0]],
+      [{ id: 2, deletedAt: IsNull() }, [10, 0]],
+      [
+        [{ id: 1 }, { id: 3 }],
+        [0, 10],
+      ],
+      [{ id: 1, deletedAt: null }, [10, 10]],
+      [{ id: 1, stock: undefined }, [10, 10]],
+    ])('writes the rows that %j selects, and no others', async (where, stocks) => {
+      const written = await fencedUpdate(source().manager, Item, where as never, { stock: 0 }, 60, column);
+      expect([(await row(1)).stock, (await row(2)).stock]).toEqual(stocks);
+      expect(written).toBe(stocks.filter((stock) => stock === 0).length);
+    });
+
+    test.each([[[{ id: 1 }, { id: null }]], [{ shelf: { id: 7, name: undefined } }]])(
+      "writes nothing for %j, which TypeORM's update refuses",
+      async (where) => {
+        const { manager } = source();
+        const cause = await rejection(manager.update(Item, where, { stock: 0 }));
+        const error = await rejection(fencedUpdate(manager, Item, where as never, { stock: 0 }, 60, column));
+        expect(error).toMatchObject({ code: 'LOCK_ARGUMENT', cause });
+        expect(await row(1)).toEqual({ id: 1, stock: 10, token: null });
+      },
+    );
+
+    test('applies the token to each side of an OR in a raw condition', async () => {
+      const id = Raw((name) => `${name} = 2 OR ${name} = 3`);
+      const stale = fencedUpdate(source().manager, Item, { id }, { stock: 0 }, 40, column);
+      await expect(stale).rejects.toMatchObject({ code: 'LOCK_FENCED', newerToken: 50 });
+      expect(await row(2)).toEqual({ id: 2, stock: 10, token: 50 });
+    });
+
     test('is undone with the transaction', async () => {
       const failed = source().transaction(async (manager) => {
         await fencedUpdate(manager, Item, { id: 2 }, { stock: 0 }, 60, column);
@@ -141,6 +179,13 @@ describeWithMariadb('fencedUpdate', () => {
       [Item, { id: 1 }, 5, 'item has no column "fence"'],
       [Item, {}, 5, 'select the rows of item'],
       [Item, { id: undefined }, 5, 'select the rows of item'],
+      [Item, { shelf: {} }, 5, 'select the rows of item'],
+      [Item, [{ id: 1 }, {}], 5, 'select the rows of item'],
+      [Item, [{ id: 1 }, { shelf: {} }], 5, 'select the rows of item'],
+      [Item, [], 5, 'select the rows of item'],
+      [Item, [1], 5, 'select the rows of item'],
+      [Item, '1', 5, 'select the rows of item'],
+      [Item, null, 5, 'select the rows of item'],
       [Item, { id: 1 }, -1, 'the fencing token must be a positive integer (got -1)'],
     ])('rejects invalid input before anything is sent (%#)', async (entity, where, lock, message) => {
       const options = message.includes('no column') ? {} : column;

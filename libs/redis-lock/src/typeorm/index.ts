@@ -1,3 +1,4 @@
+import { Brackets } from 'typeorm';
 import type { EntityManager, EntityTarget, FindOptionsWhere, ObjectLiteral, UpdateQueryBuilder } from 'typeorm';
 import { tokenOf, type Fence } from '../shared/fence.js';
 import { FencedError, LockArgumentError } from '../shared/lock.errors.js';
@@ -21,12 +22,13 @@ export interface FencedUpdateOptions {
  * `UPDATE … WHERE … AND (fence IS NULL OR fence <= token)`, and runs in the manager's transaction if there is one. For
  * MySQL and MariaDB.
  * @param manager that of a DataSource or a transaction, or `repository.manager`.
- * @param where selects the rows, and must not be empty. If it matches several, those that a later holder has written
- * are left alone.
+ * @param where selects the rows, and must have a condition. A value of `null` or `undefined` matches no row. If it
+ * matches several, those that a later holder has written are left alone.
  * @param lock the lock's handle or its fencing token. The same token may write again.
  * @returns how many rows the database has written: 0 if none matched, or none changed.
  * @throws FencedError if no row was written because later holders have written all of them. LockArgumentError, before
- * anything is sent, for an empty `where`, an entity without that column, or an invalid fencing token.
+ * anything is sent, for a `where` without a condition, an entity without that column, or an invalid fencing token; and
+ * instead of writing rows, for a `where` that `manager.update` refuses.
  * @example
  * ```ts
  * await locks.run(`voucher:${id}`, (lock) => fencedUpdate(manager, Voucher, { id }, { stock: () => 'stock - 1' }, lock));
@@ -48,33 +50,57 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
       name,
     );
   }
-  if (Object.values(where).every((value) => value === undefined)) {
+  // An UPDATE also matches soft-deleted rows.
+  const query = manager.createQueryBuilder(entity, 'fenced').withDeleted().select('1');
+  const selectsAll = (each: unknown): boolean =>
+    typeof each !== 'object' || !each || query.clone().where(each).getQuery() === query.getQuery();
+  if ([where].flat().some(selectsAll) || Object.values(where).every((value) => value === undefined)) {
     throw new LockArgumentError(
-      `fencedUpdate: select the rows of ${name} with "where"; without it, every row would be updated.`,
+      `fencedUpdate: select the rows of ${name} with "where"; without a condition, every row would be updated.`,
       name,
     );
   }
   const token = tokenOf(lock, name);
   const fence = manager.connection.driver.escape(column.databaseName);
-  const { affected } = await manager
+  const refusal = await refusalOf(manager, entity, where);
+  const update = manager
     .createQueryBuilder()
     .update(entity)
     .set({ ...values, [property]: token })
-    .where(where)
-    .andWhere(`(${fence} IS NULL OR ${fence} <= :fencingToken)`, { fencingToken: token })
-    .execute();
+    // Without brackets, an OR in a `Raw` condition would bypass the token.
+    .where(new Brackets((inner) => void inner.where(where)))
+    .andWhere(`(${fence} IS NULL OR ${fence} <= :fencingToken)`, { fencingToken: token });
+  const affected = refusal ? 0 : (await update.execute()).affected;
   // Some databases count the rows that matched, others only those that changed.
   if (affected !== 0) return affected ?? 0;
-  const query = manager
-    .createQueryBuilder(entity, 'fenced')
+  query
     .select(`MIN(COALESCE(fenced.${property}, 0))`, 'oldest')
     .addSelect(`MAX(fenced.${property})`, 'newest')
-    // An UPDATE also matches soft-deleted rows.
-    .withDeleted()
     .where(where);
   // Inside a transaction, a plain read may return a snapshot from before the later holder's write.
   if (manager.queryRunner?.isTransactionActive) query.setLock('pessimistic_read');
   const { oldest = null, newest } = (await query.getRawOne<Record<'oldest' | 'newest', unknown>>()) ?? {};
   if (oldest !== null && Number(oldest) > token) throw new FencedError(name, token, Number(newest));
+  if (oldest !== null && refusal)
+    throw new LockArgumentError(`fencedUpdate: ${refusal.message}`, name, { cause: refusal });
   return 0;
+}
+
+/**
+ * Returns the error with which `manager.update` refuses a `where`; that depends on TypeORM's version and options. The
+ * trial has neither values nor a query builder, so it fails right after that check.
+ */
+async function refusalOf(
+  manager: EntityManager,
+  entity: EntityTarget<ObjectLiteral>,
+  where: object,
+): Promise<Error | undefined> {
+  const trial = Object.create(manager, { createQueryBuilder: { value: undefined } }) as EntityManager;
+  try {
+    // The prototype's method, so that a spy or a tracer on the manager doesn't see the trial.
+    await (Object.getPrototypeOf(manager) as EntityManager).update.call(trial, entity, where, undefined as never);
+  } catch (error) {
+    if ((error as Error).name === 'TypeORMError') return error as Error;
+  }
+  return undefined;
 }
