@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { Idempotent } from 'nestjs-redis-lock';
+import { Controller, Post } from '@nestjs/common';
+import { Idempotent, IdempotentHandler, lockKey } from 'nestjs-redis-lock';
 import { attachLocks } from 'nestjs-redis-lock/testing';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedis } from '../../support/redis.js';
@@ -40,6 +41,16 @@ class Orders {
     return this.run(tenant, id);
   }
 
+  @Idempotent((key: string) => key)
+  async computed(key: string): Promise<string> {
+    return this.run(key);
+  }
+
+  @Idempotent((id: Id) => lockKey`tagged:${id as string}`)
+  async tagged(id: Id): Promise<string> {
+    return this.run(id);
+  }
+
   private run(...args: unknown[]): string {
     return `run ${this.runs.push(args)}`;
   }
@@ -50,6 +61,13 @@ class Reports {
   async write(region: string = 'eu'): Promise<string> {
     return region;
   }
+}
+
+@Controller()
+class Payments {
+  @Post()
+  @IdempotentHandler(({ headers }: { headers: Record<string, string> }) => `pay:${headers['user']}`)
+  async pay(): Promise<void> {}
 }
 
 describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
@@ -103,6 +121,33 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     expect(warnings()).toEqual([]);
     expect(await orders.scoped(null, 'a')).toBe('run 1');
     expect(warnings()).toEqual([warningOf('scoped')]);
+    expect(warnings()[0]).toMatch(/only a scope.* keep the key.* If it tells operations apart, remove the "\?"/);
+  });
+
+  test.each(['pay:undefined', 'undefined:7', 'pay:{undefined}:7', 'pay-undefined', 'undefined'])(
+    'warns once of a function that returns %j, and keeps the key',
+    async (key) => {
+      const orders = await start();
+      expect([await orders.computed(key), await orders.computed(key)]).toEqual(['run 1', 'run 1']);
+      expect(warnings()).toEqual([expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Orders.computed: .*lockKey/)]);
+    },
+  );
+
+  test('says nothing of a value that only contains "undefined", and lockKey refuses a missing one', async () => {
+    const orders = await start();
+    for (const key of ['post:undefined-behaviour', 'user:undefined@example.com', 'undefinedness'])
+      await orders.computed(key);
+    expect(await rejection(orders.tagged(undefined))).toMatchObject({ code: 'LOCK_ARGUMENT' });
+    expect(warnings()).toEqual([]);
+  });
+
+  test("warns once of a handler's scope function, but not of the client's key", async () => {
+    const app = await fixture.server({ controllers: [Payments], lock: { warnings: 'throw' } });
+    const pay = async (headers: Record<string, string>): Promise<number> =>
+      (await fetch(app.url, { method: 'POST', headers: { 'idempotency-key': 'undefined', ...headers } })).status;
+    expect([await pay({ user: 'ann' }), warnings()]).toEqual([201, []]);
+    expect([await pay({}), await pay({})]).toEqual([201, 201]);
+    expect(warnings()).toEqual([expect.stringMatching(/^\[IDEMPOTENT_VALUE_MISSING].*Payments.pay: .*lockKey/)]);
   });
 
   test('names the default instead of "when", if the parameter has one', async () => {

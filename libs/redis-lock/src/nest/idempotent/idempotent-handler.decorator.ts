@@ -1,7 +1,7 @@
 import { UseInterceptors, type Type } from '@nestjs/common';
-import { idempotentHandlerInterceptor } from './idempotent-handler.interceptor.js';
+import { idempotentHandlerInterceptor, type KeyOfRequest } from './idempotent-handler.interceptor.js';
 import { KEY_HEADER } from './idempotency-key.js';
-import type { IdempotentRequest } from './request-identity.js';
+import { warnOfUndefinedPart } from './missing-values.js';
 import { writesOwnResponse } from '../http/http-response.js';
 import { fillFromRequest, parseRequestTemplate } from '../handlers/request-key.js';
 import { LockKey } from '../../client/key/lock-key.js';
@@ -45,7 +45,7 @@ export type IdempotencyScope = string | ((request: never) => string | LockKey);
  * >```
  *
  * @param scope identifies the client: a template of `user`, `params`, `query`, `body` and `headers`, such as
- * `payments:<user.id>`, or a function of the request.
+ * `payments:<user.id>`, or a function of the request that returns a `lockKey`, which refuses a missing value.
  * @param options `wait` defaults to 0, which responds with the 409 at once. With a longer `wait`, a second request
  * waits for the response of the first.
  * @throws LockArgumentError when the class is defined, if the template or an option is invalid, or if the handler
@@ -83,11 +83,11 @@ export function IdempotentHandler(scope: IdempotencyScope, options: IdempotentHa
 /** Joins the scope and the client's key. */
 const SCOPED = ['', ':', ''];
 
-/** Builds the lock key from the scope, followed by the client's key. */
-function compileScope(scope: IdempotencyScope, where: string): (request: IdempotentRequest, key: string) => LockKey {
+function compileScope(scope: IdempotencyScope, where: string): KeyOfRequest {
   if (typeof scope === 'function') {
-    return (request, key) => {
+    return (request, key, locks) => {
       const { text } = LockKey.of(callKeyFunction(scope, [request], where) as LockKey);
+      warnOfUndefinedPart(locks, where, text);
       return LockKey.compose(SCOPED, [text, key]);
     };
   }

@@ -21,10 +21,13 @@ import { IdempotentExchange } from './idempotent-exchange.js';
 import type { IdempotentRequest } from './request-identity.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 
+/** Builds the lock key from the scope, followed by the client's key. */
+export type KeyOfRequest = (request: IdempotentRequest, clientKey: string, locks: LockService) => LockKey;
+
 /** Wraps the handler, and returns the interceptor of one `@IdempotentHandler`. */
 export function idempotentHandlerInterceptor(
   decorated: DecoratedMethod,
-  keyOf: (request: IdempotentRequest, clientKey: string) => LockKey,
+  keyOf: KeyOfRequest,
   isRequired: boolean,
   options: Omit<IdempotentOptions, 'signal'>,
   instance: string | undefined,
@@ -51,7 +54,7 @@ export function idempotentHandlerInterceptor(
       const { options: lockOptions, inNamespace } = configFor(context.getClass());
       const { names, error } = parseKeyHeader(header);
       const next: CallHandler = error ? { handle: () => throwError(() => error) } : handler;
-      const keys = names.map((each) => inNamespace(keyOf(request, each)) as LockKey);
+      const keys = names.map((each) => inNamespace(keyOf(request, each, this.locks)) as LockKey);
       const name = methodName(context.getClass(), context.getHandler().name);
       const locks = guardAgainstEmptyMock(this.locks, where);
       const warn = (code: LockWarningCode, message: string): void => locks.warnings.warn(code, `${where}: ${message}`);

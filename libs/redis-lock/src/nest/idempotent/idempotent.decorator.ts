@@ -21,8 +21,7 @@ import {
 } from '../locked/locked.decorator.js';
 import { compileMethodKey, isExempt, type Condition, type MethodKey } from '../locked/method-key.js';
 import { callerOf } from '../locked/method-caller.js';
-import type { LockService } from '../service/lock.service.js';
-import { isMock } from '../service/mocked-service.js';
+import { USE_WHEN, warnOfMissingValue, warnOfUndefinedPart } from './missing-values.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 
 /** Options of an idempotent method. */
@@ -38,8 +37,6 @@ export type IdempotentDecorator<Args extends unknown[], When = Condition> = <
     ArgumentsMatch<Parameters<M>, Args> &
     ConditionMatches<Parameters<M>, { when: When }>,
 ) => void;
-
-const USE_WHEN = 'set the option "when" to return false for such calls, so that each of them runs.';
 
 /**
  * Runs the method once per key and stores its result. The first call runs under a lock, and calls that arrive meanwhile
@@ -100,6 +97,7 @@ export function Idempotent<Args extends unknown[] = never, When extends Conditio
           else if (!when) reportIfReplayed = source;
           return `Give it a value, or ${USE_WHEN}`;
         });
+        if (typeof key === 'function') warnOfUndefinedPart(locks, where, String(keyOfCall));
         const work = (lock: LockHandle): PromiseLike<unknown> => {
           reportIfReplayed = undefined;
           asCall(lock, callerOf(method, self, lockOptions.reentrant));
@@ -111,14 +109,6 @@ export function Idempotent<Args extends unknown[] = never, When extends Conditio
       },
     });
   };
-}
-
-function warnOfMissingValue(locks: LockService, where: string, placeholder: string): void {
-  if (isMock(locks)) return;
-  const message =
-    `${where}: a call has no value for <${placeholder}>, so it shares one result with other calls that lack it. ` +
-    `If they are different operations, remove the "?" and ${USE_WHEN}`;
-  locks.warnings.warn('IDEMPOTENT_VALUE_MISSING', message, { once: where });
 }
 
 /**
