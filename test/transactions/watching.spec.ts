@@ -345,7 +345,7 @@ describeWithRedis('A data source without any set-up', () => {
     });
 
     test.each([
-      ['slave', [expect.stringMatching(/^\[STALE_SNAPSHOT].*from a replica/)]],
+      ['slave', [expect.stringMatching(/^\[STALE_SNAPSHOT].*from a replica.*then written\. If the write depends/)]],
       ['master', []],
     ] as const)('a read from the %s that is then saved logs %j, and never throws', async (defaultMode, warnings) => {
       const server = { url: database.url };
