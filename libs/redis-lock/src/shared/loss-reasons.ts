@@ -16,8 +16,7 @@ export const LOSS_MESSAGES: Record<LockLossReason, readonly [what: string, remed
   expired: [
     'its lease expired before it could be renewed',
     'Check for a slow Redis or a blocked event loop (see "watchdog" and "maxBlocked"), or raise "ttl". With ' +
-      '"renew: false", it must outlast the work. A lock from the queue may have only 3 s until its first renewal, ' +
-      'whatever "ttl" is.',
+      '"renew: false", it must outlast the work.',
   ],
   taken: ['Redis no longer lists this holder', 'Check for a failover, flush, restart, eviction or deleted key.'],
   forced: [

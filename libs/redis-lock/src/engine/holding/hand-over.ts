@@ -1,4 +1,4 @@
-import { GRANT_CONFIRM_MS, RESERVED_SHARE_TOKENS, type ReplicaDemand, type Share } from '../../store/lock-store.js';
+import { RESERVED_SHARE_TOKENS, type ReplicaDemand, type Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-rationing.js';
 import type { Hold, Lease } from './hold.js';
 import { leaseOf, type LockSettings } from '../model/settings.js';
@@ -39,7 +39,7 @@ function isReusable(lease: Lease, from: LockSettings, to: LockSettings): boolean
     isSameDemand(from.replicas, to.replicas) &&
     to.minHoldMs === 0 &&
     lease.remainingMs > lease.leaseMs / 2 &&
-    (lease.leaseMs <= to.ttlMs || !lease.confirmed)
+    lease.leaseMs <= to.ttlMs
   );
 }
 
@@ -57,13 +57,7 @@ function isSameDemand(one: ReplicaDemand | undefined, other: ReplicaDemand | und
  */
 export function fitsNextCaller(lease: Lease, next: LockSettings, longestRequestedMs: number): boolean {
   const isAcknowledged = !next.replicas || isSameDemand(lease.replicas, next.replicas);
-  return isAcknowledged && !isTooLong(lease, longestRequestedMs, leaseOf(next));
-}
-
-/**
- * Whether another caller requested the lease for longer than this one wants. A confirmed grant always lasts at least
- * `GRANT_CONFIRM_MS`, so that much is accepted.
- */
-function isTooLong({ confirmed, leaseMs }: Lease, longestRequestedMs: number, wantedMs: number): boolean {
-  return confirmed && longestRequestedMs > wantedMs && leaseMs > Math.max(wantedMs, GRANT_CONFIRM_MS);
+  // After a crash, a longer lease would block the key for longer than this caller has allowed.
+  const isTooLong = Math.min(lease.leaseMs, longestRequestedMs) > leaseOf(next);
+  return isAcknowledged && !isTooLong;
 }

@@ -10,7 +10,7 @@ import type { HoldReport } from '../observing/reports.js';
 import type { LockSettings } from '../model/settings.js';
 import type { HeapEntry } from '../../shared/min-heap.js';
 import type { StandbyLease } from './standby.js';
-import { GRANT_CONFIRM_MS, type AcquiredReply, type ReplicaDemand, type Share } from '../../store/lock-store.js';
+import type { AcquiredReply, ReplicaDemand, Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-rationing.js';
 
 // `Hold` and `Lease` share this file because they refer to each other.
@@ -83,28 +83,19 @@ export class Lease {
     /** The token under which the store knows the lease. The numbers after it are used for hand-overs. */
     readonly token: number,
     /** When the command that set the lease was sent. The lease can't have begun earlier. */
-    private from: Moment,
+    public from: Moment,
     /** The length that was last set, in ms. */
     public leaseMs: number,
-    /** When this process acquired the lease. */
-    readonly acquiredAt: Moment,
-    /**
-     * Whether the store keeps the lease for its full length. If not, it's a grant, which expires unless it's renewed.
-     */
-    public confirmed = true,
+    /** When this process acquired the lease, or confirmed it. */
+    public acquiredAt: Moment,
     /** The share of a semaphore or read/write lock; absent for a plain lock. */
     public share?: Share,
   ) {}
 
   /**
-   * Creates the lease for a grant that the inbox has received. `from` is the send time of the newest command that got
-   * the reply `held`.
+   * Creates the lease that the store has given in reply to a command sent at `from`. That of a grant has no length until
+   * it's renewed.
    */
-  static ofGrant(key: string, member: string, token: number, from: Moment, at: Moment, share?: Share): Lease {
-    return new Lease(key, member, token, beginOf(from, at), GRANT_CONFIRM_MS, at, false, share);
-  }
-
-  /** Creates the lease that the store has granted in reply to a command sent at `from`. */
   static ofReply(
     key: string,
     member: string,
@@ -113,7 +104,8 @@ export class Lease {
     at: Moment,
     share?: Share,
   ): Lease {
-    const lease = new Lease(key, member, reply.token, beginOf(from, at), reply.remainingMs, at, !reply.granted, share);
+    const leaseMs = reply.granted ? 0 : reply.remainingMs;
+    const lease = new Lease(key, member, reply.token, beginOf(from, at), leaseMs, at, share);
     lease.reply = reply;
     return lease;
   }
@@ -131,8 +123,8 @@ export class Lease {
 
   /** Copies the lease for one more holder, which renews it separately. */
   copy(at: Moment): Lease {
-    const { key, member, token, from, leaseMs, confirmed, share } = this;
-    const copy = new Lease(key, member, token, from, leaseMs, at, confirmed, share);
+    const { key, member, token, from, leaseMs, share } = this;
+    const copy = new Lease(key, member, token, from, leaseMs, at, share);
     copy.group = this.group;
     copy.replicas = this.replicas;
     copy.reply = this.reply;
@@ -173,10 +165,12 @@ export class Lease {
     return this.reply?.nodes?.() ?? 1;
   }
 
-  /** Applies the reply to a renewal that was sent at `from`. This never shortens the lease. */
-  onRenewed(from: Moment, reply: { readonly remainingMs: number; readonly nodes?: () => number }, at = now()): void {
-    const { remainingMs: leaseMs } = reply;
-    this.confirmed = true;
+  /**
+   * Applies the reply to a renewal for `requestedMs` that was sent at `from`. This never shortens the lease. It counts
+   * no more than was requested, although the store keeps a confirmed grant for as long as it had reserved the key.
+   */
+  onRenewed(from: Moment, requestedMs: number, reply: Pick<AcquiredReply, 'remainingMs' | 'nodes'>, at = now()): void {
+    const leaseMs = Math.min(requestedMs, reply.remainingMs);
     this.reply = reply;
     const gained = leaseMs - driftOf(leaseMs) - elapsedUntil(at, from);
     if (gained <= this.remainingAt(at)) return;

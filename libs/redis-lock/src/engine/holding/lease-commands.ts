@@ -46,7 +46,7 @@ export class LeaseCommands {
     pendingReply?.then(settled, settled);
     const reply = pendingReply && (await this.deps.withCommandTimeout(key.text, pendingReply));
     if (reply?.status !== 'renewed') lease.hold?.lose('taken');
-    else lease.onRenewed(sentAt, reply);
+    else lease.onRenewed(sentAt, leaseMs, reply);
     hold.throwIfLost();
     // A shorter extension doesn't replace the next renewal.
     if (!hold.settings.renew || leaseMs >= hold.settings.ttlMs) this.watchdog.onLeaseChanged(lease);

@@ -6,7 +6,7 @@ import type { Hold, Lease, Watch } from './hold.js';
 import type { Standby } from './standby.js';
 import { measureRenewalLag, type RenewalLag } from './renewal-lag.js';
 import { MinHeap } from '../../shared/min-heap.js';
-import { LONG_HOLD_MS, leaseOf, type LockSettings } from '../model/settings.js';
+import { LONG_HOLD_MS, type LockSettings } from '../model/settings.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { runInBackground } from '../../shared/async-context.js';
 import type { Monitor } from '../observing/monitor.js';
@@ -18,9 +18,6 @@ const RETRY_MS = { min: 20, max: 1_000 };
 /** How many renewals are sent at once. The others follow when the event loop has had time for other work. */
 const MAX_BATCH = 1_000;
 
-/** The longest time until a grant is confirmed, in ms. */
-const CONFIRM_AFTER_MS = 1_000;
-
 /**
  * How long a lock is held before the client listens for forced releases, in ms. Shorter locks don't pay for an inbox.
  */
@@ -28,9 +25,9 @@ const LISTEN_AFTER_MS = 1_000;
 
 /**
  * Renews the leases of all holds of a client with one timer. A lease is renewed after a third of its length. A failed
- * renewal is retried until the local deadline, when the lock is lost. Fixed leases are only watched for their deadline,
- * once their grant is confirmed. The timer isn't cleared with the last lease, because that would cost as much as a
- * lock. It doesn't keep the process alive, and ends by itself within a second.
+ * renewal is retried until the local deadline, when the lock is lost. Fixed leases are only watched for their deadline.
+ * The timer isn't cleared with the last lease, because that would cost as much as a lock. It doesn't keep the process
+ * alive, and ends by itself within a second.
  */
 export class Watchdog {
   private readonly leases = new LinkedList<Lease>();
@@ -58,7 +55,7 @@ export class Watchdog {
       priority: Infinity,
       sequence: 0,
       position: -1,
-      renewAt: lease.confirmed ? nextRenewalAt(settings, at) : confirmationAt(lease, settings, acquiredAt),
+      renewAt: nextRenewalAt(settings, lease.from.monotonic),
       isFailing: false,
       pendingSince: undefined,
       warnAt: longHoldWarningAt(settings, at),
@@ -111,7 +108,7 @@ export class Watchdog {
   private updateStandby(lease: Lease, at: Moment): void {
     const { standbyLease, watch, hold } = lease;
     if (!standbyLease || !watch || !hold) return;
-    standbyLease.set(lease.remainingAt(at) / 2, renewalLengthMs(lease, hold), watch.giveUpAt - at.monotonic);
+    standbyLease.set(lease.remainingAt(at) / 2, hold.settings.ttlMs, watch.giveUpAt - at.monotonic);
   }
 
   private schedule(watch: Watch, at: Moment): void {
@@ -188,12 +185,10 @@ export class Watchdog {
 
   private renew(due: readonly Lease[]): void {
     const sentAt = now();
-    const replies = this.store.renew(
-      due.map((lease) => {
-        const { key, member, token, share, hold } = lease;
-        return { key, member, token, share, leaseMs: renewalLengthMs(lease, hold) };
-      }),
-    );
+    const commands = due.map(({ key, member, token, share, hold }) => {
+      return { key, member, token, share, leaseMs: hold?.settings.ttlMs ?? 1 };
+    });
+    const replies = this.store.renew(commands);
     due.forEach((lease, index) => {
       const { watch } = lease;
       if (watch) watch.pendingSince = sentAt;
@@ -202,7 +197,7 @@ export class Watchdog {
           if (!watch || lease.watch !== watch) return;
           if (reply.status === 'gone') return lease.hold?.lose('taken');
           const at = now();
-          lease.onRenewed(sentAt, reply, at);
+          lease.onRenewed(sentAt, commands[index]?.leaseMs ?? 0, reply, at);
           watch.isFailing = false;
           watch.pendingSince = undefined;
           if (lease.hold) this.reportRenewal(lease.hold);
@@ -244,16 +239,6 @@ function nextRenewalAt(settings: LockSettings, at: number): number {
 function renewalIntervalMs({ renew, ttlMs }: LockSettings): number {
   if (renew === true) return ttlMs / 3;
   return renew === false ? Infinity : renew;
-}
-
-/** A fixed lease begins at once, so its grant is confirmed right away. */
-function confirmationAt(lease: Lease, { renew }: LockSettings, at: Moment): number {
-  return at.monotonic + (renew ? Math.min(CONFIRM_AFTER_MS, lease.remainingAt(at) / 2) : 0);
-}
-
-function renewalLengthMs({ confirmed }: Lease, hold: Hold | undefined): number {
-  if (!hold) return 1;
-  return confirmed ? hold.settings.ttlMs : leaseOf(hold.settings);
 }
 
 function longHoldWarningAt({ maxHoldMs }: LockSettings, at: number): number {

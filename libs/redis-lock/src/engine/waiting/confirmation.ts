@@ -1,19 +1,14 @@
-import { driftOf, now } from '../../shared/clock.js';
+import { driftOf, now, type Moment } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { EngineDeps } from '../commands/engine-deps.js';
 import type { Lease } from '../holding/hold.js';
-import type { Demand } from './member.js';
-import type { Member } from './member.js';
-
-/** The fraction of the requested lease that must be left when a repeated attempt finds that it already has the lock. */
-const MIN_LEASE_FRACTION = 0.7;
+import type { Demand, Member } from './member.js';
 
 /** Whether work may start under a lease as it is. If not, the lease is renewed first. */
-export function canStartWork({ confirmed, leaseMs }: Lease, { shortestRequestedMs }: Member, demand: Demand): boolean {
-  if (demand.replicas) return false;
-  if (confirmed && leaseMs >= demand.leaseMs) return true;
-  if (demand.needsConfirmation) return false;
-  return !confirmed || (shortestRequestedMs >= demand.leaseMs && leaseMs > MIN_LEASE_FRACTION * demand.leaseMs);
+export function canStartWork(lease: Lease, member: Member, { leaseMs, replicas }: Demand, at: Moment): boolean {
+  if (replicas || lease.remainingAt(at) === 0) return false;
+  // A store that needs two steps, as Redlock can, reports what the second step found left of the requested lease.
+  return lease.leaseMs >= leaseMs - (member.shortestRequestedMs >= leaseMs ? driftOf(leaseMs) : 0);
 }
 
 /**
@@ -35,7 +30,7 @@ export async function confirmLease(
   const limitMs = settings.commandTimeoutMs + (replicas?.timeoutMs ?? 0);
   const reply = pendingReply && (await withCommandTimeout(key, pendingReply, limitMs));
   if (reply?.status !== 'renewed') return false;
-  lease.onRenewed(sentAt, reply);
+  lease.onRenewed(sentAt, leaseMs, reply);
   lease.replicas = replicas;
   if (lease.remainingMs > 0) return true;
   throw new LockUnavailableError(key, tooShort);

@@ -5,7 +5,6 @@ import type { Link } from '../../shared/linked-list.js';
 import { LockBusyError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { setTimeoutAfterIo } from '../../shared/timeout.js';
 import {
-  GRANT_CONFIRM_MS,
   POLL_CAP_MS,
   type AcquireReply,
   type AcquiredReply,
@@ -27,12 +26,6 @@ import { time } from '../../shared/time.js';
  * contenders that were woken for the same key.
  */
 const WAKE_UP_DELAY_MS = { min: 1, max: 5 };
-
-/**
- * Work starts under an unconfirmed grant only if this much of it is left, in ms, so that the first renewal can still
- * confirm it in time.
- */
-const MIN_GRANT_LEFT_MS = GRANT_CONFIRM_MS / 3;
 
 /** The dependencies that all contenders of a client share. */
 export interface ContenderDeps extends EngineDeps {
@@ -67,7 +60,7 @@ export interface ContenderOwner {
  *
  * The store knows a contender by a single-use ID, its *member*. An *attempt* is one acquire command. A *grant* is the
  * message with which the store passes a released lock to the first member in its queue. It arrives through the client's
- * *inbox*, and expires unless a renewal confirms it.
+ * *inbox*. It reserves the key, but gives no time to work: the renewal that confirms it does.
  *
  * Its states:
  * - `waiting`: an attempt is in flight, a retry is scheduled, or the member is queued in the store.
@@ -81,8 +74,8 @@ export interface ContenderOwner {
  * 2. The reply is `acquired` (go to 4) or `held`. After `held`, a single attempt is refused. Any other contender waits
  *    in the store's queue and polls now and then, or polls with a backoff if it can't receive grants.
  * 3. A grant arrives: {@link onGrant}.
- * 4. {@link acceptLease} passes the lease to the owner. A lease that may have expired, or doesn't meet the caller's
- *    demand, is renewed first. If that fails, the contender starts over under a new member.
+ * 4. {@link acceptLease} passes the lease to the owner. A grant, or a lease that doesn't meet the caller's demand, is
+ *    renewed first. If that fails, the contender starts over under a new member.
  * 5. An attempt that fails or times out is retried, unless the error is permanent.
  * 6. The contender ends with its lease, or when the owner cancels it.
  *
@@ -103,8 +96,6 @@ export class Contender implements GrantReceiver {
   private arrival: number | undefined;
   /** Whether the store can't see our inbox. Attempts then set `unseen`, so that it doesn't skip the member. */
   private isInboxUnseen = false;
-  /** The newest attempt whose reply was `held`. A grant can't have begun before that attempt was sent. */
-  private lastHeldAttempt: Attempt | undefined;
   /** The highest token seen so far. A grant that isn't above it is stale. */
   private highestToken = 0;
   /** The attempt whose reply is awaited. Attempts that have timed out may be in flight too. */
@@ -145,8 +136,8 @@ export class Contender implements GrantReceiver {
 
   /** Set, with the cause, if the store seems unreachable: the last attempt failed, or a reply is long overdue. */
   get unreachable(): { readonly cause: unknown } | undefined {
-    const pendingMs = this.pendingAttempt ? elapsedSince(this.pendingAttempt.sentAt) : 0;
-    const isOverdue = pendingMs > UNREACHABLE_FRACTION * this.deps.settings.commandTimeoutMs;
+    const sentAt = this.state === 'confirming' ? this.lease?.acquiredAt : this.pendingAttempt?.sentAt;
+    const isOverdue = sentAt && elapsedSince(sentAt) > UNREACHABLE_FRACTION * this.deps.settings.commandTimeoutMs;
     return isOverdue || this.lastOutcome instanceof LockUnavailableError ? { cause: this.lastOutcome } : undefined;
   }
 
@@ -211,14 +202,14 @@ export class Contender implements GrantReceiver {
   }
 
   private startAttempt(at: Moment): Attempt {
-    this.pendingAttempt = new Attempt(this.member, this.deps.inbox.generation, at);
+    this.pendingAttempt = new Attempt(this.member, at);
     return this.pendingAttempt;
   }
 
   /** Called just before an attempt is sent. Returns false if the attempt is no longer needed. */
   private markSentIfWanted(attempt: Attempt): boolean {
     if (this.state !== 'waiting' || attempt.member !== this.member) return false;
-    attempt.markSent(this.deps.inbox.generation);
+    attempt.markSent();
     return true;
   }
 
@@ -240,19 +231,15 @@ export class Contender implements GrantReceiver {
 
   private onAcquiredReply(attempt: Attempt, reply: AcquiredReply): void {
     // `granted`: the store had already granted the lock to this member, but that message hasn't arrived.
-    const { granted = false } = reply;
-    if (granted) this.deps.inbox.onGrantFoundByPolling();
+    if (reply.granted) this.deps.inbox.onGrantFoundByPolling();
     // A queued member should get the lock through a grant. If a poll finds it free, Redis may have lost the queue.
     else if (attempt.member.isQueued && this.deps.inbox.isUsable) this.owner.onRejoined(this);
     const at = now();
-    const lease = attempt.toLease(this.key, reply, at, this.share);
-    this.acceptLease(lease, lease.remainingAt(at) > (granted ? MIN_GRANT_LEFT_MS : 0), at);
+    this.acceptLease(attempt.toLease(this.key, reply, at, this.share), at);
   }
 
   private onHeldReply(attempt: Attempt, reply: HeldReply): void {
     const { inbox } = this.deps;
-    const isOutOfOrder = this.lastHeldAttempt && attempt.sentAt.monotonic < this.lastHeldAttempt.sentAt.monotonic;
-    if (!isOutOfOrder) this.lastHeldAttempt = attempt;
     this.highestToken = Math.max(this.highestToken, reply.token, reply.lastToken ?? 0);
     // A single attempt must not report the lock as busy because of a member that it has abandoned. A reply about
     // permits names only one of the holders, so that can't be ruled out there.
@@ -289,10 +276,9 @@ export class Contender implements GrantReceiver {
   }
 
   /** Handles a reply that arrives after the contender has stopped waiting, or has replaced the attempt's member. */
-  private onLateReply({ member, sentAt }: Attempt, reply: AcquireReply): void {
+  private onLateReply({ member }: Attempt, reply: AcquireReply): void {
     const lease = this.lease?.member === member.name ? this.lease : undefined;
     const isSameLease = reply.status === 'acquired' && reply.token === lease?.token;
-    if (isSameLease && this.state === 'holding' && !reply.granted) lease?.onRenewed(sentAt, reply);
     // An older token means that the store ran the attempt before we got our lease.
     if (isSameLease || (lease && reply.token < lease.token)) return;
     if (lease && this.state === 'holding') this.loseLease(member);
@@ -302,14 +288,11 @@ export class Contender implements GrantReceiver {
   // 3. Messages from the inbox
 
   onGrant(token: number): void {
-    const { lastHeldAttempt, member } = this;
+    const { member } = this;
     if (this.lease && token > this.lease.token) this.loseLease(member);
     if (this.state !== 'waiting' || token <= this.highestToken) return;
     const at = now();
-    const lease = Lease.ofGrant(this.key, member.name, token, lastHeldAttempt?.sentAt ?? at, at, this.share);
-    const isFresh = lease.remainingAt(at) > MIN_GRANT_LEFT_MS;
-    // After a reconnect, the last `held` reply no longer shows how old the grant can be.
-    this.acceptLease(lease, isFresh && lastHeldAttempt?.generation === this.deps.inbox.generation, at);
+    this.acceptLease(Lease.ofReply(this.key, member.name, at, { token, remainingMs: 0 }, at, this.share), at);
   }
 
   /** A store without grants, such as Redlock, hints that the key may be free. */
@@ -335,10 +318,9 @@ export class Contender implements GrantReceiver {
 
   // 4. From a lease to holding the lock
 
-  /** @param isCertain whether the lease is known to be valid for long enough to start without a confirmation. */
-  private acceptLease(lease: Lease, isCertain: boolean, at: Moment): void {
+  private acceptLease(lease: Lease, at: Moment): void {
     const demand = this.owner.demandOf(this, at);
-    if (isCertain && canStartWork(lease, this.member, demand)) this.startHolding(lease, at);
+    if (canStartWork(lease, this.member, demand, at)) this.startHolding(lease, at);
     else void this.confirmThenHold(lease, demand);
   }
 
@@ -349,9 +331,15 @@ export class Contender implements GrantReceiver {
     try {
       const isConfirmed = await confirmLease(this.deps, lease, demand);
       if (this.state !== 'confirming') return;
-      if (isConfirmed && !this.wasGrantRevoked) return this.startHolding(lease, now());
-      this.highestToken = Math.max(this.highestToken, lease.token);
-      this.startOver();
+      if (!isConfirmed || this.wasGrantRevoked) {
+        this.highestToken = Math.max(this.highestToken, lease.token);
+        return this.startOver();
+      }
+      const at = now();
+      // The caller may have left meanwhile, and the next one may want a longer lease.
+      const next = this.owner.demandOf(this, at);
+      if (next.leaseMs > demand.leaseMs) void this.confirmThenHold(lease, next);
+      else this.startHolding(lease, at);
     } catch (error) {
       if (this.state === 'confirming') this.startOver(error);
     }
@@ -360,6 +348,7 @@ export class Contender implements GrantReceiver {
   private startHolding(lease: Lease, at: Moment): void {
     this.state = 'holding';
     this.lease = lease;
+    lease.acquiredAt = at;
     lease.onEnded = () => this.end();
     time.clearTimeout(this.retryTimer);
     this.owner.onAcquired(this, lease, at);

@@ -57,11 +57,6 @@ export class Inbox implements GrantListener {
     return this.inbox.wakes === true;
   }
 
-  /** See {@link GrantInbox.generation}. */
-  get generation(): number {
-    return this.inbox.generation;
-  }
-
   register(member: string, receiver: GrantReceiver): void {
     this.receivers.set(member, receiver);
   }

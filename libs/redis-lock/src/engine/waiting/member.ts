@@ -9,18 +9,15 @@ export interface Demand {
   readonly leaseMs: number;
   /** How late the store may still run a command that is sent now, in ms. */
   readonly withinMs: number;
-  /** Whether the lease must have its full length before the work starts, so that a grant isn't enough. */
-  readonly needsConfirmation: boolean;
   /** The replicas that must have the lock before the work starts. */
   readonly replicas: ReplicaDemand | undefined;
 }
 
 /** A placeholder for when the last caller has left, but the contender hasn't been cancelled yet. */
-export const NO_DEMAND: Demand = { leaseMs: 1, withinMs: Infinity, needsConfirmation: false, replicas: undefined };
+export const NO_DEMAND: Demand = { leaseMs: 1, withinMs: Infinity, replicas: undefined };
 
 export function demandOf(settings: LockSettings, withinMs: number): Demand {
-  const { minHoldMs, replicas } = settings;
-  return { leaseMs: leaseOf(settings), withinMs, needsConfirmation: minHoldMs > 0, replicas };
+  return { leaseMs: leaseOf(settings), withinMs, replicas: settings.replicas };
 }
 
 /**
@@ -57,17 +54,14 @@ export class Attempt {
 
   constructor(
     readonly member: Member,
-    /** The generation of the connection when the attempt was sent; see {@link Inbox.generation}. */
-    public generation: number,
     /** When the attempt was sent, or when it was created if it hasn't been sent yet. */
     public sentAt: Moment,
   ) {}
 
-  markSent(generation: number): void {
+  markSent(): void {
     if (!this.isSent) this.member.attemptsInFlight++;
     this.isSent = true;
     if (!this.isInsideAcquireCall) this.sentAt = now();
-    this.generation = generation;
   }
 
   /** Creates the lease for the store's reply. The lease counts from before the command was sent. */
