@@ -43,19 +43,9 @@ export const RULES = {
       put: 'const newMember = () => `${memberPrefix}1`',
     },
   },
-  grantCountsFromHeld: {
-    rule: 'the lease of a grant counts from the latest attempt that was refused',
-    patch: {
-      find: 'Lease.ofGrant(this.key, member.name, token, lastHeldAttempt?.sentAt ?? at, at, this.share)',
-      put: 'Lease.ofGrant(this.key, member.name, token, at, at, this.share)',
-    },
-  },
-  staleGrant: {
-    rule: 'a grant is stale if its token is not above every token that a reply has shown',
-    patch: {
-      find: "if (this.state !== 'waiting' || token <= this.highestToken)",
-      put: "if (this.state !== 'waiting')",
-    },
+  grantGivesNoTime: {
+    rule: 'work starts only once its grant is confirmed',
+    patch: { find: '{ token, remainingMs: 0 }', put: '{ token, remainingMs: 60_000 }' },
   },
   answerBehindGrant: {
     rule: 'a reply that arrives after a grant does not release it',

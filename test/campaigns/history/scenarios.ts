@@ -99,17 +99,6 @@ export const lateGrant: Scenario = async (stage) => {
   await stage.untilQuiet(late);
 };
 
-/** The same, for a waiter that has polled since then and got a `held` reply. */
-export const lateGrantAfterAnswer: Scenario = async (stage) => {
-  const late = await missTheGrant(stage);
-  await stage.untilSent(late, () => late.network.release('commands'));
-  // The delayed poll was sent long ago, so wait for another one.
-  await stage.untilSent(late);
-  late.network.release('messages');
-  await stage.untilReceived();
-  await stage.untilQuiet(late);
-};
-
 /** A waiter that is cut off is granted the lock and misses that, and the next one gets in. */
 async function missTheGrant(stage: Stage): Promise<Actor> {
   const [first, late, next] = [await stage.actor(), await stage.actor(), await stage.actor()];
@@ -133,8 +122,10 @@ export const confirmedGrant: Scenario = async (stage) => {
   const waiting = granted.client.acquire(KEY, LONG);
   await stage.untilQueued(1);
   await stage.untilListening(granted);
+  granted.network.hold('commands');
   await lock.release();
   const voidAt = Number(await stage.redis.hget(stage.lock, '@until'));
+  granted.network.release('commands');
   await stage.enter('granted', waiting);
   await waitFor(async () => {
     const [seconds, micros] = (await stage.redis.time()).map(Number) as [number, number];

@@ -37,7 +37,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
   }
 
   test.each([2, 20])(
-    '%d clients with one caller each cost two commands and one message per caller, however many wait',
+    '%d clients with one caller each cost three commands and one message per caller, however many wait',
     async (count) => {
       const holder = fixture.client();
       const clients = Array.from({ length: count }, () => fixture.client());
@@ -49,14 +49,14 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
         await first.release();
         await Promise.all(done);
       }, count);
-      // The first release, and an acquire and a release of each.
-      expect(scripts - count).toBeLessThanOrEqual(1 + 2 * count);
+      // The first release, and an acquire, a confirmation and a release of each.
+      expect(scripts - count).toBeLessThanOrEqual(1 + 3 * count);
       expect(messages).toBe(count);
       await fixture.expectNothingLeft();
     },
   );
 
-  test('four clients with 25 callers each and no hand-overs cost one command and one message per caller', async () => {
+  test('four clients with 25 callers each and no hand-overs cost two commands and one message per caller', async () => {
     const holder = fixture.client();
     const clients = Array.from({ length: 4 }, () => fixture.client());
     await openInboxes(fixture, holder, ...clients);
@@ -75,8 +75,9 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
       await first.release();
       await Promise.all(done);
     }, 4);
-    // The first release, one acquire per process, and one release per caller, which also queues the next caller.
-    expect(scripts - 4).toBeLessThanOrEqual(1 + 4 + 100);
+    // The first release, one acquire per process, and for each caller a confirmation and a release, which also queues
+    // the next caller.
+    expect(scripts - 4).toBeLessThanOrEqual(1 + 4 + 200);
     expect(messages).toBeLessThanOrEqual(100);
     await fixture.expectNothingLeft();
   });

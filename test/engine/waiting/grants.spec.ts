@@ -1,10 +1,8 @@
 import { expect, test } from '@jest/globals';
 import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
-import { connected } from '../../support/connected.js';
 import { withFrozenClock } from '../../support/frozen-clock.js';
 import { openInboxes, untilQueued } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
 import type { CommandLog } from '../../support/command-log.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 
@@ -22,41 +20,18 @@ describeWithRedisServer('Queue: a lock that was granted', () => {
       .acquire('order', { wait: '1m', ...options })
       .then((lock) => ({ lock, obtainedAt: performance.now() }));
     await untilQueued(fixture, 'order', 1);
-    // A grant that overtakes the reply to the attempt is confirmed at once.
-    await connected(client);
     const log = await fixture.commandLog();
     await first.release();
     return { ...(await acquiring), log, client };
   }
 
-  // While the clock is frozen, the first renewal doesn't become due.
-  test('would expire after 3 s, until the first renewal confirms it a second later', async () => {
-    const { lock, log } = await withFrozenClock(async () => {
-      const { lock, log } = await granted({ ttl: '1m' });
-      expect(await fixture.fields('order')).toContain('@until');
-      expect(lock.remaining).toBeLessThanOrEqual(3_000);
-      const left = await fixture.lease('order');
-      expect(left).toBeGreaterThan(3_000);
-      expect(left).toBeLessThanOrEqual(8_000);
-      return { lock, log };
-    });
-
-    await waitFor(async () => !(await fixture.fields('order')).includes('@until'));
-    expect(await fixture.lease('order')).toBeGreaterThan(50_000);
-    // The client may not have read the reply yet.
-    await waitFor(() => lock.remaining > 3_000);
+  test('is confirmed with the requested lease before the work starts', async () => {
+    const { lock, log } = await granted({ ttl: '1m' });
     expect(lock.remaining).toBeGreaterThan(50_000);
-    expect((await log.scripts()).filter((name) => name !== 'acquire')).toEqual(['release', 'renew']);
+    expect(await fixture.fields('order')).not.toContain('@until');
+    expect(await fixture.lease('order')).toBeGreaterThan(50_000);
     expect(await lock.release()).toBe('released');
-    await fixture.expectNothingLeft();
-  });
-
-  test('is freed with one command if it is released before the first renewal', async () => {
-    await withFrozenClock(async () => {
-      const { lock, log } = await granted({ ttl: '1m' });
-      expect(await lock.release()).toBe('released');
-      expect((await log.scripts()).filter((name) => name !== 'acquire')).toEqual(['release', 'release']);
-    });
+    expect((await log.scripts()).filter((name) => name !== 'acquire')).toEqual(['release', 'renew', 'release']);
     await fixture.expectNothingLeft();
   });
 
@@ -77,16 +52,11 @@ describeWithRedisServer('Queue: a lock that was granted', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('is confirmed with the requested lease by extend or a nested lock before the first renewal', async () => {
-    const { lock, client, log } = await withFrozenClock(async () => {
-      const { lock, client, log } = await granted({ ttl: '1m' });
-      await lock.extend('2m');
-      return { lock, client, log };
-    });
-    expect(await fixture.fields('order')).not.toContain('@until');
-    expect(await fixture.lease('order')).toBeGreaterThan(100_000);
+  test('keeps its lease when it is extended by less, and its token when it is re-entered', async () => {
+    const { lock, client } = await granted({ ttl: '1m', renew: false });
+    await lock.extend('4s');
+    expect(await fixture.lease('order')).toBeGreaterThan(50_000);
     await lock.run(async () => client.run('order', ({ fencingToken }) => expect(fencingToken).toBe(lock.fencingToken)));
-    expect((await log.scripts()).filter((name) => name !== 'acquire')).toEqual(['release', 'renew']);
     await lock.release();
     await fixture.expectNothingLeft();
   });

@@ -7,13 +7,15 @@ describe('A contender that receives a grant', () => {
   const fixture = MemoryFixture.use();
   const key = 'order';
 
-  test('starts the work at once, and confirms the grant later', async () => {
+  test('starts the work only once a renewal has confirmed the grant', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
+    link.next('renew', async (carryOut) => sleep(10).then(carryOut));
     await theirs.release();
-    await fixture.pass(1);
-    expect(caller.value?.held).toBe(true);
-    expect(link.renewals).toEqual([]);
-    await fixture.pass(1_000);
+    await fixture.pass(9);
+    expect([caller.value, link.renewals]).toMatchObject([undefined, [{ leaseMs: 30_000 }]]);
+    await fixture.pass(2);
+    expect(caller.value?.remaining).toBeGreaterThan(29_600);
+    await fixture.pass(9_000);
     expect(link.renewals).toMatchObject([{ token: caller.value?.fencingToken }]);
   });
 
@@ -34,14 +36,19 @@ describe('A contender that receives a grant', () => {
     await fixture.expectFree();
   });
 
-  test('learns at the first renewal that the lock was taken away', async () => {
-    const { theirs, caller } = await fixture.waiting(key);
+  test('waits again if the lock was taken away before the confirmation', async () => {
+    const { theirs, link, caller } = await fixture.waiting(key);
+    const { member } = link;
+    link.next('renew', async (carryOut) => sleep(10).then(carryOut));
     await theirs.release();
     await fixture.pass(1);
-    const member = (await fixture.store.inspect(key)) as { holder?: string };
-    await fixture.store.release({ key, member: member.holder ?? '', minHoldMs: 0 });
+    await fixture.store.release({ key, member, minHoldMs: 0 });
+    const next = await fixture.heldElsewhere(key);
     await fixture.pass(1_000);
-    expect(caller.value?.lost).toMatchObject({ reason: 'taken' });
+    expect(caller.value).toBeUndefined();
+    await next.release();
+    await fixture.pass(1);
+    expect(caller.value?.fencingToken).toBeGreaterThan(next.fencingToken);
   });
 
   test('ignores the grant if its token is not above the highest token so far', async () => {
@@ -68,35 +75,7 @@ describe('A contender that receives a grant', () => {
     expect([caller.value, link.renewals]).toEqual([undefined, []]);
   });
 
-  test('confirms the grant first if less than a third of its time may be left', async () => {
-    const { theirs, link, caller } = await fixture.waiting(key);
-    // It polls in the meantime, and gets no reply.
-    link.next('acquire', async () => new Promise(() => undefined));
-    Object.assign(link.faults, { lateGrants: 1, byMs: 2_100 });
-    await theirs.release();
-    link.next('renew', async (carryOut) => sleep(10).then(carryOut));
-    await fixture.pass(2_105);
-    expect(link.renewals).toHaveLength(1);
-    expect(caller.value).toBeUndefined();
-    await fixture.pass(10);
-    expect(caller.value?.held).toBe(true);
-  });
-
-  test('confirms the grant first if the connection has changed since the last reply', async () => {
-    const { theirs, link, caller } = await fixture.waiting(key);
-    link.faults.lostGrants = 1;
-    await theirs.release();
-    await fixture.pass(1);
-    const state = await fixture.store.inspect(key);
-    const { holder: member, token } = state as Extract<typeof state, { holder: string }>;
-    link.reconnect();
-    link.deliverGrant({ key, member, token });
-    expect(link.renewals).toMatchObject([{ member, token }]);
-    await fixture.pass(1);
-    expect(caller.value?.fencingToken).toBe(token);
-  });
-
-  test('confirms the grant first with minHold, which a grant is too short for', async () => {
+  test('confirms the grant for the length of a longer minHold', async () => {
     const theirs = await fixture.heldElsewhere(key);
     const { client, link } = fixture.client();
     const caller = outcomeOf(client.acquire(key, { ttl: '5s', minHold: '1m', wait: '1h' }));
@@ -112,7 +91,6 @@ describe('A contender that receives a grant', () => {
     const { member } = link;
     link.faults.lostGrants = 1;
     await theirs.release();
-    link.reconnect();
     link.next('renew', async () => Promise.reject(new LockUnavailableError(key, 'the reply was lost')));
     link.deliverGrant({ key, member, token: Number.MAX_SAFE_INTEGER });
     await fixture.pass(100);
@@ -133,7 +111,6 @@ describe('A contender that receives a grant', () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     const { member } = link;
     const arrival = link.acquires.at(-1)?.queue?.arrival;
-    link.reconnect();
     link.deliverGrant({ key, member, token: theirs.fencingToken + 1 });
     await fixture.pass(1);
     const again = link.acquires.at(-1);

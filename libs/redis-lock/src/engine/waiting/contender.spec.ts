@@ -34,9 +34,9 @@ describe('A contender', () => {
     });
 
     test.each([
-      ['5 s, and keeps its deadline', 5_000, 56_000, 58_000],
-      ['2 minutes, and extends its deadline', 120_000, 114_000, 118_000],
-    ])('accepts the lock from a late reply, with a lease of %s', async (_, remainingMs, least, most) => {
+      ['5 s', 5_000],
+      ['2 minutes', 120_000],
+    ])('keeps its lock and its deadline when the late reply has a lease of %s', async (_, remainingMs) => {
       const { client, link } = fixture.client();
       link.next('acquire', async (carryOut) => {
         const reply = await carryOut();
@@ -46,8 +46,8 @@ describe('A contender', () => {
       const caller = outcomeOf(client.acquire(key, { ttl: '1m' }));
       await fixture.pass(3_000);
       expect(caller.value?.held).toBe(true);
-      expect(caller.value?.remaining).toBeGreaterThan(least);
-      expect(caller.value?.remaining).toBeLessThan(most);
+      expect(caller.value?.remaining).toBeGreaterThan(56_000);
+      expect(caller.value?.remaining).toBeLessThan(58_000);
     });
 
     const LATER = { token: Number.MAX_SAFE_INTEGER, remainingMs: 60_000 };
