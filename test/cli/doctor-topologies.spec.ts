@@ -60,6 +60,17 @@ describeWithRedisServer('The doctor reports', () => {
     ]);
   });
 
+  test("a Sentinel's default down-after-milliseconds, which outlasts the default lease", async () => {
+    const group = await startSentinelGroup({ replicas: 1, sentinels: 1, downAfterMs: 30_000 });
+    fixture.closeLater(group.stop);
+    const { port } = group.sentinels[0] ?? {};
+    const { findings } = await runDoctor(['--sentinel', `127.0.0.1:${port}`, '--master-name', group.connection.name]);
+    expect(findings).toContain(
+      'WARN failover time: A master counts as down after 30s: if it crashes, locks with the default ttl of 30s can expire ' +
+        'before the failover ends',
+    );
+  });
+
   test('unserved slots of a Cluster, and a node that has failed', async () => {
     const cluster = await startCluster({ replicasPerMaster: 0, args: ['--appendonly', 'yes'] });
     fixture.closeLater(async () => cluster.stop());

@@ -1,3 +1,5 @@
+import { DEFAULT_SETTINGS } from '../../../client/options/lock-settings.js';
+import { durationText } from '../../output/duration-text.js';
 import { count, fail, pass, skip, warn, type Check, type Setup } from '../check.js';
 import { parseFields, type Server } from '../server.js';
 
@@ -63,5 +65,29 @@ const agreement: Check = {
   },
 };
 
-/** Checks that a failed master is replaced by exactly one new master. */
-export const SENTINEL_CHECKS: readonly Check[] = [quorum, agreement];
+const failoverTime: Check = {
+  name: 'failover time',
+  only: ['sentinel'],
+  once: async (setup) => {
+    const replies = await Promise.allSettled(
+      reachable(setup).map(async (sentinel) =>
+        parseFields(await sentinel.call('SENTINEL', 'MASTER', setup.masterName)),
+      ),
+    );
+    const masters = replies.flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : []));
+    if (masters.length === 0) return skip('No Sentinel reports the master');
+    const downAfterMs = Math.max(...masters.map((master) => Number(master['down-after-milliseconds'])));
+    const found = `A master counts as down after ${durationText(downAfterMs)}`;
+    // Two thirds of a lease are certain to be left. The election and the reconnect need a few seconds of that.
+    const { ttlMs } = DEFAULT_SETTINGS;
+    if (downAfterMs <= ttlMs / 2) return pass(found);
+    return warn(
+      `${found}: if it crashes, locks with the default ttl of ${durationText(ttlMs)} can expire before the failover ends`,
+      `Run SENTINEL SET ${setup.masterName} down-after-milliseconds 5000 on each Sentinel, or give your locks a ttl ` +
+        `of ${durationText(2 * downAfterMs)} or more.`,
+    );
+  },
+};
+
+/** Checks that a failed master is replaced by exactly one new master, before the leases end. */
+export const SENTINEL_CHECKS: readonly Check[] = [quorum, agreement, failoverTime];
