@@ -3,7 +3,13 @@ import { lockTimeoutError } from '../../engine/busy-and-timeout-errors.js';
 import { elapsedSince, now } from '../../shared/clock.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockSettings } from '../../engine/model/settings.js';
-import { isLockError, LockBusyError, LockTimeoutError, type LockError } from '../../shared/lock.errors.js';
+import {
+  isLockError,
+  LockBusyError,
+  LockTimeoutError,
+  LockUnavailableError,
+  type LockError,
+} from '../../shared/lock.errors.js';
 import type { LockHolder, TimeoutCause } from '../../shared/holder-messages.js';
 import { MultiLockHandle } from './multi-lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
@@ -38,6 +44,8 @@ export class SeveralKeys {
   /** The handles that were held during the last wait. */
   private kept: ReadonlySet<ScopeHandle> = new Set();
   private hasWaited = false;
+  /** What the last attempt that had time for a reply found out. */
+  private lastFailure: LockError | undefined;
   private timesReleased = 0;
 
   constructor(
@@ -86,7 +94,10 @@ export class SeveralKeys {
       if (outcome.status === 'fulfilled') this.held.set(key, outcome.value);
       else failures.push({ key, error: outcome.reason as LockError });
     });
-    for (const { error } of failures) if (waitMs === 0 || !isWorthWaiting(error)) throw error;
+    for (const { error } of failures) {
+      if (waitMs === 0 || !isWorthWaiting(error)) throw error;
+      if (!isPremature(error)) this.lastFailure = error;
+    }
     return failures[0];
   }
 
@@ -142,12 +153,14 @@ export class SeveralKeys {
   }
 
   private reportRejection(error: LockError): LockError {
-    const key = this.keys.find(({ text }) => text === error.key) ?? this.keys[0];
+    // Busy keys have used up the wait, and left Redis no time to reply to the last attempt.
+    const busy = isPremature(error) && this.lastFailure instanceof LockBusyError ? this.lastFailure : undefined;
+    const key = this.keys.find(({ text }) => text === (busy ?? error).key) ?? this.keys[0];
     if (!key) return error;
     // The error only knows how long the caller waited for that key.
-    const overallError =
-      error instanceof LockTimeoutError ? this.timedOut(key, error.holder, error.waiting, error.likelyCause) : error;
-    return this.engine.reportRefusal({ key, settings: this.settings }, overallError, this.waitedMs);
+    if (error instanceof LockTimeoutError) error = this.timedOut(key, error.holder, error.waiting, error.likelyCause);
+    else if (busy) error = this.timedOut(key, busy.holder, 1);
+    return this.engine.reportRefusal({ key, settings: this.settings }, error, this.waitedMs);
   }
 
   private timedOut(
@@ -164,4 +177,8 @@ export class SeveralKeys {
 /** Whether the key may be available later: another caller holds it, or Redis is briefly unreachable. */
 function isWorthWaiting(error: unknown): boolean {
   return isRetryable(error) || error instanceof LockBusyError || error instanceof LockTimeoutError;
+}
+
+function isPremature(error: LockError): boolean {
+  return error instanceof LockUnavailableError && error.premature;
 }
