@@ -59,7 +59,8 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     this.results.assertSupported(name);
     return runIdempotent(this.results, name, settings, {
       isClosing: this.closing !== undefined,
-      acquire: async () => this.engine.acquire(name, { ...call.settings, internal: true }),
+      lockSettings: { ...call.settings, internal: true },
+      acquire: async (lockSettings) => this.engine.acquire(name, lockSettings),
       complete: async (lock, body) => this.complete(lock, body, call.settings.onLost),
       work,
     });

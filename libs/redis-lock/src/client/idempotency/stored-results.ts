@@ -66,10 +66,11 @@ export class StoredResults {
   /**
    * Returns the stored result for a key, or undefined if there is none. The result is wrapped, because it may itself be
    * undefined.
+   * @param once never resends the command.
    * @throws LockUnavailableError, LockAnswerNotKeptError
    */
-  async find({ text }: LockKey): Promise<{ readonly value: unknown } | undefined> {
-    const storedText = this.findUncommitted(text) ?? (await this.send(text, (answers) => answers.read(text)));
+  async find({ text }: LockKey, once = false): Promise<{ readonly value: unknown } | undefined> {
+    const storedText = this.findUncommitted(text) ?? (await this.send(text, (answers) => answers.read(text), once));
     return storedText === undefined ? undefined : { value: fromStoredText(storedText, text) };
   }
 
@@ -144,7 +145,7 @@ export class StoredResults {
   }
 
   /** Sends a command to the result store. Returns undefined if there is none (`enabled: false`). */
-  private send<T>(key: string, command: (answers: LockAnswers) => Promise<T>): Promise<T | undefined> {
-    return this.engine.send(key, async ({ answers }) => answers && command(answers));
+  private send<T>(key: string, command: (answers: LockAnswers) => Promise<T>, once = false): Promise<T | undefined> {
+    return this.engine.send(key, async ({ answers }) => answers && command(answers), once);
   }
 }
