@@ -15,8 +15,9 @@ export interface CoalescedCall<T> {
   readonly key: LockKey;
   readonly settings: LockSettings;
   readonly mode: CoalesceMode;
-  /** Runs the work of this call under the lock, calls back when it has ended, and releases the lock. */
-  readonly complete: (lock: ScopeHandle, onWorkEnd: () => void) => Promise<T>;
+  readonly work: (lock: ScopeHandle) => T | PromiseLike<T>;
+  /** Runs work under the lock and releases it, as `run` does with `onLost: 'throw'`. */
+  readonly complete: (lock: ScopeHandle, work: () => Promise<T>) => Promise<T>;
 }
 
 /**
@@ -99,12 +100,16 @@ export class Coalescer {
     run.start(lock);
   }
 
-  private lead<T>(run: SharedRun, lock: ScopeHandle, { key, complete }: CoalescedCall<T>): StartedRun<T> {
-    const outcome = complete(lock, () => (run.hasWorkEnded = true)).finally(() => {
+  private lead<T>(
+    run: SharedRun,
+    lock: ScopeHandle,
+    { key, settings, work, complete }: CoalescedCall<T>,
+  ): StartedRun<T> {
+    const outcome = complete(lock, async () => run.track(() => work(lock))).finally(() => {
       if (this.runningByKey.get(key.text) === run) this.runningByKey.delete(key.text);
     });
     run.endWith(outcome);
-    return { outcome };
+    return { outcome: run.outcomeFor<T>(settings) };
   }
 
   private follow<T>(run: SharedRun, caller: RunCaller, { key, settings }: CoalescedCall<T>): StartedRun<T> {
@@ -113,7 +118,7 @@ export class Coalescer {
     let unwatchSignal: (() => void) | undefined;
     let unwatchLock: (() => void) | undefined;
     const outcome = new Promise<T>((resolve, reject) => {
-      (run.outcome as Promise<T>).then(resolve, reject);
+      run.outcomeFor<T>(settings).then(resolve, reject);
       unwatchSignal = watchSignal(key, settings, reject);
       if (settings.onLost !== 'warn') unwatchLock = run.onLost(reject);
     }).finally(() => {

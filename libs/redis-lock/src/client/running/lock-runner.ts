@@ -216,14 +216,12 @@ export class LockRunner {
     const { key, settings } = this.validateCall(keys, options, defaults, work, { extra: ['coalesce'] });
     if (!(key instanceof LockKey)) throwCoalesceNeedsOneKey(key.join(', '));
     const mode = checkCoalesce(options, key.text);
-    const complete = async (lock: LockHandle, onWorkEnd?: () => void): Promise<T> =>
-      this.complete(lock, async () => (async () => work(lock))().finally(onWorkEnd), settings.onLost);
     if (!this.deps.settings.enabled || !canCoalesce(key, settings)) {
-      return { outcome: complete(await this.engine.acquire(key, settings)) };
+      return { outcome: this.complete(await this.engine.acquire(key, settings), work, settings.onLost) };
     }
     const coalescer = this.coalescers.get(method) ?? new Coalescer(this.engine);
     this.coalescers.set(method, coalescer);
-    return coalescer.enter({ key, settings, mode, complete });
+    return coalescer.enter({ key, settings, mode, work, complete: (lock, body) => this.complete(lock, body, 'throw') });
   }
 
   /**

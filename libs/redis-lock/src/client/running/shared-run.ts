@@ -1,5 +1,7 @@
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import type { LockSettings } from '../../engine/model/settings.js';
+import { LockLostError } from '../../shared/lock.errors.js';
 import type { CoalesceMode } from '../options/coalesce-options.js';
 
 /** The runs in progress, by the scope of their lock. */
@@ -11,17 +13,15 @@ export class SharedRun {
   readonly callers = new Set<RunCaller>();
   /** The single attempt that is in flight for the callers that don't queue. */
   attempt: Promise<void> | undefined;
-  /** Whether only the release is left. */
-  hasWorkEnded = false;
-  /** The result or error of the work. */
-  readonly outcome: Promise<unknown>;
+  /** How the work has ended, once only the release is left. */
+  private workEnd: 'returned' | 'threw' | undefined;
+  /** The result or error of the work, or the loss of its lock. */
+  private readonly outcome: Promise<unknown>;
   private settle!: (outcome: Promise<unknown>) => void;
   private lock: ScopeHandle | undefined;
 
   constructor() {
     this.outcome = new Promise((resolve) => (this.settle = resolve));
-    // The caller that does the work may be the only one.
-    this.outcome.catch(() => undefined);
   }
 
   /** Takes a caller out of a pending run. Returns false if it has left already, or if the run has started. */
@@ -38,7 +38,29 @@ export class SharedRun {
     for (const caller of callers) caller.start(caller === leader ? lock : undefined);
   }
 
-  /** Passes the outcome of the work on to the other callers. */
+  /** Runs the work, and notes how it ends. */
+  async track<T>(work: () => T | PromiseLike<T>): Promise<T> {
+    try {
+      const result = await work();
+      this.workEnd = 'returned';
+      return result;
+    } finally {
+      this.workEnd ??= 'threw';
+    }
+  }
+
+  /** The outcome as one caller gets it: each has its own `onLost`. */
+  async outcomeFor<T>({ onLost }: LockSettings): Promise<T> {
+    try {
+      return (await this.outcome) as T;
+    } catch (error) {
+      if (onLost !== 'warn' || this.workEnd !== 'returned' || !(error instanceof LockLostError)) throw error;
+      if (this.lock?.misuse) throw this.lock.misuse;
+      return error.result as T;
+    }
+  }
+
+  /** Passes the outcome of the work on to the callers. */
   endWith(outcome: Promise<unknown>): void {
     const end = (): void => {
       // Anything that the work left running keeps its scope alive, and must not keep the result alive too.
@@ -53,14 +75,14 @@ export class SharedRun {
    * outcome. Returns a function that cancels this.
    */
   onLost(listener: (error: Error) => void): (() => void) | undefined {
-    return this.lock?.onLost((error) => this.hasWorkEnded || listener(error));
+    return this.lock?.onLost((error) => this.workEnd ?? listener(error));
   }
 
   /** Whether a new call may join this run, which has started. */
   canAdmit(caller: RunCaller): boolean {
     // Work that has released its lock early has left its scope, so its own calls couldn't be distinguished from other
     // calls.
-    const isLocked = !this.lock?.lost && (this.lock?.scope.running === true || this.hasWorkEnded);
+    const isLocked = !this.lock?.lost && (this.lock?.scope.running === true || this.workEnd !== undefined);
     return caller.mode === 'running' && isLocked && !this.waitsFor(caller);
   }
 
