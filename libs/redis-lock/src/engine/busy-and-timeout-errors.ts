@@ -26,6 +26,7 @@ export function errorIfCannotQueue(request: LockRequest, queue: KeyQueue): LockE
   if (unreachable) {
     return new LockUnavailableError(key.text, 'Redis is not responding', unreachable);
   }
+  if (settings.share && !queue.isFull) return undefined;
   const holder = queue.holderFor();
   if (request.isHeldByCaller) return new LockBusyError(key.text, undefined, holder, ALREADY_HELD_REMEDY);
   if (settings.waitMs === 0) return new LockBusyError(key.text, holder ? undefined : LOCAL_CALLER_AHEAD, holder);

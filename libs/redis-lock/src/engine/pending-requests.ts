@@ -6,7 +6,12 @@ import type { HoldKeeper } from './holding/hold-keeper.js';
 import type { ScopeHandle } from './holding/scope-handle.js';
 import type { ObservedRequest, Monitor } from './observing/monitor.js';
 import type { Retainer } from './holding/retainer.js';
-import { queueTimeoutError, toRefusalError, errorIfCannotQueue } from './busy-and-timeout-errors.js';
+import {
+  queueTimeoutError,
+  toRefusalError,
+  tooManyWaitersError,
+  errorIfCannotQueue,
+} from './busy-and-timeout-errors.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { KeyQueues } from './waiting/key-queues.js';
 import type { LockRequest } from './waiting/request.js';
@@ -55,6 +60,7 @@ export class PendingRequests implements Iterable<LockRequest> {
       request.outcome = {
         onGranted: (lease, fencingToken, at) => resolve(this.startHold(request, queue, lease, fencingToken, at)),
         onRefused: (reason) => fail(toRefusalError(request, reason)),
+        onCrowdedOut: (waiting, reply) => request.stop(tooManyWaitersError(key, waiting, settings, reply)),
       };
       request.waiting = {
         onStop: (error) => {

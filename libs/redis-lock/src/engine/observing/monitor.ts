@@ -115,7 +115,7 @@ export class Monitor {
       const template = labelOf(request.key);
       const counts = this.counts.of(template);
       if (path === 'handed_over') counts.handOvers++;
-      this.countContention(request, template, counts, waitedMs, 'acquired');
+      if (request.waitsFor) this.countContention(request, template, counts, waitedMs, 'acquired');
     }
     return request.report?.onAcquired(details, lease);
   }

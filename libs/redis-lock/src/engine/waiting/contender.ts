@@ -248,12 +248,12 @@ export class Contender implements GrantReceiver {
     }
     this.lastOutcome = reply;
     if (!this.shouldQueue) return this.refuse(reply);
-    this.owner.onHeld(this, reply);
-
     // A holder that dies never releases, so poll just after its lease ends, with some jitter.
     const leaseEndsInMs = reply.remainingMs < 0 ? Infinity : reply.remainingMs + 1 + time.random() * 10;
     const { place } = reply;
     this.member.isQueued = place !== undefined || inbox.wakes;
+    this.owner.onHeld(this, reply);
+    if (this.state !== 'waiting') return;
     if (inbox.wakes) inbox.open();
     if (!place || !inbox.isUsable) {
       // No grant will arrive, so poll with a backoff.

@@ -29,6 +29,8 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   private readonly contenders = new LinkedList<Contender>();
   /** The contenders of fair callers, and of callers that make a single attempt for permits. */
   private readonly dedicated = new LinkedList<DedicatedContender>();
+  /** The requests for permits that neither wait nor are refused until the store says that there is no room. */
+  private undecided: LinkedList<LockRequest> | undefined;
   private pollTimer: PollTimer | undefined;
   settleRelease: Successors['settleRelease'];
   /** Whether all contenders are polling, one after another, because they may have lost their places. */
@@ -46,8 +48,13 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   /** Whether a caller would have to wait behind another caller in this process. */
   get isBusy(): boolean {
     const { admission, contenders, requests } = this;
-    // A shared lock never counts as busy, because only the store knows whether a permit is free.
     return admission.share === undefined && (admission.isHeld || contenders.size > 0 || requests.size > 0);
+  }
+
+  /** Whether a caller would have to wait for permits. Only the store knows that, so it must have said so. */
+  get isFull(): boolean {
+    const { oldest } = this;
+    return this.admission.share !== undefined && oldest?.isWaiting === true && oldest.heldReply !== undefined;
   }
 
   /** How many callers of this process are queued. */
@@ -89,6 +96,8 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
 
   /** Queues a request. Its `outcome` receives the result. */
   add(request: LockRequest): void {
+    if (this.isFull && isQueuing(request.settings)) request.markWaiting(this.oldest?.heldReply?.holder);
+    else if (this.admission.share) request.undecidedEntry = (this.undecided ??= new LinkedList()).add(request);
     if (needsDedicatedContender(request.settings)) {
       const contender = new DedicatedContender(this.deps, this, request);
       contender.listEntry = this.dedicated.add(contender);
@@ -99,7 +108,8 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
       this.adjustContenders(request.started);
       const { exclusive } = this.admission;
       // Only requests beyond the number of contenders are sure to wait. The others have an attempt in flight.
-      if (this.requests.size > this.contenders.size) request.markWaiting(exclusive?.member, exclusive?.token);
+      const isBehind = !this.admission.share && this.requests.size > this.contenders.size;
+      if (isBehind) request.markWaiting(exclusive?.member, exclusive?.token);
     }
     this.pollTimer?.onRequestAdded(request);
   }
@@ -179,9 +189,21 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     this.cleanUpIfIdle();
   }
 
-  onHeld(contender: Contender, { holder, token }: HeldReply): void {
-    const represented = requestsOf(contender, () => this.requests.firstOf(this.contenders.size));
-    for (const request of represented) request.markWaiting(holder, token);
+  onHeld(contender: Contender, reply: HeldReply): void {
+    for (const request of requestsOf(contender, () => this.refusedRoom())) {
+      const waiting = this.waiterCount - (this.undecided?.size ?? 0);
+      if (request.undecidedEntry?.remove() && waiting >= request.settings.maxWaiters) {
+        request.outcome?.onCrowdedOut(waiting, reply);
+      } else request.markWaiting(reply.holder, reply.token);
+    }
+  }
+
+  /** The queued requests that learn from a `held` reply that they can't have the lock now. */
+  private refusedRoom(): readonly LockRequest[] {
+    const { contenders, requests, undecided } = this;
+    if (!undecided) return requests.firstOf(1);
+    const entering = requests.firstOf([...contenders].filter(({ isWaiting }) => !isWaiting).length);
+    return [...undecided].filter((request) => !request.contender && !entering.includes(request));
   }
 
   onRefused(contender: Contender, reason: HeldReply | LockUnavailableError | LockBusyError): void {

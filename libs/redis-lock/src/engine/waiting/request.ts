@@ -30,6 +30,8 @@ export interface RequestOutcome {
   onGranted(lease: Lease, fencingToken: number, at: Moment): void;
   /** A single attempt found the lock held, the store failed, or `forceRelease` removed the caller from the queue. */
   onRefused(reason: HeldReply | LockUnavailableError | LockBusyError): void;
+  /** The store has no room for the caller, and `waiting` others are as many as its `maxWaiters` allows. */
+  onCrowdedOut(waiting: number, reply: HeldReply): void;
 }
 
 /**
@@ -50,6 +52,8 @@ export class LockRequest {
   outcome: RequestOutcome | undefined;
   /** The request's place in that queue. A request with a dedicated contender has none. */
   listEntry: Link<LockRequest> | undefined;
+  /** Set while a request for permits doesn't know yet whether there is room for it. */
+  undecidedEntry: Link<LockRequest> | undefined;
   /** The dedicated contender, if the request is fair or makes a single attempt for permits. */
   contender: Contender | undefined;
   /** The member that holds the lock or is ahead in the queue, if the request has to wait. */
@@ -143,6 +147,7 @@ export class LockRequest {
 
   dispose(): void {
     this.waiting = undefined;
+    this.undecidedEntry?.remove();
     this.deadline?.cancel();
     this.removeAbortListener?.();
   }
