@@ -49,7 +49,7 @@ export class Reentry {
     const { hold } = parent;
     const mutex = parent.getNestedMutex();
     hold.throwIfLost();
-    await this.takeTurn(mutex, hold, request);
+    if (!hold.isRead) await this.takeTurn(mutex, hold, request);
     if (!parent.running) {
       mutex.leave();
       return undefined;

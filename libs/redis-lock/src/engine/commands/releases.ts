@@ -101,9 +101,13 @@ export class Releases {
     );
   }
 
-  /** Releases what an abandoned acquire may have left in the store, in the background. */
-  releaseInBackground(leftover: Leftover): void {
-    void this.retry(leftover);
+  /**
+   * Releases what a member may have left in the store, in the background. If the client closes during `delayMs`, that
+   * expires with its lease.
+   */
+  releaseInBackground(leftover: Leftover, delayMs = 0): void {
+    if (delayMs === 0) void this.retry(leftover);
+    else void runInBackground(async () => this.pause(delayMs).then(async () => this.retry(leftover)));
   }
 
   /** Waits for the retries that are in flight, and starts no new ones. */

@@ -139,13 +139,10 @@ export class HoldKeeper implements HoldOwner {
   }
 
   onLost(hold: Hold, error: LockLostError): void {
-    const { key, lease, minHoldMs } = hold;
+    const { key, lease } = hold;
     this.watchdog.unwatch(lease);
-    const isLast = lease.leaveGroup();
-    if (isLast && error.reason !== 'taken') {
-      const { member, token, share, leaseMs } = lease;
-      this.deps.releases.releaseInBackground({ key: key.text, member, token, share, minHoldMs, leaseMs });
-    }
+    const isLast = hold.leaveGroup();
+    if (isLast && error.reason !== 'taken') this.releaseInBackground(hold);
     this.onHoldEnded(hold);
     if (isLast) lease.onEnded?.();
     // No work of the application was cut short.
@@ -181,7 +178,7 @@ export class HoldKeeper implements HoldOwner {
     }
     if (lease.group && hold.checkLoss()) return Promise.resolve('lost');
     this.watchdog.unwatch(lease);
-    if (!lease.leaveGroup()) return Promise.resolve(this.leaveSharedLease(hold));
+    if (!hold.leaveGroup()) return Promise.resolve(this.leaveSharedLease(hold));
     const at = now();
     const wasHeld = hold.remainingAt(at) > 0;
     const onOutcome = (outcome: ReleaseOutcome): ReleaseOutcome => {
@@ -206,12 +203,19 @@ export class HoldKeeper implements HoldOwner {
     );
   }
 
-  private sendRelease(
-    { lease, minHoldMs, successors }: Hold,
-    onOutcome: OutcomeHandler,
-    at: Moment,
-  ): Promise<ReleaseOutcome> {
-    return this.deps.releases.release(lease, minHoldMs, successors?.prepareSuccessor(lease), onOutcome, at);
+  private sendRelease(hold: Hold, onOutcome: OutcomeHandler, at: Moment): Promise<ReleaseOutcome> {
+    const { lease, minHoldMs, successors } = hold;
+    if (delayOfRelease(hold) === 0 || lease.remainingAt(at) === 0) {
+      return this.deps.releases.release(lease, minHoldMs, successors?.prepareSuccessor(lease), onOutcome, at);
+    }
+    this.releaseInBackground(hold);
+    return Promise.resolve(onOutcome('kept'));
+  }
+
+  private releaseInBackground(hold: Hold): void {
+    const { key, member, token, share, leaseMs } = hold.lease;
+    const leftover = { key, member, token, share, minHoldMs: hold.minHoldMs, leaseMs };
+    this.deps.releases.releaseInBackground(leftover, delayOfRelease(hold));
   }
 
   /** Keeps the key locked for other processes to join. If one has already joined, this is an ordinary release. */
@@ -226,8 +230,9 @@ export class HoldKeeper implements HoldOwner {
   private leaveSharedLease(hold: Hold): ReleaseOutcome {
     hold.end();
     this.onHoldEnded(hold);
-    this.reportReleased(hold, 'released');
-    return 'released';
+    const outcome = hold.cooldownMs > 0 ? 'kept' : 'released';
+    this.reportReleased(hold, outcome);
+    return outcome;
   }
 
   /** Removes a hold that has ended, so that the next caller can request the lock from the store. */
@@ -266,4 +271,9 @@ export class HoldKeeper implements HoldOwner {
   private hasListeners(name: keyof LockEvents, { settings }: Hold): boolean {
     return !settings.silent && this.deps.events.listenerCount(name) > 0;
   }
+}
+
+/** A store has no cooldown for a joined lock, so its holder stays until `minHold` has passed. In ms. */
+function delayOfRelease(hold: Hold): number {
+  return hold.lease.serialized ? hold.cooldownMs : 0;
 }

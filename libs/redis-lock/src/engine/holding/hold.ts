@@ -8,6 +8,7 @@ import type { ReleaseOutcome } from '../model/lock-handle.js';
 import type { QueuedSuccessor } from '../commands/releases.js';
 import type { HoldReport } from '../observing/reports.js';
 import type { LockSettings } from '../model/settings.js';
+import { isReader } from '../model/shares.js';
 import type { HeapEntry } from '../../shared/min-heap.js';
 import type { StandbyLease } from './standby.js';
 import type { AcquiredReply, ReplicaDemand, Share } from '../../store/lock-store.js';
@@ -68,7 +69,7 @@ export class Lease {
   onEnded: (() => void) | undefined;
   /** What the replicas have confirmed. */
   replicas: ReplicaDemand | undefined;
-  /** Whether the lock was serialized for other processes to join, so that its token must not change. */
+  /** Whether other processes may hold the lock too, because it was serialized or joined. Its token must not change. */
   serialized = false;
   /** The holders that share its member and token. */
   group: LeaseGroup | undefined;
@@ -132,16 +133,6 @@ export class Lease {
     return copy;
   }
 
-  /**
-   * Leaves the group when the holder is done. Returns whether no other holder uses the lease. Calling it again has no
-   * effect.
-   */
-  leaveGroup(): boolean {
-    const { group } = this;
-    this.group = undefined;
-    return group?.leave() ?? true;
-  }
-
   /** The holder, as errors describe it. */
   get holder(): LockHolder {
     return { holder: this.member, heldSince: Math.floor(this.token / 1000), remainingMs: this.remainingMs };
@@ -182,6 +173,8 @@ export class Lease {
 /** The holders in one process that share the lease of the first of them. The last holder to leave releases it. */
 export class LeaseGroup {
   private holderCount = 1;
+  /** The longest `minHold` of the holders that have left, in ms. */
+  minHoldMs = 0;
 
   constructor(private readonly lease: Lease) {
     lease.group = this;
@@ -256,6 +249,29 @@ export class Hold {
 
   get heldMs(): number {
     return elapsedSince(this.acquiredAt);
+  }
+
+  /** Whether it's a read lock, in which calls don't exclude each other. A reader inside a write lock has no hold. */
+  get isRead(): boolean {
+    const { share } = this.lease;
+    return share !== undefined && isReader(share);
+  }
+
+  /** How much of its `minHold` is left, in ms. */
+  get cooldownMs(): number {
+    return this.minHoldMs && Math.max(0, Math.ceil(this.minHoldMs - this.heldMs));
+  }
+
+  /**
+   * Leaves the group of its lease, and returns whether no other holder uses the lease. The last one releases it with
+   * the longest `minHold`. Calling it again has no effect.
+   */
+  leaveGroup(): boolean {
+    const { group } = this.lease;
+    if (!group) return true;
+    this.lease.group = undefined;
+    this.minHoldMs = group.minHoldMs = Math.max(group.minHoldMs, this.minHoldMs);
+    return group.leave();
   }
 
   /** How long the lock is certain to be ours, in ms; 0 once it's lost or released. */

@@ -64,6 +64,7 @@ export async function joinLease(
     if (reply.status === 'gone') throw new LockLostError(key, 'taken', fencingToken);
     const at = now();
     const lease = Lease.ofReply(key, member, sentAt, { ...reply, token }, at);
+    lease.serialized = true;
     if (lease.remainingAt(at) > 0) return lease;
     throw new LockUnavailableError(key, 'its lease expired before the reply arrived; raise "ttl"');
   } catch (error) {

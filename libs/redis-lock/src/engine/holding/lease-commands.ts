@@ -83,8 +83,10 @@ export class LeaseCommands {
    * Keeps a key locked for other processes to join. Returns false if one has already joined, and undefined if the
    * command has failed.
    */
-  async handOff({ key, lease, keepMs }: Hold): Promise<boolean | undefined> {
+  async handOff(hold: Hold): Promise<boolean | undefined> {
+    const { key, lease } = hold;
     const { member, token } = lease;
+    const keepMs = Math.max(hold.keepMs, hold.cooldownMs);
     try {
       const handedOff = this.deps.store.handOff?.({ key: key.text, member, token, keepMs });
       return handedOff !== undefined && (await this.deps.withCommandTimeout(key.text, handedOff));

@@ -5,7 +5,7 @@ import { nextStep } from './logical-clock.js';
 
 /**
  * One entry into a hold. Scopes nest like the calls: a call inside a running scope enters the same hold, and parallel
- * calls in one scope take turns. The hold is released when its last scope has ended.
+ * calls in one scope take turns, except in a read lock. The hold is released when its last scope has ended.
  */
 export class LockScope {
   running = true;

@@ -11,6 +11,7 @@ export class OverlapWarnings {
 
   /** Call this when a scope has ended. */
   check(scope: LockScope): void {
+    if (scope.hold.isRead) return;
     // Check in a microtask: when an Observable is unsubscribed, nested Observables end synchronously right after it.
     if (scope.hasNestedCall) void Promise.resolve().then(() => this.onOutlived(scope));
     const { parent, caller } = scope;
