@@ -1,0 +1,250 @@
+import { describe, expect, test } from '@jest/globals';
+import type { LockClient, LockKeys, LockOptions } from 'nestjs-redis-lock';
+import { rejection, timed } from '../../support/outcomes.js';
+import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
+import { VirtualFixture, type Backend } from '../../support/virtual/virtual-fixture.js';
+
+const codeOf = async (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'ran',
+    (error: { code: string }) => error.code,
+  );
+
+describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
+  const fixture = VirtualFixture.use(backend);
+
+  /** Makes calls at once, each of which works for 100 ms. Returns their outcomes, and the most that worked together. */
+  async function burst(client: LockClient, count: number, keys: LockKeys, options: LockOptions) {
+    let [inside, most] = [0, 0];
+    const work = async () => {
+      most = Math.max(most, ++inside);
+      await fixture.sleep(100);
+      inside--;
+    };
+    const outcomes = await Promise.all(
+      Array.from({ length: count }, async () => codeOf(client.run(keys, work, options))),
+    );
+    return { ran: outcomes.filter((code) => code === 'ran').length, outcomes, most };
+  }
+
+  describe('a burst of callers', () => {
+    const kinds: LockOptions[] = [{ permits: 30 }, { mode: 'read' }];
+    const limits: LockOptions[] = [
+      {},
+      { maxWaiters: 2 },
+      { maxWaiters: 2, fair: true },
+      { maxWaiters: 0 },
+      { wait: 0 },
+    ];
+    const cells = [['pool'], ['pool', 'second']].flatMap((keys) =>
+      kinds.flatMap((kind) => limits.map((limit) => ({ keys, options: { ...kind, ...limit } }))),
+    );
+
+    test.each(cells)('is neither refused nor contended while $keys has room, with $options', async (cell) => {
+      const telemetry = new RecordedTelemetry();
+      const client = fixture.client({ telemetry });
+      const keys = cell.keys.length === 1 ? 'pool' : cell.keys;
+      expect(await burst(client, 30, keys, cell.options)).toMatchObject({ ran: 30, most: 30 });
+      expect(client.stats().templates.map(({ contentions }) => contentions)).toEqual(cell.keys.map(() => 0));
+      expect(telemetry.heard.filter((line) => line.endsWith('waits'))).toEqual([]);
+      await fixture.expectNothingLeft();
+    });
+
+    test('is not contended when quick callers pass free permits on to each other', async () => {
+      const client = fixture.client();
+      await Promise.all(Array.from({ length: 50 }, async () => client.run('pool', () => undefined, { permits: 100 })));
+      expect(client.stats().templates).toMatchObject([{ acquisitions: 50, contentions: 0 }]);
+    });
+
+    test.each<LockOptions>([{}, { fair: true }, { replicas: { ack: 1 } }].slice(0, backend === 'memory' ? 3 : 2))(
+      'fills the permits and maxWaiters, and the rest is refused, with %j',
+      async (options) => {
+        const client = fixture.client();
+        await fixture.client().acquire('pool', { permits: 4 });
+        const { outcomes } = await burst(client, 8, 'pool', { permits: 4, maxWaiters: 2, ...options });
+        expect(outcomes).toEqual([...Array<string>(5).fill('ran'), ...Array<string>(3).fill('LOCK_BUSY')]);
+        expect(client.stats().templates).toMatchObject([{ acquisitions: 5, busy: 3, contentions: 5 }]);
+      },
+    );
+
+    test.each<LockOptions>([{}, { fair: true }])('behind a writer leaves maxWaiters readers, with %j', async (more) => {
+      const client = fixture.client();
+      const writer = await fixture.client().acquire('doc', { mode: 'write' });
+      const options = { mode: 'read', maxWaiters: 2, ...more } as const;
+      const readers = burst(client, 8, 'doc', options);
+      await fixture.sleep(10);
+      const { result, ms } = await timed(async () => rejection(client.acquire('doc', options)));
+      expect([(result as Error).message, ms]).toEqual([expect.stringContaining('2 callers in this process'), 0]);
+      await writer.release();
+      expect(await readers).toMatchObject({ ran: 2, most: 2 });
+      await fixture.expectNothingLeft();
+    });
+
+    test('on a plain lock is shed at once', async () => {
+      const client = fixture.client();
+      const admitted = burst(client, 2, 'order', { maxWaiters: 2 });
+      const refused = await timed(async () => burst(client, 6, 'order', { maxWaiters: 2 }));
+      expect([refused.result.ran, refused.ms, (await admitted).ran]).toEqual([0, 0, 2]);
+    });
+  });
+
+  describe('parallel nested calls', () => {
+    test.each<[LockOptions, LockOptions, number]>([
+      [{ mode: 'read' }, { mode: 'read', wait: 0 }, 5],
+      [{ mode: 'write' }, { mode: 'read' }, 1],
+      [{ mode: 'write' }, { mode: 'write' }, 1],
+      [{ permits: 9 }, { permits: 9 }, 1],
+      [{}, {}, 1],
+    ])('in %j that ask for %j overlap %d at a time', async (outer, inner, most) => {
+      const client = fixture.client();
+      expect(await client.run('doc', async () => burst(client, 5, 'doc', inner), outer)).toMatchObject({
+        ran: 5,
+        most,
+      });
+      await fixture.expectNothingLeft();
+    });
+
+    test('overlap once their writer has become a reader', async () => {
+      const client = fixture.client();
+      await using lock = await client.acquire('doc', { mode: 'write' });
+      await lock.downgrade();
+      expect(await lock.run(async () => burst(client, 5, 'doc', { mode: 'read' }))).toMatchObject({ most: 5 });
+    });
+
+    test('keep a read lock until the last has ended, without a warning', async () => {
+      const [client, writer] = [fixture.client(), fixture.client()];
+      await client.run('doc', () => void burst(client, 2, 'doc', { mode: 'read' }), { mode: 'read' });
+      const { ms } = await timed(async () => writer.run('doc', () => undefined, { mode: 'write' }));
+      expect(Math.round(ms / 10)).toBe(10);
+      expect(fixture.warnings).toEqual([]);
+    });
+  });
+
+  test("a shared run that fails with another lock's loss fails for a caller with onLost: 'warn' too", async () => {
+    const client = fixture.client();
+    const work = async () => client.run('inner', async () => fixture.sleep(50), { ttl: 20, renew: false });
+    const calls = [1, 2].map(async () => codeOf(client.run('order', work, { coalesce: 'running', onLost: 'warn' })));
+    expect(await Promise.all(calls)).toEqual(['LOCK_LOST', 'LOCK_LOST']);
+  });
+
+  test('a nested minHold outlasts a shorter keep', async () => {
+    const [client, rival] = [fixture.client(), fixture.client()];
+    await client.run('order', async (lock) => {
+      lock.serialize({ keep: '1s' });
+      await client.run('order', () => undefined, { minHold: '3s' });
+    });
+    const { ms } = await timed(async () => rival.run('order', () => undefined));
+    expect(Math.round(ms / 100)).toBe(30);
+  });
+});
+
+describe.each<Backend>(['redis', 'redlock'])('On %s, a lock on several keys', (backend) => {
+  const fixture = VirtualFixture.use(backend);
+
+  test.each([1, 5, 15, 25, 35, 45, 60])('times out if one key is freed %d ms before the deadline', async (early) => {
+    const [client, holder] = [fixture.client(), fixture.client()];
+    const [first] = await Promise.all([holder.acquire('a'), holder.acquire('b'), client.run('c', () => undefined)]);
+    fixture.latency = 10;
+    void fixture.sleep(1_000 - early).then(async () => first.release());
+    const { result, ms } = await timed(async () => codeOf(client.acquire(['a', 'b'], { wait: '1s' })));
+    expect([result, Math.round(ms / 10)]).toEqual(['LOCK_TIMEOUT', 100]);
+  });
+
+  test('is unavailable if Redis stops replying after a key was busy', async () => {
+    const [client, holder] = [fixture.client(), fixture.client()];
+    const first = await holder.acquire('a');
+    void fixture.sleep(100).then(async () => first.release());
+    client.events.once('released', () => client.events.once('acquired', () => fixture.cutOff(client)));
+    expect(await codeOf(client.acquire(['a', 'b'], { wait: '1400ms' }))).toBe('LOCK_UNAVAILABLE');
+  });
+});
+
+describe('While Redis does not reply,', () => {
+  const fixture = VirtualFixture.use();
+
+  async function cutOffClient(): Promise<{ client: LockClient; restore: () => void }> {
+    const client = fixture.client();
+    await client.idempotent('paid', () => 'first');
+    return { client, restore: fixture.cutOff(client) };
+  }
+
+  test.each([
+    [5_000, 5_000],
+    [1_500, 1_500],
+    [100, 1_000],
+  ])('an idempotent call with wait %d fails after %d ms', async (wait, expected) => {
+    const { client } = await cutOffClient();
+    const { result, ms } = await timed(async () => codeOf(client.idempotent('new', () => 1, { wait })));
+    expect([result, Math.round(ms / 10) * 10]).toEqual(['LOCK_UNAVAILABLE', expected]);
+  });
+
+  test('an idempotent call with wait 0 fails within four command timeouts', async () => {
+    const { client } = await cutOffClient();
+    const { result, ms } = await timed(async () => codeOf(client.idempotent('new', () => 1, { wait: 0 })));
+    expect(result).toBe('LOCK_UNAVAILABLE');
+    expect(ms).toBeLessThanOrEqual(4_000);
+  });
+
+  test('a signal ends an idempotent call at once', async () => {
+    const { client } = await cutOffClient();
+    const signal = AbortSignal.timeout(200);
+    const { result, ms } = await timed(async () => codeOf(client.idempotent('new', () => 1, { signal })));
+    expect([result, Math.round(ms / 10)]).toEqual(['LOCK_ABORTED', 20]);
+  });
+
+  test('an idempotent call gets the stored result if Redis is back within its wait', async () => {
+    const { client, restore } = await cutOffClient();
+    void fixture.sleep(2_500).then(restore);
+    expect(await client.idempotent('paid', () => 'second')).toBe('first');
+  });
+
+  test('maxWaiters still sheds callers that want permits', async () => {
+    const { client } = await cutOffClient();
+    const options = { permits: 5, maxWaiters: 2 };
+    const waiting = [1, 2].map(async () => codeOf(client.acquire('pool', options)));
+    await fixture.sleep(600);
+    expect(await timed(async () => codeOf(client.acquire('pool', options)))).toEqual({
+      result: 'LOCK_UNAVAILABLE',
+      ms: 0,
+    });
+    await Promise.all(waiting);
+  });
+
+  test('a caller whose grant is not confirmed by its deadline learns that Redis is unavailable', async () => {
+    const [client, holder] = [fixture.client(), fixture.client()];
+    const lock = await holder.acquire('order');
+    const waiting = codeOf(client.acquire('order', { wait: 900 }));
+    await fixture.sleep(100);
+    fixture.latency = 20;
+    void lock.release();
+    await fixture.sleep(25);
+    fixture.cutOff(client);
+    expect(await waiting).toBe('LOCK_UNAVAILABLE');
+  });
+});
+
+describe('Over a slow link,', () => {
+  const fixture = VirtualFixture.use();
+
+  test('the time for local hand-overs begins once the grant is confirmed', async () => {
+    const [client, holder] = [fixture.client(), fixture.client()];
+    const lock = await holder.acquire('order');
+    const callers = [1, 2, 3].map(async () => client.run('order', () => undefined));
+    await fixture.sleep(100);
+    fixture.latency = 80;
+    await Promise.all([lock.release(), ...callers]);
+    expect(client.stats().templates).toMatchObject([{ handOvers: 2 }]);
+  });
+
+  test('a lease whose reply is read late is renewed in time', async () => {
+    const client = fixture.client({ commandTimeout: '1m' });
+    await client.run('warm-up', () => undefined);
+    fixture.latency = 20;
+    const acquiring = client.acquire('order', { ttl: '3s' });
+    await fixture.sleep(1);
+    await fixture.block(client, 2_500);
+    const lock = await acquiring;
+    await fixture.sleep(3_000);
+    expect(await lock.release()).toBe('released');
+  });
+});
