@@ -139,7 +139,7 @@ describe.each<Backend>(['redis', 'memory', 'redlock'])('On %s, the promises of a
       await expectRivalAt(scene, 2_000 - SLACK_MS, 2_000);
     });
 
-    test.each(['1s', '30s'])('minHold keeps the key locked, with ttl %s', async (ttl) => {
+    test.each(['1s', '30s'] as const)('minHold keeps the key locked, with ttl %s', async (ttl) => {
       const scene = new Scene(fixture, way);
       await scene.run({ ttl, minHold: '4s' }, async () => fixture.sleep(100));
       expectBetween(scene.elapsedMs, 100, 100 + SLACK_MS);

@@ -1,4 +1,5 @@
-import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
+import type { Duration, LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
+import type { LockStore } from 'nestjs-redis-lock/store';
 
 export const KEY = 'order';
 
@@ -26,6 +27,7 @@ export interface Way {
 
 const ALL_PERMITS = { permits: 2, take: 2 } as const;
 const WRITER = { mode: 'write' } as const;
+const OTHER_TTLS = ['20m', '300ms'] as const;
 const ELSEWHERE = { holder: 'another process' } as const;
 
 /** The same lease, which a local hand-over needs, and the opposite of everything else. */
@@ -81,10 +83,10 @@ const readerInAGroup: Call = async (client, work, options, other) => {
 };
 
 /** The first caller wants this lease, and leaves once Redis has granted it the lock. */
-function afterALeaver(ttl: string): Call {
+function afterALeaver(ttl: Duration): Call {
   return async (client, work, options, other) => {
     const leave = new AbortController();
-    const { store } = client.deps;
+    const { store } = Reflect.get(client, 'deps') as { store: LockStore };
     const renew = store.renew.bind(store);
     store.renew = (commands) => (leave.abort(), renew(commands));
     client.run(KEY, () => undefined, { ttl, wait: '1h', signal: leave.signal }).catch(() => undefined);
@@ -110,11 +112,11 @@ export const WAYS: readonly Way[] = [
     path: 'handed_over',
     onRedlock: true,
   },
-  ...['20m', '300ms'].map((ttl): Way => {
+  ...OTHER_TTLS.map((ttl): Way => {
     const behind = { holder: 'this process', options: () => ({ ttl }) } as const;
     return { name: `after a local holder with ttl ${ttl}`, call: run(), behind, onRedlock: true };
   }),
-  ...['20m', '300ms'].map((ttl) => ({
+  ...OTHER_TTLS.map((ttl) => ({
     name: `after a caller with ttl ${ttl} has left during its confirmation`,
     call: afterALeaver(ttl),
     behind: ELSEWHERE,
