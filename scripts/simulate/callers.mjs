@@ -64,10 +64,10 @@ export class Caller {
     }
   }
 
-  /** Whether nothing can keep the store from answering in time. The second of several keys may have no time left. */
+  /** Whether nothing can keep the store from answering in time. */
   get #mustBeAnswered() {
     const { faults, slow, deeds } = this.world.plan;
-    return faults.length === 0 && slow === 0 && !deeds.includes('several');
+    return faults.length === 0 && slow === 0 && !deeds.includes('trouble');
   }
 
   async #act() {

@@ -1,6 +1,7 @@
 import { ALONE, ENTERED, isStillOurs, Violation } from './ledger.mjs';
 import { share } from './shared-holds.mjs';
 import { coalesce } from './shared-runs.mjs';
+import { survive } from './trouble.mjs';
 
 /**
  * @typedef {import('./callers.mjs').Caller} Caller
@@ -61,6 +62,7 @@ export const DEEDS = {
   elect,
   idempotent: pay,
   coalesce,
+  trouble: survive,
 };
 
 /** Asks for separate locks at once, so that their commands are batched. @param {Caller} caller @param {Asked['options']} options */

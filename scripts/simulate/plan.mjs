@@ -61,7 +61,7 @@ const CYCLE = 8;
 
 /**
  * @typedef {typeof TOPOLOGIES[number]} Topology
- * @typedef {typeof DEEDS[number] | 'coalesce'} Deed
+ * @typedef {typeof DEEDS[number] | 'coalesce' | 'trouble'} Deed
  *
  * @typedef {object} Fault
  * @property {number} at in ms
@@ -133,6 +133,7 @@ export function planOf(seed, topology = topologyOf(seed)) {
   };
   // Drawn last, so that it doesn't change the rest of the plans whose seeds the tests name.
   if (random() < 0.25) plan.deeds.push('coalesce');
+  if (faults.length === 0 && plan.slow === 0 && random() < 0.5) plan.deeds.push('trouble');
   return plan;
 }
 

@@ -45,6 +45,8 @@ export class World {
   digest = 0x811c9dc5;
   isOver = false;
   isFailingOver = false;
+  /** No caller causes trouble before this, in ms of the true time. */
+  troubledUntil = 0;
   payments = new Payments();
   /** Processes that are shutting down. @type {Station[]} */
   leaving = [];

@@ -16,6 +16,13 @@ const proofs: Proof[] = [
   { ...RULES.leaseCountsFromBefore, seed: 76 },
   RULES.freshMembers,
   RULES.grantGivesNoTime,
+  {
+    rule: 'a granted lock lasts for its ttl, and not only for the time of its grant',
+    patch: {
+      find: 'store.renew([{ key, member, token, leaseMs, share, replicas }])',
+      put: 'store.renew([{ key, member, token, leaseMs: Math.min(leaseMs, 3_000), share, replicas }])',
+    },
+  },
   RULES.answerBehindGrant,
   RULES.confirmedGrant,
   RULES.reservedTokens,
