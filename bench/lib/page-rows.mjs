@@ -38,6 +38,7 @@ export const PAGE_ROWS = [
   ['Locks/s: one key, a burst of 200 callers', '每秒加锁：同一个键，200 个调用者突发', 'burst-200', RATE],
   ['Locks/s: one key, 200 callers, sustained', '每秒加锁：同一个键，200 个调用者持续', 'sustained-200', RATE],
   ['Locks/s: one key, 4 processes, held 1 ms', '每秒加锁：同一个键，4 个进程，持有 1 ms', 'processes', RATE],
+  ['Locks/s: the same at a 1 ms round trip', '每秒加锁：同上，往返 1 ms', 'distant-processes', RATE],
   ['p99 wait, ms: one key, 4 processes', 'p99 等待，ms：同一个键，4 个进程', 'processes', 'p99'],
   ['Hand-over to another client, median, ms', '转交给另一个客户端，中位数，ms', 'wake', 'p50'],
 ];

@@ -21,6 +21,7 @@ export const SHORT_RUN = {
   'burst-200': [...CONTENDED, 'simple-redis-mutex'],
   'sustained-200': [...CONTENDED, '@verrou/core'],
   processes: [...CONTENDED, '@verrou/core'],
+  'distant-processes': [OWN, 'baseline', 'redis-semaphore'],
   wake: [...CONTENDED, 'simple-redis-mutex'],
   nodes: [`${OWN}, 5 nodes`, 'a bare majority'],
 };

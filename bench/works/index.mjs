@@ -39,7 +39,7 @@ import { decorated } from './decorated.mjs';
 import { memory } from './memory.mjs';
 import { ownKeys, ownKeys8, single } from './own-keys.mjs';
 import { nodes, replicas } from './nodes.mjs';
-import { processes, readWrite, semaphore } from './processes.mjs';
+import { distantProcesses, processes, readWrite, semaphore } from './processes.mjs';
 import { sustained1000, sustained200 } from './sustained.mjs';
 import { wake } from './wake.mjs';
 import { distant } from './distant.mjs';
@@ -62,6 +62,7 @@ export const works = [
   sustained1000,
   ...fairWorks,
   processes,
+  distantProcesses,
   semaphore,
   readWrite,
   nodes,

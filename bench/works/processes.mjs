@@ -3,6 +3,7 @@ import { Callers } from '../lib/callers.mjs';
 import { checkNoOverlap } from '../lib/exclusion.mjs';
 import { measure, ownCpuMs } from '../lib/measure.mjs';
 import { waitsOf } from '../lib/numbers.mjs';
+import { DELAY_MS, startSlowLink } from '../lib/slow-link.mjs';
 import { permits } from '../competitors/semaphores.mjs';
 import { readers } from '../competitors/read-write.mjs';
 import { usualColumns } from '../lib/table.mjs';
@@ -26,14 +27,17 @@ const callersEach = 25;
  *
  * @param {Pick<import('./index.mjs').Work, 'name' | 'title' | 'takes' | 'columns'>} about
  * @param {number} [limit] how many permits the lock has
+ * @param {(url: string) => Promise<string>} [reach] gives the URL under which the processes reach Redis
  * @returns {import('./index.mjs').Work}
  */
-function contended(about, limit = 1) {
+function contended(about, limit = 1, reach = async (url) => url) {
   return {
     ...about,
     retryMs: 20,
-    run: ({ withWorkers, counters, seconds, quick }) =>
+    run: ({ url, withWorkers, counters, seconds, quick }) =>
       withWorkers(count, async (workers) => {
+        await workers.all('started');
+        workers.send('url', await reach(url));
         await workers.all('ready');
         workers.send('start');
         await delay(quick ? 300 : 700);
@@ -59,7 +63,8 @@ function contended(about, limit = 1) {
         return { ...result, ...waits, aloneP99, failures };
       }),
     async worker({ open }, { send, told }) {
-      const callers = new Callers(await open(), 1, limit);
+      send('started');
+      const callers = new Callers(await open({}, String(await told('url'))), 1, limit);
       send('ready');
       await told('start');
       callers.start(callersEach, () => 'key');
@@ -83,6 +88,16 @@ export const processes = contended({
   title: `${where} on one key, held for 1 ms`,
   takes: waiting,
 });
+
+export const distantProcesses = contended(
+  {
+    name: 'distant-processes',
+    title: `${where} on one key, held for 1 ms, ${DELAY_MS} ms added to each round trip`,
+    takes: waiting,
+  },
+  1,
+  startSlowLink,
+);
 
 export const semaphore = contended(
   {
