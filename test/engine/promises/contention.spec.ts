@@ -111,6 +111,14 @@ describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
       expect(await lock.run(async () => burst(client, 5, 'doc', { mode: 'read' }))).toMatchObject({ most: 5 });
     });
 
+    test('in a read lock leave the longest of their minHolds', async () => {
+      const [client, writer] = [fixture.client(), fixture.client()];
+      const read = async (minHold: number) => client.run('doc', () => undefined, { mode: 'read', minHold });
+      await client.run('doc', async () => Promise.all([read(3_000), read(500)]), { mode: 'read' });
+      const { ms } = await timed(async () => writer.run('doc', () => undefined, { mode: 'write' }));
+      expect(Math.round(ms / 100)).toBe(30);
+    });
+
     test('keep a read lock until the last has ended, without a warning', async () => {
       const [client, writer] = [fixture.client(), fixture.client()];
       await client.run('doc', () => void burst(client, 2, 'doc', { mode: 'read' }), { mode: 'read' });
@@ -127,12 +135,13 @@ describe.each<Backend>(['redis', 'memory'])('On %s,', (backend) => {
     expect(await Promise.all(calls)).toEqual(['LOCK_LOST', 'LOCK_LOST']);
   });
 
-  test('a nested minHold outlasts a shorter keep', async () => {
+  test.each([{ keep: 1_000 }, {}])('a nested minHold outlasts its client, after serialize(%j)', async (options) => {
     const [client, rival] = [fixture.client(), fixture.client()];
     await client.run('order', async (lock) => {
-      lock.serialize({ keep: '1s' });
+      lock.serialize(options);
       await client.run('order', () => undefined, { minHold: '3s' });
     });
+    await client.close();
     const { ms } = await timed(async () => rival.run('order', () => undefined));
     expect(Math.round(ms / 100)).toBe(30);
   });
@@ -198,6 +207,29 @@ describe('While Redis does not reply,', () => {
     expect(await client.idempotent('paid', () => 'second')).toBe('first');
   });
 
+  test('replays that do not wait get the stored result after a brief outage', async () => {
+    const { client, restore } = await cutOffClient();
+    void fixture.sleep(1_300).then(restore);
+    const replays = [1, 2, 3].map(async () => client.idempotent('paid', () => 'second', { wait: 0 }));
+    expect(await Promise.all(replays)).toEqual(['first', 'first', 'first']);
+  });
+
+  test("a slow first look counts towards an idempotent call's wait", async () => {
+    await fixture.client().acquire('busy');
+    const { client, restore } = await cutOffClient();
+    void fixture.sleep(700).then(restore);
+    const { result, ms } = await timed(async () => codeOf(client.idempotent('busy', () => 1, { wait: '1s' })));
+    expect([result, Math.round(ms / 10)]).toEqual(['LOCK_TIMEOUT', 100]);
+  });
+
+  test.each([false, true])('a burst for permits is shed when an attempt fails, with fair: %s', async (fair) => {
+    const { client } = await cutOffClient();
+    const acquire = async () => codeOf(client.acquire('pool', { permits: 5, maxWaiters: 2, wait: '4s', fair }));
+    const calls = await Promise.all(Array.from({ length: 20 }, async () => timed(acquire)));
+    expect(new Set(calls.map(({ result }) => result))).toEqual(new Set(['LOCK_UNAVAILABLE']));
+    expect(calls.map(({ ms }) => Math.round(ms / 1_000)).sort((a, b) => a - b)).toEqual([...Array(18).fill(1), 4, 4]);
+  });
+
   test('maxWaiters still sheds callers that want permits', async () => {
     const { client } = await cutOffClient();
     const options = { permits: 5, maxWaiters: 2 };
@@ -234,6 +266,31 @@ describe('Over a slow link,', () => {
     fixture.latency = 80;
     await Promise.all([lock.release(), ...callers]);
     expect(client.stats().templates).toMatchObject([{ handOvers: 2 }]);
+  });
+
+  test('callers that arrive while a permit is being confirmed are shed within a round trip or two', async () => {
+    const [client, holder] = [fixture.client(), fixture.client()];
+    const options = { permits: 2, maxWaiters: 2 };
+    const [first] = await Promise.all([holder.acquire('pool', options), holder.acquire('pool', options)]);
+    for (const _ of [1, 2]) void codeOf(client.acquire('pool', options));
+    await fixture.sleep(100);
+    fixture.latency = 20;
+    void first.release();
+    await fixture.sleep(30);
+    const late = [1, 2].map(async () => codeOf(client.acquire('pool', options)));
+    const { result, ms } = await timed(async () => Promise.race(late));
+    expect([result, Math.round(ms / 10)]).toEqual(['LOCK_BUSY', 3]);
+  });
+
+  test('a semaphore that was full admits several callers per round trip once it has room', async () => {
+    const client = fixture.client();
+    const all = await fixture.client().acquire('pool', { permits: 100, take: 100 });
+    const first = client.acquire('pool', { permits: 100 });
+    await fixture.sleep(100);
+    await Promise.all([all.release(), first]);
+    fixture.latency = 20;
+    const calls = Array.from({ length: 50 }, async () => codeOf(client.acquire('pool', { permits: 100, wait: 100 })));
+    expect(new Set(await Promise.all(calls))).toEqual(new Set(['ran']));
   });
 
   test('a lease whose reply is read late is renewed in time', async () => {

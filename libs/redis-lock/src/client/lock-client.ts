@@ -60,6 +60,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     return runIdempotent(this.results, name, settings, {
       isClosing: this.closing !== undefined,
       lockSettings: { ...call.settings, internal: true },
+      refuse: (error, waitedMs) => this.engine.reportRefusal({ key: name, settings: call.settings }, error, waitedMs),
       acquire: async (lockSettings) => this.engine.acquire(name, lockSettings),
       complete: async (lock, body) => this.complete(lock, body, call.settings.onLost),
       work,

@@ -9,7 +9,7 @@ import type { KeyQueue } from './waiting/key-queue.js';
 import type { LockRequest } from './waiting/request.js';
 
 /** A healthy Redis can take this long to receive a command, in ms. */
-const HEALTHY_MS = 250;
+export const HEALTHY_MS = 250;
 
 /** The reason in the error while the holder of the key is still unknown. */
 const LOCAL_CALLER_AHEAD = 'another caller in this process is acquiring it';

@@ -84,7 +84,7 @@ export class Reentry {
     if (renew && !isLonger) return;
     const changed = this.keeper.commands.extend(hold, isLonger ? Math.max(ttlMs, minHoldMs) : ttlMs);
     await request.race(changed, (waitedMs) => noReplyError(hold.key.text, waitedMs));
-    if (isLonger) hold.minHoldMs = minHoldMs;
+    hold.minHoldMs = Math.max(hold.minHoldMs, minHoldMs);
   }
 
   /** Waits for a turn among the parallel calls in one scope. */

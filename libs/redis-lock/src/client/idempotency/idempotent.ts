@@ -3,9 +3,11 @@ import type { ResultSettings } from '../options/idempotent-options.js';
 import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import { HEALTHY_MS } from '../../engine/busy-and-timeout-errors.js';
+import { isRetryable } from '../../engine/commands/retries.js';
 import type { LockSettings } from '../../engine/model/settings.js';
 import { elapsedSince, now } from '../../shared/clock.js';
-import { LockUnavailableError } from '../../shared/lock.errors.js';
+import type { LockError } from '../../shared/lock.errors.js';
 import { onAbort } from '../../shared/on-abort.js';
 
 type Work<T> = (lock: LockHandle) => T | PromiseLike<T>;
@@ -17,6 +19,8 @@ interface IdempotentCall<T> {
   readonly lockSettings: LockSettings;
   /** Acquires the lock; rejects with a LockError. */
   readonly acquire: (settings: LockSettings) => Promise<ScopeHandle>;
+  /** Reports that the call ends without its lock, and returns the error. */
+  readonly refuse: (error: LockError, waitedMs: number) => LockError;
   /** Runs the work under the lock, then releases it. */
   readonly complete: (lock: LockHandle, work: Work<T>) => Promise<T>;
   readonly work: Work<T>;
@@ -27,11 +31,11 @@ export async function runIdempotent<T>(
   results: StoredResults,
   key: LockKey,
   settings: ResultSettings,
-  { isClosing, lockSettings, acquire, complete, work }: IdempotentCall<T>,
+  { isClosing, lockSettings, acquire, refuse, complete, work }: IdempotentCall<T>,
 ): Promise<T> {
   // This call is part of an outer call with the same key, as with `super.pay(…)`. Only the outer result is stored.
   if (results.isInside(key)) return complete(await acquire(lockSettings), work);
-  const found = isClosing ? lockSettings : await lookFirst(results, key, lockSettings);
+  const found = isClosing ? lockSettings : await lookFirst(results, key, { lockSettings, refuse });
   if ('value' in found) return found.value as T;
   const lock = await acquire(found);
   const storedMeanwhile = await results.find(key).catch(async (error: unknown) => {
@@ -44,24 +48,27 @@ export async function runIdempotent<T>(
 }
 
 /**
- * Looks for a stored result once, without the lock. If Redis doesn't reply, the caller goes on to the lock with what is
- * left of its wait, and fails there if the outage lasts.
+ * Looks for a stored result without the lock. If there is none, returns the settings with what is left of the wait. A
+ * caller that waits sits out a brief outage in the queue, so only one that doesn't wait resends the command.
  */
 async function lookFirst(
   results: StoredResults,
   key: LockKey,
-  settings: LockSettings,
+  { lockSettings: settings, refuse }: Pick<IdempotentCall<unknown>, 'lockSettings' | 'refuse'>,
 ): Promise<{ readonly value: unknown } | LockSettings> {
   const { signal, waitMs } = settings;
   const started = now();
   let unwatch: (() => void) | undefined;
   const aborted = new Promise<undefined>((resolve) => (unwatch = signal && onAbort(signal, () => resolve(undefined))));
   try {
-    return (await Promise.race([results.find(key, true), aborted])) ?? settings;
+    const stored = await Promise.race([results.find(key, waitMs > 0), aborted]);
+    if (stored) return stored;
   } catch (error) {
-    if (!(error instanceof LockUnavailableError && error.retryable)) throw error;
-    return { ...settings, firstRequestedAt: started, waitMs: waitMs && Math.max(1, waitMs - elapsedSince(started)) };
+    if (!isRetryable(error)) throw error;
+    if (elapsedSince(started) >= waitMs) throw refuse(error, elapsedSince(started));
   } finally {
     unwatch?.();
   }
+  // The look must not use up the time that a free lock needs.
+  return { ...settings, waitMs: Math.max(waitMs - elapsedSince(started), Math.min(waitMs, HEALTHY_MS)) };
 }

@@ -36,13 +36,14 @@ export interface LockOptions {
    */
   maxHold?: Duration;
   /**
-   * How many callers in this process may wait for one key. The next one gets LockBusyError at once.
+   * How many callers in this process may wait for one key. The next one gets LockBusyError: at once, or for a semaphore or
+   * read/write lock, as soon as Redis has said that there is no room.
    * @default none
    */
   maxWaiters?: number;
   /**
-   * Serves callers strictly in order of arrival, across all processes. This costs two commands and a message per
-   * caller. Without it, a process hands the lock over to its own callers first, for up to 50 ms.
+   * Serves callers strictly in order of arrival, across all processes. This costs three commands and a message
+   * per caller. Without it, a process hands the lock over to its own callers first, for up to 50 ms.
    * @default false
    */
   fair?: boolean;

@@ -197,33 +197,37 @@ export class HoldKeeper implements HoldOwner {
       return outcome;
     };
     if (successors && wasHeld && !lease.share) successors.settleRelease = onOutcome;
-    if (hold.keepMs === 0 && !isInContext()) return this.sendRelease(hold, onOutcome, at);
-    return runOutsideContext(() =>
-      hold.keepMs > 0 ? this.handOff(hold, onOutcome, at) : this.sendRelease(hold, onOutcome, at),
-    );
+    if (hold.keepMs > 0 || joinedCooldownMs(hold) > 0)
+      return runOutsideContext(() => this.handOff(hold, onOutcome, at));
+    if (!isInContext()) return this.sendRelease(hold, onOutcome, at);
+    return runOutsideContext(() => this.sendRelease(hold, onOutcome, at));
   }
 
-  private sendRelease(hold: Hold, onOutcome: OutcomeHandler, at: Moment): Promise<ReleaseOutcome> {
-    const { lease, minHoldMs, successors } = hold;
-    if (delayOfRelease(hold) === 0 || lease.remainingAt(at) === 0) {
-      return this.deps.releases.release(lease, minHoldMs, successors?.prepareSuccessor(lease), onOutcome, at);
-    }
-    this.releaseInBackground(hold);
-    return Promise.resolve(onOutcome('kept'));
+  private sendRelease(
+    { lease, minHoldMs, successors }: Hold,
+    onOutcome: OutcomeHandler,
+    at: Moment,
+  ): Promise<ReleaseOutcome> {
+    return this.deps.releases.release(lease, minHoldMs, successors?.prepareSuccessor(lease), onOutcome, at);
   }
 
   private releaseInBackground(hold: Hold): void {
     const { key, member, token, share, leaseMs } = hold.lease;
     const leftover = { key, member, token, share, minHoldMs: hold.minHoldMs, leaseMs };
-    this.deps.releases.releaseInBackground(leftover, delayOfRelease(hold));
+    this.deps.releases.releaseInBackground(leftover, joinedCooldownMs(hold));
   }
 
-  /** Keeps the key locked for other processes to join. If one has already joined, this is an ordinary release. */
+  /**
+   * Keeps the key locked for other processes to join. If one has already joined, this is an ordinary release, which is
+   * put off until `minHold` has passed.
+   */
   private async handOff(hold: Hold, onOutcome: OutcomeHandler, at: Moment): Promise<ReleaseOutcome> {
     const isKept = await this.commands.handOff(hold);
-    if (isKept === false) return this.sendRelease(hold, onOutcome, at);
     // If the hand-off has failed, the lock expires with its lease.
-    return onOutcome(isKept ? 'kept' : 'unknown');
+    if (isKept !== false) return onOutcome(isKept ? 'kept' : 'unknown');
+    if (joinedCooldownMs(hold) === 0 || hold.remainingMs === 0) return this.sendRelease(hold, onOutcome, at);
+    this.releaseInBackground(hold);
+    return onOutcome('kept');
   }
 
   /** Ends a hold without a command, because other callers in this process still share its lease. */
@@ -273,7 +277,7 @@ export class HoldKeeper implements HoldOwner {
   }
 }
 
-/** A store has no cooldown for a joined lock, so its holder stays until `minHold` has passed. In ms. */
-function delayOfRelease(hold: Hold): number {
+/** The rest of a `minHold` that a release can't keep, because a store has no cooldown for a joined lock. In ms. */
+function joinedCooldownMs(hold: Hold): number {
   return hold.lease.serialized ? hold.cooldownMs : 0;
 }

@@ -112,8 +112,8 @@ export class SharedAdmission implements Admission {
   onAcquired(lease: Lease, _isDedicated: boolean, isImmediate: boolean): void {
     this.leases++;
     this.last = lease;
-    // The attempt succeeded at once, so allow one more contender.
-    if (isImmediate && this.concurrency < MAX_CONCURRENCY) this.concurrency++;
+    // The attempt succeeded at once, so allow more contenders.
+    if (isImmediate) this.concurrency = Math.min(MAX_CONCURRENCY, Math.max(INITIAL_CONCURRENCY, this.concurrency + 1));
   }
 
   onFull(): void {

@@ -1,4 +1,4 @@
-import { driftOf, now, type Moment } from '../../shared/clock.js';
+import { driftOf, elapsedUntil, now, type Moment } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { EngineDeps } from '../commands/engine-deps.js';
 import type { Lease } from '../holding/hold.js';
@@ -8,7 +8,8 @@ import type { Demand, Member } from './member.js';
 export function canStartWork(lease: Lease, member: Member, { leaseMs, replicas }: Demand, at: Moment): boolean {
   if (replicas || lease.remainingAt(at) === 0) return false;
   // A store that needs two steps, as Redlock can, reports what the second step found left of the requested lease.
-  return lease.leaseMs >= leaseMs - (member.shortestRequestedMs >= leaseMs ? driftOf(leaseMs) : 0);
+  const usedMs = member.shortestRequestedMs >= leaseMs ? elapsedUntil(at, lease.from) + driftOf(leaseMs) : 0;
+  return lease.leaseMs + usedMs >= leaseMs;
 }
 
 /**

@@ -99,6 +99,16 @@ describe('A contender that receives a grant', () => {
     expect(caller.value?.held).toBe(true);
   });
 
+  test('counts as busy, not as unreachable, while it waits for slow replicas', async () => {
+    const { client, link } = fixture.client();
+    link.next('renew', async (carryOut) => sleep(1_500).then(carryOut));
+    const caller = outcomeOf(client.acquire(key, { replicas: { ack: 1, timeout: '2s' } }));
+    await fixture.pass(1_000);
+    expect(await client.tryAcquire(key)).toBeNull();
+    await fixture.pass(500);
+    expect(caller.value?.held).toBe(true);
+  });
+
   test('loses its lock if the grant has a later token', async () => {
     const { theirs, link, caller } = await fixture.waiting(key);
     await theirs.release();

@@ -42,6 +42,8 @@ export interface ContenderOwner {
   onAcquired(contender: Contender, lease: Lease, at: Moment): void;
   /** The store has replied that another member holds the lock, or is ahead in the queue. */
   onHeld(contender: Contender, reply: HeldReply): void;
+  /** An attempt has failed, and will be retried. */
+  onUnreachable(contender: Contender, error: LockUnavailableError): void;
   /**
    * The contender has ended without the lock: the store failed, a single attempt found the lock held, or `forceRelease`
    * removed the contender from the queue.
@@ -100,6 +102,8 @@ export class Contender implements GrantReceiver {
   private highestToken = 0;
   /** The attempt whose reply is awaited. Attempts that have timed out may be in flight too. */
   private pendingAttempt: Attempt | undefined;
+  /** When the confirmation was sent. Undefined if it waits for replicas, since then its reply may take long. */
+  private confirmationSentAt: Moment | undefined;
   /** The exponent of the backoff. */
   private retryCount = 0;
   /** Whether the store has hinted that the key is free, so that the next retry skips the backoff. */
@@ -136,7 +140,7 @@ export class Contender implements GrantReceiver {
 
   /** Set, with the cause, if the store seems unreachable: the last attempt failed, or a reply is long overdue. */
   get unreachable(): { readonly cause: unknown } | undefined {
-    const sentAt = this.state === 'confirming' ? this.lease?.acquiredAt : this.pendingAttempt?.sentAt;
+    const sentAt = this.state === 'confirming' ? this.confirmationSentAt : this.pendingAttempt?.sentAt;
     const isOverdue = sentAt && elapsedSince(sentAt) > UNREACHABLE_FRACTION * this.deps.settings.commandTimeoutMs;
     return isOverdue || this.lastOutcome instanceof LockUnavailableError ? { cause: this.lastOutcome } : undefined;
   }
@@ -327,6 +331,7 @@ export class Contender implements GrantReceiver {
   private async confirmThenHold(lease: Lease, demand: Demand): Promise<void> {
     this.state = 'confirming';
     this.lease = lease;
+    this.confirmationSentAt = demand.replicas ? undefined : now();
     this.member.recordRequest(demand.leaseMs);
     try {
       const isConfirmed = await confirmLease(this.deps, lease, demand);
@@ -403,8 +408,9 @@ export class Contender implements GrantReceiver {
     // A store that only received the command too late is still available, so its last reply still counts.
     if (!reason.late || !this.lastOutcome) this.lastOutcome = reason;
     const delayMs = this.retryDelayAfter(reason);
-    if (delayMs === undefined) this.refuse(reason);
-    else this.scheduleRetry(delayMs);
+    if (delayMs === undefined) return this.refuse(reason);
+    this.scheduleRetry(delayMs);
+    if (this.shouldQueue && this.lastOutcome === reason) this.owner.onUnreachable(this, reason);
   }
 
   /** Returns the delay before the next attempt after a failure, in ms, or undefined to give up. */

@@ -186,11 +186,13 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
       });
     }
     this.adjustContenders();
+    // Callers have arrived during the confirmation, and no attempt is in flight to tell whether there is room for them.
+    if (this.undecided?.first && this.isFull) this.poll();
     this.cleanUpIfIdle();
   }
 
   onHeld(contender: Contender, reply: HeldReply): void {
-    for (const request of requestsOf(contender, () => this.refusedRoom())) {
+    for (const request of requestsOf(contender, () => this.representedRequests())) {
       const waiting = this.waiterCount - (this.undecided?.size ?? 0);
       if (request.undecidedEntry?.remove() && waiting >= request.settings.maxWaiters) {
         request.outcome?.onCrowdedOut(waiting, reply);
@@ -198,8 +200,16 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     }
   }
 
-  /** The queued requests that learn from a `held` reply that they can't have the lock now. */
-  private refusedRoom(): readonly LockRequest[] {
+  /** Sheds the callers beyond `maxWaiters` that were let in until the store would reply, newest first. */
+  onUnreachable(contender: Contender, error: LockUnavailableError): void {
+    if (!this.undecided) return;
+    for (const request of requestsOf(contender, () => this.representedRequests().toReversed())) {
+      if (!request.waitsFor && this.waiterCount > request.settings.maxWaiters) request.stop(error);
+    }
+  }
+
+  /** The queued requests that depend on the outcome of an attempt. Those whose lease is being confirmed don't. */
+  private representedRequests(): readonly LockRequest[] {
     const { contenders, requests, undecided } = this;
     if (!undecided) return requests.firstOf(1);
     const entering = requests.firstOf([...contenders].filter(({ isWaiting }) => !isWaiting).length);

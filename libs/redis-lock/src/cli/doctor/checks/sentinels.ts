@@ -84,7 +84,7 @@ const failoverTime: Check = {
     return warn(
       `${found}: if it crashes, locks with the default ttl of ${durationText(ttlMs)} can expire before the failover ends`,
       `Run SENTINEL SET ${setup.masterName} down-after-milliseconds 5000 on each Sentinel, or give your locks a ttl ` +
-        `of ${durationText(2 * downAfterMs)} or more.`,
+        `of ${Math.ceil((2 * downAfterMs) / 1_000)}s or more.`,
     );
   },
 };
