@@ -89,12 +89,15 @@ export abstract class RedisFixture extends ClientFixture {
 
   /** Asserts that Redis and the clients keep nothing but the fence counter and the task records. */
   async expectNothingLeft(): Promise<void> {
-    const left = async (): Promise<string[]> => [
-      ...(await this.redisKeys()).filter((key) => key !== this.fence && !isTaskRecord(key)),
-      ...this.clients.flatMap(keptBy),
-    ];
+    const left = async (): Promise<string[]> => this.leftBehind(await this.redisKeys());
     // A command in flight counts too, through its timeout.
     expect(await leftOf(left)).toEqual([]);
+  }
+
+  /** Those of the keys that shouldn't stay, or else what the clients keep. Searching the clients costs much more. */
+  protected leftBehind(keys: readonly string[]): string[] {
+    const left = keys.filter((key) => key !== this.fence && !isTaskRecord(key));
+    return left.length > 0 ? left : this.clients.flatMap(keptBy);
   }
 }
 
@@ -109,6 +112,8 @@ export function keptBy(client: LockClient): string[] {
     if (typeof value !== 'object' || value === null || seen.has(value) || value instanceof EventEmitter) return;
     seen.add(value);
     if ('acquire' in value && 'renew' in value) return;
+    // Scripts are constants, and make up most of what a client can reach.
+    if ('sha' in value) return;
     // Statistics stay, within their bounds (lock-counts.spec.ts).
     if (value instanceof Monitor) return;
     // So do the sites that have had their one warning (overlap-warnings.spec.ts).

@@ -28,15 +28,12 @@ export async function waitFor<T>(
  * Polls until a list is empty or the time is up, and returns its last reading for the test to assert on. Another
  * reading could find something new, such as the brief lock under which a task stores its schedule.
  */
-export async function leftOf<T>(
-  list: () => Promise<T[]>,
-  { timeoutMs = TIMEOUT_MS }: Pick<WaitOptions, 'timeoutMs'> = {},
-): Promise<T[]> {
+export async function leftOf<T>(list: () => Promise<T[]>, { timeoutMs = TIMEOUT_MS, everyMs = 5 } = {}): Promise<T[]> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const left = await list();
     if (left.length === 0 || performance.now() > deadline) return left;
-    await time.pause(5);
+    await time.pause(everyMs);
   }
 }
 

@@ -26,7 +26,7 @@ export class Network {
   deaf = 0;
   /** What is added to every round trip, in ms. */
   latencyMs = 0;
-  /** @type {Set<(line: Line) => boolean>} */
+  /** @type {Set<(line: Line, to: Machine) => boolean>} */
   #partitions = new Set();
   /** What waits for a partition to end, in order. @type {{ line: Line, to: Machine, arrived: () => void }[]} */
   #held = [];
@@ -57,7 +57,7 @@ export class Network {
    * Lets nothing through some lines, even new ones, and tells neither end. Returns what ends the partition; then
    * everything arrives, since TCP sends it again.
    *
-   * @param {(line: Line) => boolean} separates
+   * @param {(line: Line, to: Machine) => boolean} separates
    */
   partition(separates) {
     this.#partitions.add(separates);
@@ -70,7 +70,8 @@ export class Network {
   /** @param {Line} line @param {Machine} to @param {number} at @param {() => void} arrived */
   deliver(line, to, at, arrived) {
     this.scheduler.schedule(to, PHASE.arrival, at, () => {
-      for (const separates of this.#partitions) if (separates(line)) return void this.#held.push({ line, to, arrived });
+      for (const separates of this.#partitions)
+        if (separates(line, to)) return void this.#held.push({ line, to, arrived });
       arrived();
     });
   }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
+import { expectBetween, certain } from '../../support/bounds.js';
 import { aborted, recordEvents, rejection, timed } from '../../support/outcomes.js';
 import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
 import { VirtualFixture, type Backend } from '../../support/virtual/virtual-fixture.js';
@@ -10,14 +11,6 @@ const HELD_MS = 20;
 
 /** What round trips and the jitter of a poll can add to a time, in ms. */
 const SLACK_MS = 20;
-
-/** The part of a lease that a holder counts on. */
-const certain = (leaseMs: number): number => leaseMs * 0.99 - 2;
-
-function expectBetween(ms: number, least: number, most: number): void {
-  expect(ms).toBeGreaterThanOrEqual(least);
-  expect(ms).toBeLessThanOrEqual(most);
-}
 
 /** A caller that gets the key in one way, and a rival that asks for the key once the work has started. */
 class Scene {

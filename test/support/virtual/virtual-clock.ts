@@ -99,20 +99,22 @@ export class VirtualClock extends Scheduler {
    * AsyncLocalStorage can't do that, because the library leaves the async context for its background work.
    */
   private followContinuations(): void {
-    const machines = new WeakMap<object, Machine>();
+    // A property costs much less than a WeakMap with an entry for every promise.
+    const mark = Symbol('machine');
+    const machineOf = (resource: object): Machine | undefined => (resource as Record<symbol, Machine>)[mark];
     const hook = createHook({
       init: (_id, type, _trigger, resource) => {
-        if (CONTINUATIONS.has(type)) machines.set(resource, this.machine);
+        if (CONTINUATIONS.has(type)) (resource as Record<symbol, Machine>)[mark] = this.machine;
         if (type !== 'Timeout') return;
         // Jest sets real timers too.
         const error = new Error('Virtual time does not wait for a real timer. Use fixture.sleep().');
         if (error.stack?.includes('node:timers/promises')) this.errors.push(error);
       },
       before: () => {
-        this.machine = machines.get(executionAsyncResource()) ?? this.machine;
+        this.machine = machineOf(executionAsyncResource()) ?? this.machine;
       },
       after: () => {
-        if (machines.has(executionAsyncResource())) this.machine = this.home;
+        if (machineOf(executionAsyncResource())) this.machine = this.home;
       },
     }).enable();
     this.restorers.push(() => hook.disable());

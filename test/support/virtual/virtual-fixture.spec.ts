@@ -75,6 +75,27 @@ describe('Virtual time', () => {
     await fixture.expectNothingLeft();
   });
 
+  test('holds back replies, while commands run', async () => {
+    const client = fixture.client();
+    await connected(client);
+    const deliver = fixture.holdReplies(client);
+    const acquiring = timed(async () => client.acquire('order'));
+    await fixture.sleep(500);
+    expect(await fixture.isFree('order')).toBe(false);
+    deliver();
+    expect((await acquiring).ms).toBeCloseTo(500);
+  });
+
+  test('stops the servers, and starts them again with their data', async () => {
+    const client = fixture.client();
+    await client.acquire('order');
+    const start = fixture.stopServers();
+    expect(await rejection(client.isLocked('order'))).toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+    start();
+    await connected(client);
+    expect(await client.isLocked('order')).toBe(true);
+  });
+
   test('breaks connections', async () => {
     const client = fixture.client();
     await connected(client);

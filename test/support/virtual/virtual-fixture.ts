@@ -3,11 +3,10 @@ import { MemoryLockStore, type LockClient, type LockClientOptions } from 'nestjs
 import { randomOf } from '../../../scripts/lib/campaign/plan.mjs';
 import { SimulatedRedis } from '../../../scripts/simulate/redis/connection.mjs';
 import type { Machine } from '../../../scripts/simulate/world/machine.mjs';
-import { Network } from '../../../scripts/simulate/world/network.mjs';
+import { Network, type Line } from '../../../scripts/simulate/world/network.mjs';
 import type { CommandLog } from '../command-log.js';
-import { keptBy, RedisFixture, type PlainRedis } from '../redis-fixture.js';
+import { RedisFixture, type PlainRedis } from '../redis-fixture.js';
 import { SEED } from '../seed.js';
-import { isTaskRecord } from '../task-records.js';
 import { leftOf } from '../wait-for.js';
 import { newMachine, VirtualClock } from './virtual-clock.js';
 import { VirtualServer } from './virtual-server.js';
@@ -87,11 +86,20 @@ export class VirtualFixture extends RedisFixture {
 
   /** Silently holds back all traffic between a client and some servers. Returns what restores it. */
   cutOff(client: LockClient, servers: readonly VirtualServer[] = this.servers): () => void {
-    if (this.memory) throw new Error("A client can't be cut off from the memory store");
-    const machine = this.machineOf(client);
-    const restore = this.network.partition(
-      (line) => line.machine === machine && servers.some((server) => server === line.server),
-    );
+    return this.partition(client, (line) => servers.some((server) => server === line.server));
+  }
+
+  /** Holds back a client's replies and messages, while its commands still run. Returns what delivers them. */
+  holdReplies(client: LockClient): () => void {
+    return this.partition(client, (line, to) => to === line.machine);
+  }
+
+  /** Makes the servers break their connections and refuse new ones. Returns what starts them again, with their data. */
+  stopServers(): () => void {
+    const { servers } = this;
+    for (const server of servers) server.isUp = false;
+    for (const line of this.network.lines) line.cut();
+    const restore = (): void => servers.forEach((server) => (server.isUp = true));
     this.outages.push(restore);
     return restore;
   }
@@ -119,14 +127,10 @@ export class VirtualFixture extends RedisFixture {
   override async expectNothingLeft(): Promise<void> {
     const left = async (): Promise<string[]> => {
       const keys = await Promise.all(this.servers.map(async ({ redis }) => redis.keys('*')));
-      return [
-        ...keys.flat().filter((key) => key !== this.fence && !isTaskRecord(key)),
-        ...(this.memory ? keysIn(this.memory.store) : []),
-        ...this.clients.flatMap(keptBy),
-      ];
+      return this.leftBehind([...keys.flat(), ...(this.memory ? keysIn(this.memory.store) : [])]);
     };
     // Less than the shortest lease that the library chooses, so that a key which was left behind doesn't expire first.
-    expect(await leftOf(left, { timeoutMs: 2_000 + 4 * this.latency })).toEqual([]);
+    expect(await leftOf(left, { timeoutMs: 2_000 + 4 * this.latency, everyMs: 100 })).toEqual([]);
   }
 
   /** Also fails if a timer or a connection is left, or if a timer has thrown. */
@@ -173,6 +177,14 @@ export class VirtualFixture extends RedisFixture {
     if (this.memory) return { store: this.memory.store };
     const nodes = this.servers.map((server) => new SimulatedRedis(this.network, () => server, {}) as never);
     return this.backend === 'redlock' ? { nodes } : { connection: nodes[0] };
+  }
+
+  private partition(client: LockClient, separates: (line: Line, to: Machine) => boolean): () => void {
+    if (this.memory) throw new Error("A client can't be cut off from the memory store");
+    const machine = this.machineOf(client);
+    const restore = this.network.partition((line, to) => line.machine === machine && separates(line, to));
+    this.outages.push(restore);
+    return restore;
   }
 
   private machineOf(client: LockClient): Machine {
