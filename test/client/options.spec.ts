@@ -1,9 +1,9 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { createLockClient, LockArgumentError, type LockClient, type LockOptions } from 'nestjs-redis-lock';
+import { expectBetween, certain } from '../support/bounds.js';
 import { connected } from '../support/connected.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { LockFixture } from '../support/lock-fixture.js';
+import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 
 /** The value of the literal 1.5e400. */
 const tooLarge = Infinity;
@@ -16,8 +16,8 @@ const options = [
   ...[0, ...broken].map((value) => ['maxHold', value] as const),
 ];
 
-describeWithRedisServer('Input: options', () => {
-  const fixture = LockFixture.use();
+describe('Input: options', () => {
+  const fixture = VirtualFixture.use();
 
   test.each(options)(
     'case 51: rejects %s: %p before any command, and names the option and the lock',
@@ -152,17 +152,11 @@ describeWithRedisServer('Input: options', () => {
     await fixture.expectNothingLeft();
   });
 
-  /** So short a lease may end before the work does; what counts is that it was not rejected. */
-  async function accepted(work: Promise<unknown>): Promise<void> {
-    const error = await work.catch((reason: unknown) => reason);
-    expect(error).not.toBeInstanceOf(LockArgumentError);
-  }
-
   test('case 56: accepts ttl 30, and warns once that seconds were probably meant', async () => {
     const client = fixture.client();
-    await accepted(client.run('order:1', () => 'work', { ttl: 30 }));
-    await accepted(client.tryRun('order:2', () => 'work', { ttl: 30 }));
-    await accepted(client.acquire('order:3', { ttl: 999 }));
+    await client.run('order:1', () => 'work', { ttl: 30 });
+    await client.tryRun('order:2', () => 'work', { ttl: 30 });
+    await client.acquire('order:3', { ttl: 999 });
     const warned = fixture.warnings.filter((text) => text.includes('seconds'));
     expect(warned).toEqual([expect.stringMatching(/"order:1".*30 ms.*'30s'/)]);
   });
@@ -170,20 +164,20 @@ describeWithRedisServer('Input: options', () => {
   test('case 56: reads ttl 500 as 500 ms, not 500 s', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: 500, renew: false });
-    expect(lock.remaining).toBeLessThanOrEqual(500);
-    expect(await fixture.lease('order')).toBeLessThanOrEqual(500);
+    expectBetween(lock.remaining, certain(500) - 4, certain(500));
+    expectBetween(await fixture.lease('order'), 499, 500);
   });
 
   test("case 56: accepts ttl 30 as a client's default, and warns once", async () => {
     const client = fixture.client({ ttl: 30 });
-    await accepted(client.run('order:1', () => 'work'));
-    await accepted(client.run('order:2', () => 'work'));
+    await client.run('order:1', () => 'work');
+    await client.run('order:2', () => 'work');
     expect(fixture.warnings.filter((text) => text.includes('seconds'))).toEqual([expect.stringContaining("'30s'")]);
   });
 
   test.each([1_000, '30ms', '0.5s'] as const)('case 56: does not warn of ttl %p', async (ttl) => {
     const client = fixture.client();
-    await accepted(client.run('order', () => 'work', { ttl }));
+    await client.run('order', () => 'work', { ttl });
     expect(fixture.warnings.filter((text) => text.includes('seconds'))).toEqual([]);
   });
 });

@@ -1,11 +1,13 @@
 // Longer than other specs: a lock that is handed off is followed from one process to the next.
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { currentLock, LockArgumentError, LockLostError, type LockClient } from 'nestjs-redis-lock';
-import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
-import { deferred, waitFor } from '../support/wait-for.js';
 import { documentedPermissions, makeUser, refusals } from '../support/acl.js';
-import { timingOut } from '../support/timing-out.js';
+import { expectBetween, certain } from '../support/bounds.js';
+import { LockFixture } from '../support/lock-fixture.js';
+import { timed, rejection } from '../support/outcomes.js';
+import { describeWithRedisServer } from '../support/redis.js';
+import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
+import { deferred, waitFor } from '../support/wait-for.js';
 
 describeWithRedisServer('Shared holds', () => {
   const fixture = LockFixture.use();
@@ -62,34 +64,6 @@ describeWithRedisServer('Shared holds', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('a holder that dies leaves the lock to the process that joined it', async () => {
-    const [mine, theirs] = twoNodes();
-    const lock = await mine.acquire('order', { ttl: '2s', renew: false });
-    const joined = await theirs.join(lock.serialize(), { ttl: '2s' });
-    await waitFor(() => lock.lost !== undefined);
-    await waitFor(async () => (await holds()) === 1 || joined.lost);
-    expect(joined.held).toBe(true);
-    expect(await lock.release()).toBe('lost');
-    expect(await mine.tryAcquire('order')).toBeNull();
-    expect(await joined.release()).toBe('released');
-    await fixture.expectNothingLeft();
-  });
-
-  test('calls inside a joined lock re-enter it, and its signal reports a loss', async () => {
-    const [mine, theirs] = twoNodes();
-    const lock = await mine.acquire('order', { ttl: '2s' });
-    await using joined = await theirs.join(lock.serialize(), { ttl: '2s' });
-    await joined.run(async () => {
-      expect(currentLock('order')).toBe(joined);
-      await theirs.run('order', (inside) => expect(inside.fencingToken).toBe(lock.fencingToken));
-    });
-    const lost = deferred<unknown>();
-    joined.signal.addEventListener('abort', () => lost.resolve(joined.signal.reason));
-    await fixture.redis.del(fixture.redisKey('order'));
-    expect(await lost.promise).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
-    await waitFor(() => lock.lost !== undefined);
-  });
-
   test('several clients can join, also one after the other', async () => {
     const [mine, theirs] = twoNodes();
     const lock = await mine.acquire('order');
@@ -130,47 +104,6 @@ describeWithRedisServer('Shared holds', () => {
     const next = await waiting;
     expect(next.fencingToken).toBeGreaterThan(lock.fencingToken + 1);
     await next.release();
-    await fixture.expectNothingLeft();
-  });
-
-  test('joining a lock that was handed over locally gives the token of the current handle', async () => {
-    const [mine, theirs] = twoNodes();
-    const first = await mine.acquire('order');
-    const waiting = mine.acquire('order', { wait: '50s' });
-    await first.release();
-    const second = await waiting;
-    const joined = await theirs.join(second.serialize());
-    expect(joined.fencingToken).toBe(second.fencingToken);
-    await second.release();
-    expect(await joined.extend('20s')).toBeGreaterThan(15_000);
-    await joined.release();
-    await fixture.expectNothingLeft();
-  });
-
-  test('with keep, a released lock stays locked until a process joins it', async () => {
-    const [mine, theirs] = twoNodes();
-    const lock = await mine.acquire('order');
-    const text = lock.serialize({ keep: '30s' });
-    expect(await lock.release()).toBe('kept');
-    expect(await mine.tryAcquire('order')).toBeNull();
-    const late = await timingOut(fixture, 'order', async () => mine.acquire('order', { wait: 300 }));
-    expect(late).toHaveProperty('message', expect.stringContaining('whoever it was handed to has held it since'));
-    const joined = await theirs.join(text);
-    expect(joined.fencingToken).toBe(lock.fencingToken);
-    expect(await joined.release()).toBe('released');
-    await fixture.expectNothingLeft();
-  });
-
-  test('with keep, a lock ends with the process that joined it, or expires if none joins', async () => {
-    const [mine, theirs] = twoNodes();
-    const lock = await mine.acquire('order');
-    const joined = await theirs.join(lock.serialize({ keep: '30s' }));
-    expect(await lock.release()).toBe('released');
-    expect(await joined.release()).toBe('released');
-    const unused = await mine.acquire('order', { wait: 0 });
-    unused.serialize({ keep: 500 });
-    expect(await unused.release()).toBe('kept');
-    await (await theirs.acquire('order', { wait: '50s' })).release();
     await fixture.expectNothingLeft();
   });
 
@@ -261,6 +194,83 @@ describeWithRedisServer('Shared holds', () => {
     proxy.release('answers', 'messages');
     await waitFor(async () => (await holds()) === 1);
     await lock.release();
+    await fixture.expectNothingLeft();
+  });
+});
+
+describe('The leases of shared holds', () => {
+  const fixture = VirtualFixture.use();
+
+  test('a holder that dies leaves the lock to the process that joined it', async () => {
+    const [mine, theirs] = [fixture.client(), fixture.client()];
+    const lock = await mine.acquire('order', { ttl: '2s', renew: false });
+    const joined = await theirs.join(lock.serialize(), { ttl: '2s' });
+    await waitFor(() => lock.lost !== undefined);
+    await waitFor(
+      async () => (await fixture.holds('order')).filter((field) => !field.startsWith('@')).length === 1 || joined.lost,
+    );
+    expect(joined.held).toBe(true);
+    expect(await lock.release()).toBe('lost');
+    expect(await mine.tryAcquire('order')).toBeNull();
+    expect(await joined.release()).toBe('released');
+    await fixture.expectNothingLeft();
+  });
+
+  test('calls inside a joined lock re-enter it, and its signal reports a loss', async () => {
+    const [mine, theirs] = [fixture.client(), fixture.client()];
+    const lock = await mine.acquire('order', { ttl: '2s' });
+    await using joined = await theirs.join(lock.serialize(), { ttl: '2s' });
+    await joined.run(async () => {
+      expect(currentLock('order')).toBe(joined);
+      await theirs.run('order', (inside) => expect(inside.fencingToken).toBe(lock.fencingToken));
+    });
+    const lost = deferred<unknown>();
+    joined.signal.addEventListener('abort', () => lost.resolve(joined.signal.reason));
+    await fixture.redis.del(fixture.redisKey('order'));
+    expect(await lost.promise).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
+    await waitFor(() => lock.lost !== undefined);
+  });
+
+  test('joining a lock that was handed over locally gives the token of the current handle', async () => {
+    const [mine, theirs] = [fixture.client(), fixture.client()];
+    const first = await mine.acquire('order');
+    const waiting = mine.acquire('order', { wait: '50s' });
+    await first.release();
+    const second = await waiting;
+    const joined = await theirs.join(second.serialize());
+    expect(joined.fencingToken).toBe(second.fencingToken);
+    await second.release();
+    expectBetween(await joined.extend('40s'), certain(40_000) - 1, certain(40_000));
+    await joined.release();
+    await fixture.expectNothingLeft();
+  });
+
+  test('with keep, a released lock stays locked until a process joins it', async () => {
+    const [mine, theirs] = [fixture.client(), fixture.client()];
+    const lock = await mine.acquire('order');
+    const text = lock.serialize({ keep: '30s' });
+    expect(await lock.release()).toBe('kept');
+    expect(await mine.tryAcquire('order')).toBeNull();
+    const late = await rejection(mine.acquire('order', { wait: 300 }));
+    expect(late).toHaveProperty('message', expect.stringContaining('whoever it was handed to has held it since'));
+    const joined = await theirs.join(text);
+    expect(joined.fencingToken).toBe(lock.fencingToken);
+    expect(await joined.release()).toBe('released');
+    await fixture.expectNothingLeft();
+  });
+
+  test('with keep, a lock ends with the process that joined it, or expires if none joins', async () => {
+    const [mine, theirs] = [fixture.client(), fixture.client()];
+    const lock = await mine.acquire('order');
+    const joined = await theirs.join(lock.serialize({ keep: '30s' }));
+    expect(await lock.release()).toBe('released');
+    expect(await joined.release()).toBe('released');
+    const unused = await mine.acquire('order', { wait: 0 });
+    unused.serialize({ keep: 500 });
+    expect(await unused.release()).toBe('kept');
+    const { result: next, ms } = await timed(async () => theirs.acquire('order', { wait: '50s' }));
+    expectBetween(ms, 498, 520);
+    await next.release();
     await fixture.expectNothingLeft();
   });
 });

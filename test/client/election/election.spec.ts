@@ -1,11 +1,14 @@
-import { setTimeout as pause } from 'node:timers/promises';
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockLostError } from 'nestjs-redis-lock';
+import { POLL_CAP_MS } from 'nestjs-redis-lock/store';
 import { makeLost } from 'nestjs-redis-lock/testing';
-import { ElectionFixture } from './election-fixture.js';
+import { expectBetween, certain } from '../../support/bounds.js';
 import { recordEvents } from '../../support/outcomes.js';
+import { untilQueued } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
+import { ElectionFixture } from './election-fixture.js';
 
 describeWithRedisServer('Leader election', () => {
   const fixture = ElectionFixture.use();
@@ -90,28 +93,6 @@ describeWithRedisServer('Leader election', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('notifies a leader that is cut off before it elects another', async () => {
-    const times: Record<string, number> = {};
-    const mark = (what: string) => (): void => void (times[what] ??= performance.now());
-    for (let round = 0; round < 3; round++) {
-      for (const what of Object.keys(times)) delete times[what];
-      fixture.history = [];
-      const { client, proxy } = await fixture.clientBehindProxy();
-      const a = fixture.candidate('a', client, { ttl: '2s', onRevoked: mark('revoked') });
-      await fixture.happened('a elected');
-      const b = fixture.candidate('b', undefined, { ttl: '2s', onElected: mark('elected') });
-      await fixture.queued(1);
-      proxy.hold('commands', 'answers', 'messages');
-      await fixture.happened('b elected');
-      expect(fixture.history).toEqual(['a elected', 'a expired', 'b elected']);
-      expect(times['revoked']).toBeLessThan(times['elected'] ?? 0);
-      expect(a.isLeader).toBe(false);
-      proxy.release('commands', 'answers', 'messages');
-      await Promise.all([a.stop(), b.stop()]);
-    }
-    await fixture.expectNothingLeft();
-  });
-
   test('warns once if the election cannot be won, and keeps retrying', async () => {
     const client = fixture.client({ backoff: { initial: 10, max: 20 } });
     const refused = recordEvents(client, 'refused');
@@ -123,17 +104,46 @@ describeWithRedisServer('Leader election', () => {
     expect(fixture.history).toEqual([]);
     await fixture.expectNothingLeft();
   });
+});
 
-  test('sends only a few commands while ten candidates wait for three seconds', async () => {
-    const leader = fixture.candidate('leader');
-    await fixture.happened('leader elected');
-    const others = Array.from({ length: 10 }, (_, n) => fixture.candidate(`${n}`));
-    await fixture.queued(10);
+describe('The times and commands of an election', () => {
+  const fixture = VirtualFixture.use();
+
+  test('notifies a leader that is cut off before it elects another', async () => {
+    const history: [what: string, at: number][] = [];
+    const note = (what: string): void => void history.push([what, fixture.now]);
+    const client = fixture.client();
+    const a = client.elect('scheduler', {
+      ttl: '2s',
+      onElected: () => note('a elected'),
+      onRevoked: (why) => note(`a ${why}`),
+    });
+    await waitFor(() => a.isLeader);
+    const b = fixture.client().elect('scheduler', { ttl: '2s', onElected: () => note('b elected') });
+    await untilQueued(fixture, 'scheduler', 1);
+    const restore = fixture.cutOff(client);
+    await waitFor(() => b.isLeader);
+
+    expect(history.map(([what]) => what)).toEqual(['a elected', 'a expired', 'b elected']);
+    const [elected = NaN, revoked = NaN, replaced = NaN] = history.map(([, at]) => at);
+    expectBetween(revoked - elected, certain(2_000) - 5, certain(2_000) + 1);
+    expectBetween(replaced - elected, 1_999, 2_020);
+    expect(a.isLeader).toBe(false);
+    restore();
+    await Promise.all([a.stop(), b.stop()]);
+    await fixture.expectNothingLeft();
+  });
+
+  test('sends one command per poll while ten candidates wait', async () => {
+    const candidates = Array.from({ length: 11 }, () =>
+      fixture.client().elect('scheduler', { onElected: () => undefined }),
+    );
+    await untilQueued(fixture, 'scheduler', 10);
+    await fixture.sleep(100);
     const log = await fixture.commandLog();
-    await pause(3_000);
-    const acquires = (await log.calls()).filter(({ script }) => script === 'acquire');
-    expect(acquires.length).toBeLessThanOrEqual(10 * 3);
-    await Promise.all([leader, ...others].map(async (each) => each.stop()));
+    await fixture.sleep(30_000);
+    expectBetween(await log.count('acquire'), 10 * (30_000 / POLL_CAP_MS - 1), 10 * (30_000 / POLL_CAP_MS));
+    await Promise.all(candidates.map(async (each) => each.stop()));
     await fixture.expectNothingLeft();
   });
 });

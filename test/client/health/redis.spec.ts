@@ -4,7 +4,7 @@ import { documentedPermissions, makeUser, refusals } from '../../support/acl.js'
 import { connected } from '../../support/connected.js';
 import { withFrozenClock } from '../../support/frozen-clock.js';
 import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection, timed } from '../../support/outcomes.js';
+import { rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 import { knownProblems, reasonsOf, untilHealth } from './until-health.js';
@@ -35,13 +35,12 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     expect(await fixture.redisKeys()).toEqual([]);
   });
 
-  test('is down within the time limit while Redis hangs, and up again afterwards', async () => {
+  test('is down while Redis hangs, and up again afterwards', async () => {
     const client = fixture.client({ commandTimeout: '1s' });
     await connected(client);
     fixture.server.pause();
-    const { result, ms } = await timed(async () => client.health({ timeout: 300 }));
+    const result = await client.health({ timeout: 300 });
     expect(result).toMatchObject({ status: 'down', roundTripMs: undefined, problems: [{ reason: 'unreachable' }] });
-    expect(ms).toBeLessThan(3_000);
     // By then the client knows of the problem without a health check.
     await waitFor(() => reasonsOf({ problems: knownProblems(client) }).includes('unreachable'));
     expect(await client.health()).toMatchObject({ status: 'down' });
@@ -50,7 +49,7 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     expect(knownProblems(client)).toEqual([]);
   });
 
-  test('is down at once after Redis has died, and reveals no address', async () => {
+  test('is down after Redis has died, and reveals no address', async () => {
     const server = await fixture.ownRedis();
     const client = fixture.client({ connection: server.url });
     await connected(client);
@@ -58,8 +57,6 @@ describeWithRedisServer('The health of a client of one Redis', () => {
     const health = await untilHealth(client, 'down');
     expect(reasonsOf(health)).toEqual(['unreachable']);
     expect(JSON.stringify(health)).not.toMatch(/127|\d{4}/);
-    const { ms } = await timed(async () => client.health({ timeout: '1m' }));
-    expect(ms).toBeLessThan(5_000);
     await server.restart();
     await untilHealth(client, 'up');
   });

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import {
   isLockError,
   LockAnswerNotKeptError,
@@ -8,41 +8,17 @@ import {
   LockTimeoutError,
   type IdempotentOptions,
 } from 'nestjs-redis-lock';
+import { expectBetween } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
 import { LockFixture } from '../../support/lock-fixture.js';
-import { rejection } from '../../support/outcomes.js';
+import { rejection, timed } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
-import { timingOut } from '../../support/timing-out.js';
 import { counted } from './counted.js';
 
 describeWithRedisServer('Idempotent calls', () => {
   const fixture = LockFixture.use();
-
-  test('run once, and return the stored result to later calls of any client without a lock', async () => {
-    const [one, other] = [fixture.client(), fixture.client()];
-    const { work, runs } = counted((run) => ({ run, lines: ['a', null, 1.5, true], note: 'é€😀' }));
-    const first = await one.idempotent('pay', work);
-    const log = await fixture.commandLog();
-    for (const client of [one, other, other]) expect(await client.idempotent('pay', work)).toEqual(first);
-    expect(runs()).toBe(1);
-    expect(await log.scripts()).toEqual(['readAnswer', 'readAnswer', 'readAnswer']);
-    expect(await fixture.isFree('pay')).toBe(true);
-    expect(await one.idempotent('pay:2', work)).toMatchObject({ run: 2 });
-  });
-
-  test('cost five commands the first time, and store the result beside the lock with an expiry', async () => {
-    const client = fixture.client();
-    await connected(client);
-    const log = await fixture.commandLog();
-    await client.idempotent('pay', () => 7, { keep: '1h' });
-    expect(await log.scripts()).toEqual(['readAnswer', 'acquire', 'readAnswer', 'keepAnswer', 'release']);
-    const name = `${fixture.redisKey('pay')}:answer`;
-    expect(await fixture.redisKeys()).toEqual([`${fixture.prefix}:fence`, name]);
-    const left = await fixture.redis.pttl(name);
-    expect(left).toBeGreaterThan(3_500_000);
-    expect(left).toBeLessThanOrEqual(3_600_000);
-  });
 
   test('run once if two clients call at the same time, and the other callers wait for the result', async () => {
     const clients = [fixture.client(), fixture.client()];
@@ -95,14 +71,6 @@ describeWithRedisServer('Idempotent calls', () => {
       expect(runs()).toBe(1);
     },
   );
-
-  test('run again after "keep"', async () => {
-    const client = fixture.client();
-    const { work, runs } = counted((run) => run);
-    await client.idempotent('pay', work, { keep: 100 });
-    await waitFor(async () => (await client.idempotent('pay', work)) === 2);
-    expect(runs()).toBe(2);
-  });
 
   test('return an oversized result to the first caller with a warning, and reject later callers without running', async () => {
     const client = fixture.client();
@@ -161,19 +129,6 @@ describeWithRedisServer('Idempotent calls', () => {
     },
   );
 
-  test('honour wait and signal like run while the key is busy', async () => {
-    const client = fixture.client();
-    await using held = await fixture.client().acquire('pay');
-    const { work, runs } = counted(() => 1);
-    expect(await rejection(client.idempotent('pay', work, { wait: 0 }))).toBeInstanceOf(LockBusyError);
-    const late = await timingOut(fixture, 'pay', async () => client.idempotent('pay', work, { wait: 50 }));
-    expect(late).toBeInstanceOf(LockTimeoutError);
-    const signal = AbortSignal.abort();
-    expect(await rejection(client.idempotent('pay', work, { signal }))).toMatchObject({ code: 'LOCK_ABORTED' });
-    expect(runs()).toBe(0);
-    expect(held.held).toBe(true);
-  });
-
   test('finish and store their result during a shutdown, while new calls are rejected', async () => {
     const client = fixture.client({ shutdown: { drain: '10s' } });
     const [working, leave] = [deferred(), deferred()];
@@ -190,6 +145,67 @@ describeWithRedisServer('Idempotent calls', () => {
     await closing;
     expect(await fixture.client().idempotent('pay', () => 'again')).toBe('done');
     expect(await rejection(client.idempotent('pay', () => 1))).toBeInstanceOf(LockShutdownError);
+  });
+
+  test('reject several keys, and work that is not a function', async () => {
+    const client = fixture.client();
+    const several = await rejection(client.idempotent(['a', 'b'] as never, () => 1));
+    expect(several).toBeInstanceOf(LockArgumentError);
+    expect((several as Error).message).toMatch(/only one key is allowed/);
+    expect(await rejection(client.idempotent('pay', { keep: 1 } as never))).toBeInstanceOf(LockArgumentError);
+    expect(await rejection(client.idempotent('', () => 1))).toBeInstanceOf(LockArgumentError);
+  });
+});
+
+describe('The times and commands of idempotent calls: they', () => {
+  const fixture = VirtualFixture.use();
+
+  test('run once, and return the stored result to later calls of any client without a lock', async () => {
+    const [one, other] = [fixture.client(), fixture.client()];
+    const { work, runs } = counted((run) => ({ run, lines: ['a', null, 1.5, true], note: 'é€😀' }));
+    const first = await one.idempotent('pay', work);
+    const log = await fixture.commandLog();
+    for (const client of [one, other, other]) expect(await client.idempotent('pay', work)).toEqual(first);
+    expect(runs()).toBe(1);
+    expect(await log.scripts()).toEqual(['readAnswer', 'readAnswer', 'readAnswer']);
+    expect(await fixture.isFree('pay')).toBe(true);
+    expect(await one.idempotent('pay:2', work)).toMatchObject({ run: 2 });
+  });
+
+  test('cost five commands the first time, and store the result beside the lock with an expiry', async () => {
+    const client = fixture.client();
+    await connected(client);
+    const log = await fixture.commandLog();
+    await client.idempotent('pay', () => 7, { keep: '1h' });
+    expect(await log.scripts()).toEqual(['readAnswer', 'acquire', 'readAnswer', 'keepAnswer', 'release']);
+    const name = `${fixture.redisKey('pay')}:answer`;
+    expect(await fixture.redisKeys()).toEqual([`${fixture.prefix}:fence`, name]);
+    expectBetween(await fixture.redis.pttl(name), 3_599_998, 3_600_000);
+  });
+
+  test('run again after "keep"', async () => {
+    const client = fixture.client();
+    const { work, runs } = counted((run) => run);
+    await client.idempotent('pay', work, { keep: 100 });
+    await fixture.sleep(96);
+    expect(await client.idempotent('pay', work)).toBe(1);
+    await fixture.sleep(5);
+    expect(await client.idempotent('pay', work)).toBe(2);
+    expect(runs()).toBe(2);
+  });
+
+  test('honour wait and signal like run while the key is busy', async () => {
+    const client = fixture.client();
+    await using held = await fixture.client().acquire('pay');
+    const { work, runs } = counted(() => 1);
+    expect(await rejection(client.idempotent('pay', work, { wait: 0 }))).toBeInstanceOf(LockBusyError);
+    const { result: late, ms } = await timed(async () => rejection(client.idempotent('pay', work, { wait: 50 })));
+    expectBetween(ms, 49, 52);
+    expect(late).toBeInstanceOf(LockTimeoutError);
+    const signal = AbortSignal.abort();
+    expect(await rejection(client.idempotent('pay', work, { signal }))).toMatchObject({ code: 'LOCK_ABORTED' });
+    expect(runs()).toBe(0);
+    expect(held.held).toBe(true);
   });
 
   const invalid: [what: string, options: unknown, named: RegExp][] = [
@@ -218,14 +234,5 @@ describeWithRedisServer('Idempotent calls', () => {
     expect((error as Error).message).toMatch(named);
     expect(runs()).toBe(0);
     expect(await log.scripts()).toEqual([]);
-  });
-
-  test('reject several keys, and work that is not a function', async () => {
-    const client = fixture.client();
-    const several = await rejection(client.idempotent(['a', 'b'] as never, () => 1));
-    expect(several).toBeInstanceOf(LockArgumentError);
-    expect((several as Error).message).toMatch(/only one key is allowed/);
-    expect(await rejection(client.idempotent('pay', { keep: 1 } as never))).toBeInstanceOf(LockArgumentError);
-    expect(await rejection(client.idempotent('', () => 1))).toBeInstanceOf(LockArgumentError);
   });
 });

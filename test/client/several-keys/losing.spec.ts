@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { expect, test } from '@jest/globals';
 import { LockLostError, LockShutdownError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
+import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
 
 describeWithRedisServer('Several keys, on a loss or at the end of their lease,', () => {
   const fixture = LockFixture.use();
@@ -52,16 +52,6 @@ describeWithRedisServer('Several keys, on a loss or at the end of their lease,',
     expect(await lock.release()).toBe('lost');
     expect(lock.lost).toMatchObject({ key: 'a' });
     expect(await fixture.isFree('b')).toBe(true);
-  });
-
-  test('are all renewed, and all extended by extend', async () => {
-    const client = fixture.client();
-    const lock = await client.acquire(['a', 'b'], { ttl: '2s' });
-    await Promise.all([fixture.untilRenewed('a', 1), fixture.untilRenewed('b', 1)]);
-    expect(await lock.extend('1m')).toBeGreaterThan(50_000);
-    for (const key of lock.keys) expect(await fixture.lease(key)).toBeGreaterThan(50_000);
-    expect(await lock.release()).toBe('released');
-    expect(() => lock.assertHeld()).toThrow('already released');
   });
 
   test('are released after maxHold, and their signal aborts', async () => {

@@ -1,11 +1,12 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { currentLock, LockLostError, LockTimeoutError } from 'nestjs-redis-lock';
 import { makeLost } from 'nestjs-redis-lock/testing';
+import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection, timed } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { deferred } from '../../support/wait-for.js';
-import { timingOut } from '../../support/timing-out.js';
 import { Inside } from './opposed.js';
 
 describeWithRedisServer('Several keys inside other locks', () => {
@@ -84,25 +85,6 @@ describeWithRedisServer('Several keys inside other locks', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('time out for one of two callers that each hold the key that the other needs', async () => {
-    const [one, other] = [fixture.client(), fixture.client()];
-    const bothInside = [deferred(), deferred()];
-    const call = async (client: typeof one, key: string, me: number, wait: number): Promise<unknown> =>
-      client.run(key, async () => {
-        bothInside[me]?.resolve();
-        await Promise.all(bothInside.map(async ({ promise }) => promise));
-        return client.run(['a', 'b'], () => 'got both', { wait });
-      });
-    const { result, ms } = await timed(async () =>
-      Promise.all([timingOut(fixture, 'b', async () => call(one, 'a', 0, 300)), call(other, 'b', 1, 30_000)]),
-    );
-    expect(result[0]).toBeInstanceOf(LockTimeoutError);
-    expect(result[0]).toMatchObject({ key: 'b' });
-    expect(result[1]).toBe('got both');
-    expect(ms).toBeLessThan(6_000);
-    await fixture.expectNothingLeft();
-  });
-
   test('find the outer lock busy with reentrant: false', async () => {
     const client = fixture.client();
     await client.run('a', async () => {
@@ -120,6 +102,29 @@ describeWithRedisServer('Several keys inside other locks', () => {
       expect(() => lock.assertHeld()).toThrow('"a": this handle was already released');
       expect(currentLock('b').held).toBe(true);
     });
+    await fixture.expectNothingLeft();
+  });
+});
+
+describe('Several keys in a deadlock', () => {
+  const fixture = VirtualFixture.use();
+
+  test('time out for one of two callers that each hold the key that the other needs', async () => {
+    const [one, other] = [fixture.client(), fixture.client()];
+    const bothInside = [deferred(), deferred()];
+    const call = async (client: typeof one, key: string, me: number, wait: number): Promise<unknown> =>
+      client.run(key, async () => {
+        bothInside[me]?.resolve();
+        await Promise.all(bothInside.map(async ({ promise }) => promise));
+        return client.run(['a', 'b'], () => 'got both', { wait });
+      });
+    const { result, ms } = await timed(async () =>
+      Promise.all([rejection(call(one, 'a', 0, 300)), call(other, 'b', 1, 30_000)]),
+    );
+    expect(result[0]).toBeInstanceOf(LockTimeoutError);
+    expect(result[0]).toMatchObject({ key: 'b' });
+    expect(result[1]).toBe('got both');
+    expectBetween(ms, 300, 310);
     await fixture.expectNothingLeft();
   });
 });

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import {
   currentLock,
   LockAbortedError,
@@ -9,12 +9,13 @@ import {
   LockUnavailableError,
   type LockKeys,
 } from 'nestjs-redis-lock';
+import { expectBetween, certain } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
+import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection, timed } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { timingOut } from '../../support/timing-out.js';
 
 describeWithRedisServer('Several keys at once', () => {
   const fixture = LockFixture.use();
@@ -35,15 +36,6 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('cost one script per key to acquire and one to release, without contention', async () => {
-    const client = fixture.client();
-    await connected(client);
-    const log = await fixture.commandLog();
-    await (await client.acquire(['a', 'b', 'c'])).release();
-    const scripts = (await log.calls()).map(({ script }) => script);
-    expect(scripts).toEqual(['acquire', 'acquire', 'acquire', 'release', 'release', 'release']);
-  });
-
   test('have a token each, and no common token', async () => {
     const client = fixture.client();
     await client.run(['a', 'b'], async (lock) => {
@@ -58,21 +50,6 @@ describeWithRedisServer('Several keys at once', () => {
       expect(() => lock.fencingToken).toThrow(LockArgumentError);
       expect(() => lock.fencingToken).toThrow('fencingTokens.get(key)');
     });
-  });
-
-  const wrong: [what: string, keys: unknown][] = [
-    ['no key', []],
-    ['one that is empty', ['a', '']],
-    ['one that is no key', ['a', 7]],
-    ['101', Array.from({ length: 101 }, (_, n) => `key ${n}`)],
-  ];
-  test.each(wrong)('throw LockArgumentError before any command for an invalid list: %s', async (_, keys) => {
-    const client = fixture.client();
-    await connected(client);
-    const log = await fixture.commandLog();
-    expect(await rejection(client.acquire(keys as LockKeys))).toBeInstanceOf(LockArgumentError);
-    expect(await rejection(client.tryRun(keys as LockKeys, () => undefined))).toBeInstanceOf(LockArgumentError);
-    expect(await log.calls()).toEqual([]);
   });
 
   test('are limited to 100, not counting duplicates', async () => {
@@ -124,37 +101,6 @@ describeWithRedisServer('Several keys at once', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('get a cooldown after the work, but not if they were released unused', async () => {
-    const [client, other] = [fixture.client(), fixture.client()];
-    const held = await other.acquire('b');
-    expect(await client.tryAcquire(['a', 'b'], { minHold: '1m' })).toBeNull();
-    expect(await fixture.isFree('a')).toBe(true);
-    await held.release();
-
-    const lock = await client.acquire(['a', 'b'], { minHold: '1m' });
-    expect(await lock.release()).toBe('kept');
-    for (const key of ['a', 'b']) {
-      expect(await fixture.fields(key)).toEqual(['@rest']);
-      expect(await fixture.lease(key)).toBeGreaterThan(30_000);
-    }
-  });
-
-  test('throw a LockTimeoutError that names the key and its holder after wait', async () => {
-    const [client, other] = [fixture.client(), fixture.client()];
-    const held = await other.acquire('b');
-    const refused = recordEvents(client, 'refused');
-    const { result: error, ms } = await timed(async () =>
-      timingOut(fixture, 'b', async () => client.acquire(['a', 'b'], { wait: 200 })),
-    );
-    expect(error).toBeInstanceOf(LockTimeoutError);
-    expect(error).toMatchObject({ key: 'b', holder: { holder: expect.any(String) } });
-    expect((error as LockTimeoutError).waitedMs).toBeGreaterThanOrEqual(199);
-    expect(ms).toBeLessThan(2_000);
-    expect(refused).toMatchObject([{ key: 'b', code: 'LOCK_TIMEOUT' }]);
-    await held.release();
-    await fixture.expectNothingLeft();
-  });
-
   test('throw LockAbortedError when the signal aborts, and leave nothing behind', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
     const held = await other.acquire('b');
@@ -165,17 +111,6 @@ describeWithRedisServer('Several keys at once', () => {
     expect(await error).toBeInstanceOf(LockAbortedError);
     expect(await error).toMatchObject({ cause: caller.signal.reason });
     await held.release();
-    await fixture.expectNothingLeft();
-  });
-
-  test('throw LockUnavailableError at the deadline if Redis hangs', async () => {
-    const client = fixture.client();
-    await connected(client);
-    fixture.server.pause();
-    const { result: error, ms } = await timed(async () => rejection(client.acquire(['a', 'b'], { wait: 300 })));
-    expect(error).toBeInstanceOf(LockUnavailableError);
-    expect(ms).toBeLessThan(3_000);
-    fixture.server.resume();
     await fixture.expectNothingLeft();
   });
 
@@ -219,5 +154,83 @@ describeWithRedisServer('Several keys at once', () => {
       expect(lock.run(() => currentLock())).toBe(lock);
     }
     await fixture.expectNothingLeft();
+  });
+});
+
+describe('The times and commands of several keys: they', () => {
+  const fixture = VirtualFixture.use();
+
+  test('cost one script per key to acquire and one to release, without contention', async () => {
+    const client = fixture.client();
+    await connected(client);
+    const log = await fixture.commandLog();
+    await (await client.acquire(['a', 'b', 'c'])).release();
+    const scripts = (await log.calls()).map(({ script }) => script);
+    expect(scripts).toEqual(['acquire', 'acquire', 'acquire', 'release', 'release', 'release']);
+  });
+
+  const wrong: [what: string, keys: unknown][] = [
+    ['no key', []],
+    ['one that is empty', ['a', '']],
+    ['one that is no key', ['a', 7]],
+    ['101', Array.from({ length: 101 }, (_, n) => `key ${n}`)],
+  ];
+  test.each(wrong)('throw LockArgumentError before any command for an invalid list: %s', async (_, keys) => {
+    const client = fixture.client();
+    await connected(client);
+    const log = await fixture.commandLog();
+    expect(await rejection(client.acquire(keys as LockKeys))).toBeInstanceOf(LockArgumentError);
+    expect(await rejection(client.tryRun(keys as LockKeys, () => undefined))).toBeInstanceOf(LockArgumentError);
+    expect(await log.calls()).toEqual([]);
+  });
+
+  test('get a cooldown after the work, but not if they were released unused', async () => {
+    const [client, other] = [fixture.client(), fixture.client()];
+    const held = await other.acquire('b');
+    expect(await client.tryAcquire(['a', 'b'], { minHold: '1m' })).toBeNull();
+    expect(await fixture.isFree('a')).toBe(true);
+    await held.release();
+
+    const lock = await client.acquire(['a', 'b'], { minHold: '1m' });
+    expect(await lock.release()).toBe('kept');
+    for (const key of ['a', 'b']) {
+      expect(await fixture.fields(key)).toEqual(['@rest']);
+      expectBetween(await fixture.lease(key), 59_997, 60_000);
+    }
+  });
+
+  test('throw a LockTimeoutError that names the key and its holder after wait', async () => {
+    const [client, other] = [fixture.client(), fixture.client()];
+    const held = await other.acquire('b');
+    const refused = recordEvents(client, 'refused');
+    const { result: error, ms } = await timed(async () => rejection(client.acquire(['a', 'b'], { wait: 200 })));
+    expect(error).toBeInstanceOf(LockTimeoutError);
+    expect(error).toMatchObject({ key: 'b', holder: { holder: expect.any(String) } });
+    expectBetween((error as LockTimeoutError).waitedMs, 199, 201);
+    expectBetween(ms, 200, 202);
+    expect(refused).toMatchObject([{ key: 'b', code: 'LOCK_TIMEOUT' }]);
+    await held.release();
+    await fixture.expectNothingLeft();
+  });
+
+  test('throw LockUnavailableError at the deadline if Redis hangs', async () => {
+    const client = fixture.client();
+    await connected(client);
+    const restore = fixture.cutOff(client);
+    const { result: error, ms } = await timed(async () => rejection(client.acquire(['a', 'b'], { wait: 300 })));
+    expect(error).toBeInstanceOf(LockUnavailableError);
+    expectBetween(ms, 300, 302);
+    restore();
+    await fixture.expectNothingLeft();
+  });
+
+  test('are all renewed, and all extended by extend', async () => {
+    const client = fixture.client();
+    const lock = await client.acquire(['a', 'b'], { ttl: '2s' });
+    await Promise.all([fixture.untilRenewed('a', 1), fixture.untilRenewed('b', 1)]);
+    expectBetween(await lock.extend('1m'), certain(60_000) - 1, certain(60_000));
+    for (const key of lock.keys) expectBetween(await fixture.lease(key), 59_999, 60_000);
+    expect(await lock.release()).toBe('released');
+    expect(() => lock.assertHeld()).toThrow('already released');
   });
 });

@@ -1,21 +1,26 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import type { LockHandle, LockOptions, ReadWriteLock } from 'nestjs-redis-lock';
+import { expectBetween } from '../../support/bounds.js';
+import type { ClientFixture } from '../../support/client-fixture.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 import { haveListened } from './listening.js';
+
+function locksOf(fixture: ClientFixture): [ReadWriteLock, ReadWriteLock] {
+  return [fixture.client().readWrite('doc'), fixture.client().readWrite('doc')];
+}
+
+async function queued(lock: ReadWriteLock, count: number): Promise<void> {
+  await waitFor(async () => (await lock.inspect()).queued === count);
+}
 
 describeWithRedisServer('A read/write lock', () => {
   const fixture = LockFixture.use();
 
-  function twoNodes(): [ReadWriteLock, ReadWriteLock] {
-    return [fixture.client().readWrite('doc'), fixture.client().readWrite('doc')];
-  }
-
-  async function queued(lock: ReadWriteLock, count: number): Promise<void> {
-    await waitFor(async () => (await lock.inspect()).queued === count);
-  }
+  const twoNodes = () => locksOf(fixture);
 
   test('lets readers in together and a writer alone', async () => {
     const nodes = twoNodes();
@@ -65,70 +70,6 @@ describeWithRedisServer('A read/write lock', () => {
     await fixture.expectNothingLeft();
   });
 
-  test("case 50: keeps a reader's longer lease when a reader with a short lease leaves", async () => {
-    const [mine, theirs] = twoNodes();
-    const long = await mine.read.acquire({ ttl: '60s' });
-    const short = await theirs.read.acquire({ ttl: 1_000 });
-    await short.release();
-    const [left] = (await mine.inspect()).readers;
-    expect(left).toMatchObject({ token: long.fencingToken });
-    expect(left?.remainingMs).toBeGreaterThan(30_000);
-    expect(await theirs.write.tryAcquire()).toBeNull();
-    await long.release();
-    await fixture.expectNothingLeft();
-  });
-
-  test("makes a writer wait for the other reader when one reader's lease expires", async () => {
-    const [mine, theirs] = twoNodes();
-    await mine.read.acquire({ ttl: 400, renew: false });
-    const kept = await mine.read.acquire({ ttl: '60s' });
-    const writer = theirs.write.acquire({ wait: '50s' });
-    await queued(mine, 1);
-    await waitFor(async () => (await mine.inspect()).readers.length === 1);
-    expect((await mine.inspect()).writer).toBeUndefined();
-    await kept.release();
-    await (await writer).release();
-    await fixture.expectNothingLeft();
-  });
-
-  test('admits simultaneous readers with one acquisition, and gives each its own token and release', async () => {
-    const [mine, theirs] = twoNodes();
-    const log = await fixture.commandLog();
-    const readers = await Promise.all(Array.from({ length: 10 }, async () => mine.read.acquire({ wait: '50s' })));
-    expect((await log.calls()).map(({ script }) => script)).toEqual(['acquire']);
-    const tokens = readers.map(({ fencingToken }) => fencingToken);
-    const [first = 0] = tokens;
-    expect(tokens).toEqual(Array.from({ length: 10 }, (_, index) => first + index));
-    for (const reader of readers) {
-      expect(await theirs.write.tryAcquire()).toBeNull();
-      expect(await reader.release()).toBe('released');
-      expect(reader.held).toBe(false);
-    }
-    const writer = await theirs.write.acquire();
-    expect(writer.fencingToken).toBeGreaterThan(tokens[9] ?? Infinity);
-    await writer.release();
-    await fixture.expectNothingLeft();
-  });
-
-  test('lets readers that share an acquisition be lost separately, and loses all of them with the lock', async () => {
-    const [mine, theirs] = twoNodes();
-    const acquiring = ([500, '60s', '60s'] as const).map(async (maxHold) =>
-      mine.read.acquire({ wait: '50s', ttl: '2s', maxHold }),
-    );
-    const [short, ...others] = (await Promise.all(acquiring)) as [LockHandle, LockHandle, LockHandle];
-    await waitFor(() => short.signal.aborted);
-    expect(short.lost).toMatchObject({ reason: 'maxHold' });
-    expect(await short.release()).toBe('lost');
-    const [left] = (await mine.inspect()).readers;
-    await waitFor(async () => ((await mine.inspect()).readers[0]?.remainingMs ?? 0) > (left?.remainingMs ?? Infinity));
-    expect(others.map(({ held }) => held)).toEqual([true, true]);
-    expect(await theirs.write.tryAcquire()).toBeNull();
-    await fixture.redis.del(fixture.redisKey('doc'));
-    await waitFor(() => others.every(({ signal }) => signal.aborted));
-    expect(others.map(({ lost }) => lost?.reason)).toEqual(['taken', 'taken']);
-    await fixture.redis.del(fixture.redisKey('doc'));
-  });
-
   test('does not share an acquisition among readers with different lease options', async () => {
     const [mine] = twoNodes();
     const leases: LockOptions[] = [
@@ -140,29 +81,6 @@ describeWithRedisServer('A read/write lock', () => {
     const readers = await Promise.all(leases.map(async (lease) => mine.read.acquire({ wait: '50s', ...lease })));
     expect((await mine.inspect()).readers).toHaveLength(4);
     await Promise.all(readers.map(async (reader) => reader.release()));
-    await fixture.expectNothingLeft();
-  });
-
-  test('downgrades a writer to a reader, and admits readers but no other writer in between', async () => {
-    const [mine, theirs] = twoNodes();
-    await haveListened(async () => mine.inspect(), mine.write, theirs.write);
-    const writer = await mine.write.acquire({ ttl: '2s' });
-    const reader = theirs.read.acquire({ wait: '50s' });
-    await queued(mine, 1);
-    const next = theirs.write.acquire({ wait: '50s' });
-    await queued(mine, 2);
-    await writer.downgrade();
-    const reading = await reader;
-    expect(reading.fencingToken).toBeGreaterThan(writer.fencingToken);
-    await writer.downgrade();
-    expect((await mine.inspect()).readers).toHaveLength(2);
-    // It is renewed under its new name.
-    const before = performance.now();
-    await waitFor(() => performance.now() - before > 3_000 || !writer.held);
-    expect(writer.held).toBe(true);
-    await reading.release();
-    expect(await writer.release()).toBe('released');
-    await (await next).release();
     await fixture.expectNothingLeft();
   });
 
@@ -244,6 +162,98 @@ describeWithRedisServer('A read/write lock', () => {
       await mine.read.run(async (inside) => expect(inside.fencingToken).toBe(reader.fencingToken));
       void waiting.then(async (lock) => lock.release());
     });
+    await fixture.expectNothingLeft();
+  });
+});
+
+describe('The leases and commands of a read/write lock', () => {
+  const fixture = VirtualFixture.use();
+
+  const twoNodes = () => locksOf(fixture);
+
+  test("case 50: keeps a reader's longer lease when a reader with a short lease leaves", async () => {
+    const [mine, theirs] = twoNodes();
+    const long = await mine.read.acquire({ ttl: '60s' });
+    const short = await theirs.read.acquire({ ttl: 1_000 });
+    await short.release();
+    const [left] = (await mine.inspect()).readers;
+    expect(left).toMatchObject({ token: long.fencingToken });
+    expectBetween(left?.remainingMs, 59_994, 60_000);
+    expect(await theirs.write.tryAcquire()).toBeNull();
+    await long.release();
+    await fixture.expectNothingLeft();
+  });
+
+  test("makes a writer wait for the other reader when one reader's lease expires", async () => {
+    const [mine, theirs] = twoNodes();
+    await mine.read.acquire({ ttl: 400, renew: false });
+    const kept = await mine.read.acquire({ ttl: '60s' });
+    const writer = theirs.write.acquire({ wait: '50s' });
+    await queued(mine, 1);
+    await waitFor(async () => (await mine.inspect()).readers.length === 1);
+    expect((await mine.inspect()).writer).toBeUndefined();
+    await kept.release();
+    await (await writer).release();
+    await fixture.expectNothingLeft();
+  });
+
+  test('admits simultaneous readers with one acquisition, and gives each its own token and release', async () => {
+    const [mine, theirs] = twoNodes();
+    const log = await fixture.commandLog();
+    const readers = await Promise.all(Array.from({ length: 10 }, async () => mine.read.acquire({ wait: '50s' })));
+    expect((await log.calls()).map(({ script }) => script)).toEqual(['acquire']);
+    const tokens = readers.map(({ fencingToken }) => fencingToken);
+    const [first = 0] = tokens;
+    expect(tokens).toEqual(Array.from({ length: 10 }, (_, index) => first + index));
+    for (const reader of readers) {
+      expect(await theirs.write.tryAcquire()).toBeNull();
+      expect(await reader.release()).toBe('released');
+      expect(reader.held).toBe(false);
+    }
+    const writer = await theirs.write.acquire();
+    expect(writer.fencingToken).toBeGreaterThan(tokens[9] ?? Infinity);
+    await writer.release();
+    await fixture.expectNothingLeft();
+  });
+
+  test('lets readers that share an acquisition be lost separately, and loses all of them with the lock', async () => {
+    const [mine, theirs] = twoNodes();
+    const acquiring = ([500, '60s', '60s'] as const).map(async (maxHold) =>
+      mine.read.acquire({ wait: '50s', ttl: '2s', maxHold }),
+    );
+    const [short, ...others] = (await Promise.all(acquiring)) as [LockHandle, LockHandle, LockHandle];
+    await waitFor(() => short.signal.aborted);
+    expect(short.lost).toMatchObject({ reason: 'maxHold' });
+    expect(await short.release()).toBe('lost');
+    const [left] = (await mine.inspect()).readers;
+    await waitFor(async () => ((await mine.inspect()).readers[0]?.remainingMs ?? 0) > (left?.remainingMs ?? Infinity));
+    expect(others.map(({ held }) => held)).toEqual([true, true]);
+    expect(await theirs.write.tryAcquire()).toBeNull();
+    await fixture.redis.del(fixture.redisKey('doc'));
+    await waitFor(() => others.every(({ signal }) => signal.aborted));
+    expect(others.map(({ lost }) => lost?.reason)).toEqual(['taken', 'taken']);
+    await fixture.redis.del(fixture.redisKey('doc'));
+  });
+
+  test('downgrades a writer to a reader, and admits readers but no other writer in between', async () => {
+    const [mine, theirs] = twoNodes();
+    await haveListened(async () => mine.inspect(), mine.write, theirs.write);
+    const writer = await mine.write.acquire({ ttl: '2s' });
+    const reader = theirs.read.acquire({ wait: '50s' });
+    await queued(mine, 1);
+    const next = theirs.write.acquire({ wait: '50s' });
+    await queued(mine, 2);
+    await writer.downgrade();
+    const reading = await reader;
+    expect(reading.fencingToken).toBeGreaterThan(writer.fencingToken);
+    await writer.downgrade();
+    expect((await mine.inspect()).readers).toHaveLength(2);
+    // It is renewed under its new name.
+    await fixture.sleep(3_000);
+    expect(writer.held).toBe(true);
+    await reading.release();
+    expect(await writer.release()).toBe('released');
+    await (await next).release();
     await fixture.expectNothingLeft();
   });
 });

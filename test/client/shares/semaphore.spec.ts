@@ -1,21 +1,25 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockTimeoutError, type LockHandle, type Semaphore } from 'nestjs-redis-lock';
+import { expectBetween } from '../../support/bounds.js';
+import type { ClientFixture } from '../../support/client-fixture.js';
 import { LockFixture } from '../../support/lock-fixture.js';
+import { timed, rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { deferred, waitFor } from '../../support/wait-for.js';
-import { timingOut } from '../../support/timing-out.js';
 import { haveListened } from './listening.js';
-import { withFrozenClock } from '../../support/frozen-clock.js';
 
 const MINUTE = 60_000;
+
+/** The same semaphore, as two nodes have it. */
+function semaphoresOf(fixture: ClientFixture, permits: number): [Semaphore, Semaphore] {
+  return [fixture.client().semaphore('pool', { permits }), fixture.client().semaphore('pool', { permits })];
+}
 
 describeWithRedisServer('A semaphore', () => {
   const fixture = LockFixture.use();
 
-  /** The same semaphore, as two nodes have it. */
-  function twoNodes(permits: number): [Semaphore, Semaphore] {
-    return [fixture.client().semaphore('pool', { permits }), fixture.client().semaphore('pool', { permits })];
-  }
+  const twoNodes = (permits: number) => semaphoresOf(fixture, permits);
 
   test('admits as many callers as it has permits, across all nodes', async () => {
     const nodes = twoNodes(5);
@@ -59,25 +63,6 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('grants a permit to a waiter with the release, in one message', async () => {
-    const [mine, theirs] = twoNodes(1);
-    await haveListened(async () => mine.inspect(), mine, theirs);
-    // While the clock is frozen, the renewal that confirms the grant doesn't become due.
-    await withFrozenClock(async () => {
-      const lock = await mine.acquire();
-      const waiting = theirs.acquire({ wait: '50s' });
-      await waitFor(async () => (await mine.inspect()).queued === 1);
-      const log = await fixture.commandLog();
-      await lock.release();
-      const next = await waiting;
-      // The waiter may have polled before the release.
-      const scripts = await log.scripts();
-      expect(scripts.slice(scripts.findIndex((script) => script !== 'acquire'))).toEqual(['release']);
-      await next.release();
-    });
-    await fixture.expectNothingLeft();
-  });
-
   test('does not let small fair requests overtake a large one', async () => {
     const [mine, theirs] = twoNodes(3);
     await haveListened(async () => mine.inspect(), mine, theirs, { take: 3 });
@@ -114,23 +99,6 @@ describeWithRedisServer('A semaphore', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('hands permits over to local waiters, each with its own token', async () => {
-    const [mine] = twoNodes(2);
-    const log = await fixture.commandLog();
-    const tokens: number[] = [];
-    const work = async (lock: LockHandle): Promise<void> => {
-      tokens.push(lock.fencingToken);
-      await new Promise(setImmediate);
-    };
-    await withFrozenClock(async () =>
-      Promise.all(Array.from({ length: 200 }, async () => mine.run(work, { wait: '50s' }))),
-    );
-    expect(new Set(tokens).size).toBe(200);
-    expect(tokens.filter((token) => tokens.includes(token - 1)).length).toBeGreaterThan(100);
-    expect((await log.calls()).length).toBeLessThan(200);
-    await fixture.expectNothingLeft();
-  });
-
   test('admits callers at once while it has room', async () => {
     const [mine] = twoNodes(100);
     const locks = await Promise.all(Array.from({ length: 100 }, async () => mine.acquire({ wait: '50s' })));
@@ -138,17 +106,6 @@ describeWithRedisServer('A semaphore', () => {
     expect(new Set(locks.map(({ fencingToken }) => fencingToken)).size).toBe(100);
     await Promise.all(locks.map(async (lock) => lock.release()));
     await fixture.expectNothingLeft();
-  });
-
-  test('shows who holds permits', async () => {
-    const [semaphore] = twoNodes(4);
-    const lock = await semaphore.acquire({ take: 3, ttl: MINUTE });
-    const { holders, ...counts } = await semaphore.inspect();
-    expect(counts).toEqual({ permits: 4, available: 1, queued: 0 });
-    expect(holders).toEqual([expect.objectContaining({ permits: 3, token: lock.fencingToken })]);
-    expect(holders[0]?.remainingMs).toBeGreaterThan(MINUTE - 30_000);
-    await lock.release();
-    expect(await semaphore.inspect()).toEqual({ permits: 4, available: 4, holders: [], queued: 0 });
   });
 
   test('can be given more permits while callers wait, and fewer while they are held', async () => {
@@ -167,6 +124,69 @@ describeWithRedisServer('A semaphore', () => {
     }
     await (await mine.acquire({ wait: 0 })).release();
     await fixture.expectNothingLeft();
+  });
+
+  test('lets nested calls re-enter, one at a time', async () => {
+    const [semaphore] = twoNodes(1);
+    const order: string[] = [];
+    await semaphore.run(async (outer) => {
+      const nested = async (name: string): Promise<void> =>
+        semaphore.run(async (inner) => {
+          expect(inner.fencingToken).toBe(outer.fencingToken);
+          order.push(`${name} begins`);
+          await new Promise(setImmediate);
+          order.push(`${name} ends`);
+        });
+      await Promise.all([nested('a'), nested('b')]);
+    });
+    expect(order).toEqual(['a begins', 'a ends', 'b begins', 'b ends']);
+    await fixture.expectNothingLeft();
+  });
+});
+
+describe('The times and commands of a semaphore', () => {
+  const fixture = VirtualFixture.use();
+
+  const twoNodes = (permits: number) => semaphoresOf(fixture, permits);
+
+  test('grants a permit to a waiter with the release, in one message, and the waiter confirms it', async () => {
+    const [mine, theirs] = twoNodes(1);
+    await haveListened(async () => mine.inspect(), mine, theirs);
+    const lock = await mine.acquire();
+    const waiting = theirs.acquire({ wait: '50s' });
+    await waitFor(async () => (await mine.inspect()).queued === 1);
+    const log = await fixture.commandLog();
+    await lock.release();
+    const next = await waiting;
+    expect(await log.scripts()).toEqual(['release', 'renew']);
+    await next.release();
+    await fixture.expectNothingLeft();
+  });
+
+  test('hands permits over to local waiters, each with its own token', async () => {
+    const [mine] = twoNodes(2);
+    const log = await fixture.commandLog();
+    const tokens: number[] = [];
+    const work = async (lock: LockHandle): Promise<void> => {
+      tokens.push(lock.fencingToken);
+      await new Promise(setImmediate);
+    };
+    await Promise.all(Array.from({ length: 200 }, async () => mine.run(work, { wait: '50s' })));
+    expect(new Set(tokens).size).toBe(200);
+    expect(tokens.filter((token) => tokens.includes(token - 1))).toHaveLength(196);
+    expectBetween((await log.calls()).length, 8, 12);
+    await fixture.expectNothingLeft();
+  });
+
+  test('shows who holds permits', async () => {
+    const [semaphore] = twoNodes(4);
+    const lock = await semaphore.acquire({ take: 3, ttl: MINUTE });
+    const { holders, ...counts } = await semaphore.inspect();
+    expect(counts).toEqual({ permits: 4, available: 1, queued: 0 });
+    expect(holders).toEqual([expect.objectContaining({ permits: 3, token: lock.fencingToken })]);
+    expectBetween(holders[0]?.remainingMs, MINUTE - 1, MINUTE);
+    await lock.release();
+    expect(await semaphore.inspect()).toEqual({ permits: 4, available: 4, holders: [], queued: 0 });
   });
 
   test('keeps a lease of its own for each holder, renews them, and loses one at a time', async () => {
@@ -197,33 +217,17 @@ describeWithRedisServer('A semaphore', () => {
     const lock = await semaphore.acquire({ minHold: 2_000 });
     expect(await lock.release()).toBe('kept');
     expect(await semaphore.inspect()).toMatchObject({ available: 0, holders: [] });
-    const next = await semaphore.acquire({ wait: '50s' });
-    expect(next.fencingToken - lock.fencingToken).toBeGreaterThanOrEqual(1_990_000);
+    const { result: next, ms } = await timed(async () => semaphore.acquire({ wait: '50s' }));
+    expectBetween(ms, 1_997, 2_020);
     await next.release();
-    await fixture.expectNothingLeft();
-  });
-
-  test('lets nested calls re-enter, one at a time', async () => {
-    const [semaphore] = twoNodes(1);
-    const order: string[] = [];
-    await semaphore.run(async (outer) => {
-      const nested = async (name: string): Promise<void> =>
-        semaphore.run(async (inner) => {
-          expect(inner.fencingToken).toBe(outer.fencingToken);
-          order.push(`${name} begins`);
-          await new Promise(setImmediate);
-          order.push(`${name} ends`);
-        });
-      await Promise.all([nested('a'), nested('b')]);
-    });
-    expect(order).toEqual(['a begins', 'a ends', 'b begins', 'b ends']);
     await fixture.expectNothingLeft();
   });
 
   test('rejects a waiter at its deadline or on abort, and leaves nothing in the queue', async () => {
     const [mine, theirs] = twoNodes(1);
     const lock = await mine.acquire();
-    const late = await timingOut(fixture, 'pool', async () => theirs.acquire({ wait: 200 }));
+    const { result: late, ms } = await timed(async () => rejection(theirs.acquire({ wait: 200 })));
+    expectBetween(ms, 200, 201);
     expect(late).toBeInstanceOf(LockTimeoutError);
     expect(late).toMatchObject({ holder: { holder: expect.any(String) }, key: 'pool' });
     const caller = new AbortController();

@@ -1,12 +1,14 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockLostError } from 'nestjs-redis-lock';
+import { expectBetween, certain } from '../../support/bounds.js';
+import { LockFixture } from '../../support/lock-fixture.js';
 import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Holding: each caller gets its own lease', () => {
-  const fixture = LockFixture.use();
+describe('Holding: each caller gets its own lease', () => {
+  const fixture = VirtualFixture.use();
 
   test('case 16: a short lease after a long one in the same process stays short, also after renewals', async () => {
     const client = fixture.client();
@@ -21,8 +23,8 @@ describeWithRedisServer('Holding: each caller gets its own lease', () => {
       await fixture.untilRenewed('order', 1);
       leases.push(await fixture.lease('order'));
     }
-    expect(Math.max(...leases)).toBeLessThanOrEqual(2_000);
-    expect(short.remaining).toBeLessThanOrEqual(2_000);
+    for (const lease of leases) expectBetween(lease, 1_994, 2_000);
+    expect(short.remaining).toBeLessThanOrEqual(certain(2_000));
     expect(await short.release()).toBe('released');
     await fixture.expectNothingLeft();
   });
@@ -35,8 +37,8 @@ describeWithRedisServer('Holding: each caller gets its own lease', () => {
     await short.release();
 
     const long = await acquiring;
-    expect(await fixture.lease('order')).toBeGreaterThan(3_500_000);
-    expect(long.remaining).toBeGreaterThan(3_500_000);
+    expectBetween(await fixture.lease('order'), 3_599_999, 3_600_000);
+    expectBetween(long.remaining, certain(3_600_000) - 1, certain(3_600_000));
     expect(await long.release()).toBe('released');
     await fixture.expectNothingLeft();
   });
@@ -81,11 +83,24 @@ describeWithRedisServer('Holding: each caller gets its own lease', () => {
     await fixture.expectNothingLeft();
   });
 
+  test('case 17: extend reports a loss after the lease has expired, and the key stays free', async () => {
+    const client = fixture.client();
+    const lock = await client.acquire('order', { ttl: 300, renew: false });
+    await waitFor(async () => fixture.isFree('order'));
+    expect(await rejection(lock.extend('1m'))).toBeInstanceOf(LockLostError);
+    expect(await fixture.isFree('order')).toBe(true);
+    await fixture.expectNothingLeft();
+  });
+});
+
+describeWithRedisServer('Holding: a lease that has ended on a real server', () => {
+  const fixture = LockFixture.use();
+
   test('case 17: a renewal that arrives after the release does not restore the lock', async () => {
     const client = fixture.client();
     const log = await fixture.commandLog();
-    const lock = await client.acquire('order', { ttl: '2s' });
-    await fixture.untilRenewed('order', 1);
+    const lock = await client.acquire('order', { ttl: '1m', renew: 100 });
+    await waitFor(async () => (await log.count('renew')) > 0);
     expect(await lock.release()).toBe('released');
 
     // Replay the exact command that the client sent.
@@ -111,15 +126,6 @@ describeWithRedisServer('Holding: each caller gets its own lease', () => {
     expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(before);
     expect(await fixture.lease('order')).toBeLessThanOrEqual(30_000);
     expect(await next.release()).toBe('released');
-    await fixture.expectNothingLeft();
-  });
-
-  test('case 17: extend reports a loss after the lease has expired, and the key stays free', async () => {
-    const client = fixture.client();
-    const lock = await client.acquire('order', { ttl: 300, renew: false });
-    await waitFor(async () => fixture.isFree('order'));
-    expect(await rejection(lock.extend('1m'))).toBeInstanceOf(LockLostError);
-    expect(await fixture.isFree('order')).toBe(true);
     await fixture.expectNothingLeft();
   });
 

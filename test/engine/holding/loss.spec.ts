@@ -1,14 +1,14 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockLostError, type LockHandle } from 'nestjs-redis-lock';
-import { connected } from '../../support/connected.js';
-import { withFrozenClock } from '../../support/frozen-clock.js';
+import { expectBetween } from '../../support/bounds.js';
+import { LockFixture } from '../../support/lock-fixture.js';
 import { aborted, recordEvents, rejection, timed } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Holding: a lock that is lost', () => {
-  const fixture = LockFixture.use();
+describe('Holding: a lock that is lost', () => {
+  const fixture = VirtualFixture.use();
 
   test('case 11: the signal aborts at the next renewal after the key is deleted', async () => {
     const client = fixture.client();
@@ -17,13 +17,13 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
       client.run(
         'order',
         async (lock) => {
-          // No renewal must become due while the key still exists.
-          const log = await withFrozenClock(async () => {
-            const log = await fixture.commandLog();
-            await fixture.redis.del(fixture.redisKey('order'));
-            return log;
-          });
-          const { reason } = await aborted(lock);
+          const log = await fixture.commandLog();
+          await fixture.redis.del(fixture.redisKey('order'));
+          const {
+            result: { reason },
+            ms,
+          } = await timed(async () => aborted(lock));
+          expectBetween(ms, 998, 1_002);
           expect(await log.scripts()).toEqual(['renew']);
           expect(reason).toBeInstanceOf(LockLostError);
           expect(reason).toMatchObject({ reason: 'taken', key: 'order', fencingToken: lock.fencingToken });
@@ -43,23 +43,12 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
   test('case 11: the signal aborts at the next renewal if the key has another owner, whose lock stays untouched', async () => {
     const client = fixture.client();
     const lock = await client.acquire('order', { ttl: '3s' });
-    const { log, theirs } = await withFrozenClock(async () => {
-      const log = await fixture.commandLog();
-      return { log, theirs: await fixture.replaceHolder('order') };
-    });
+    const log = await fixture.commandLog();
+    const theirs = await fixture.replaceHolder('order');
 
     const { reason } = await aborted(lock);
     expect(await log.scripts()).toEqual(['renew']);
     expect(reason).toBeInstanceOf(LockLostError);
-    expect(await lock.release()).toBe('lost');
-    expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(theirs);
-    expect(await fixture.lease('order')).toBe(-1);
-  });
-
-  test('case 11: a release before the next renewal reports the loss if the key has another owner, whose lock stays untouched', async () => {
-    const client = fixture.client();
-    const lock = await client.acquire('order', { ttl: '1m' });
-    const theirs = await fixture.replaceHolder('order');
     expect(await lock.release()).toBe('lost');
     expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(theirs);
     expect(await fixture.lease('order')).toBe(-1);
@@ -70,11 +59,11 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
     const error = await rejection(
       client.run(
         'order',
-        (lock) => {
+        async (lock) => {
           const { signal } = lock;
           expect(lock.held).toBe(true);
           lock.assertHeld();
-          block(2_050);
+          await fixture.block(client, 2_001);
           const seen = { held: lock.held, remaining: lock.remaining, aborted: signal.aborted };
           expect(seen).toEqual({ held: false, remaining: 0, aborted: true });
           expect(() => lock.assertHeld()).toThrow(LockLostError);
@@ -103,17 +92,76 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
 
       expect((await aborted(lock as LockHandle)).reason).toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold' });
       expect(lost).toEqual([expect.objectContaining({ key: 'order', reason: 'maxHold' })]);
-      expect(lost[0]?.heldMs).toBeGreaterThan(2_950);
-      expect(lost[0]?.heldMs).toBeLessThan(30_000);
+      expectBetween(lost[0]?.heldMs, 2_999, 3_001);
 
       // The key is free at once, for other processes and for this one.
       const { result: theirs, ms } = await timed(async () => next.acquire('order', { wait: '1m' }));
-      expect(ms).toBeLessThan(5_000);
+      expect(ms).toBeLessThan(6);
       await theirs.release();
       await (await client.acquire('order', { wait: 0 })).release();
       await fixture.expectNothingLeft();
     },
   );
+
+  test('case 18: work that ends after its lease is reported as lost everywhere, even if Redis does not reply to the release', async () => {
+    const client = fixture.client({ commandTimeout: 300 });
+    let restore!: () => void;
+    const error = await rejection(
+      client.run(
+        'order',
+        async () => {
+          restore = fixture.cutOff(client);
+          await fixture.block(client, 350);
+          return 'result';
+        },
+        { ttl: 300, renew: false },
+      ),
+    );
+    restore();
+    expect(error).toMatchObject({ code: 'LOCK_LOST', reason: 'expired', result: 'result' });
+    await fixture.expectNothingLeft();
+  });
+
+  test.each(['is down', 'hangs'])(
+    'case 12: the signal aborts while a Redis that %s still keeps the lease',
+    async (why) => {
+      const client = fixture.client({ commandTimeout: 300 });
+      const lock = await client.acquire('order', { ttl: '1500ms' });
+      const deadline = fixture.now + lock.remaining;
+      const restore = why === 'hangs' ? fixture.cutOff(client) : fixture.stopServers();
+
+      const { reason } = await aborted(lock);
+      expect(reason).toBeInstanceOf(LockLostError);
+      expect(reason).toMatchObject({ reason: 'expired' });
+      expectBetween(fixture.now, deadline - 1, deadline + 1);
+      expectBetween(await fixture.lease('order'), 14, 18);
+      restore();
+      await fixture.expectNothingLeft();
+    },
+  );
+
+  test('case 12: a client with holders and waiters closes within commandTimeout while Redis is down', async () => {
+    const client = fixture.client({ commandTimeout: 200 });
+    await client.acquire('order', { ttl: '1m' });
+    const waiting = rejection(client.acquire('order', { wait: '1m' }));
+    fixture.stopServers();
+    const { ms } = await timed(async () => client.close());
+    expect(await waiting).toMatchObject({ code: 'LOCK_SHUTDOWN' });
+    expect(ms).toBeLessThanOrEqual(202);
+  });
+});
+
+describeWithRedisServer('Holding: a lock that is lost on a real server', () => {
+  const fixture = LockFixture.use();
+
+  test('case 11: a release before the next renewal reports the loss if the key has another owner, whose lock stays untouched', async () => {
+    const client = fixture.client();
+    const lock = await client.acquire('order', { ttl: '1m' });
+    const theirs = await fixture.replaceHolder('order');
+    expect(await lock.release()).toBe('lost');
+    expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(theirs);
+    expect(await fixture.lease('order')).toBe(-1);
+  });
 
   test('case 14: work that blocks the event loop beyond maxHold sees the loss on its next line', async () => {
     const client = fixture.client();
@@ -129,25 +177,6 @@ describeWithRedisServer('Holding: a lock that is lost', () => {
       ),
     );
     expect(error).toMatchObject({ code: 'LOCK_LOST', reason: 'maxHold', result: 'result' });
-    await fixture.expectNothingLeft();
-  });
-
-  test('case 18: work that ends after its lease is reported as lost everywhere, even if Redis does not reply to the release', async () => {
-    const client = fixture.client({ commandTimeout: 300 });
-    await connected(client);
-    const error = await rejection(
-      client.run(
-        'order',
-        () => {
-          fixture.server.pause();
-          block(350);
-          return 'result';
-        },
-        { ttl: 300, renew: false },
-      ),
-    );
-    fixture.server.resume();
-    expect(error).toMatchObject({ code: 'LOCK_LOST', reason: 'expired', result: 'result' });
     await fixture.expectNothingLeft();
   });
 });

@@ -1,56 +1,13 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { currentLock, LockBusyError, LockLostError, type LockClient, type LockHandle } from 'nestjs-redis-lock';
+import { LockFixture } from '../../support/lock-fixture.js';
 import { rejection } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { deferred } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
 
 describeWithRedisServer('Re-entry', () => {
   const fixture = LockFixture.use();
-
-  /** Every way to take the lock for a piece of work. */
-  const ways: Record<string, (client: LockClient, work: (lock: LockHandle) => Promise<unknown>) => Promise<unknown>> = {
-    run: async (client, work) => client.run('order', work),
-    'tryRun with wait 0': async (client, work) => client.tryRun('order', work),
-    'acquire and handle.run': async (client, work) => {
-      await using lock = await client.acquire('order');
-      return await lock.run(async () => work(lock));
-    },
-    'tryAcquire and handle.run': async (client, work) => {
-      await using lock = await client.tryAcquire('order');
-      if (!lock) throw new Error('Not obtained');
-      return await lock.run(async () => work(lock));
-    },
-  };
-  const nestings = Object.keys(ways).flatMap((outer) => Object.keys(ways).map((inner) => [outer, inner] as const));
-  const way = (name: string): (typeof ways)[string] => ways[name] as (typeof ways)[string];
-
-  test.each(nestings)(
-    'case 23: %s with a nested %s on the same key does not deadlock, and keeps its token afterwards',
-    async (outer, inner) => {
-      const client = fixture.client();
-      const log = await fixture.commandLog();
-      const seen: { tokens: number[]; holds: string[][] } = { tokens: [], holds: [] };
-      const look = async (lock: LockHandle): Promise<void> => {
-        seen.tokens.push(lock.fencingToken, currentLock('order').fencingToken);
-        seen.holds.push(await fixture.holds('order'));
-      };
-      await way(outer)(client, async (a) => {
-        await look(a);
-        await way(inner)(client, look);
-        await look(a);
-        expect(a.held).toBe(true);
-        expect(await fixture.client().tryAcquire('order')).toBeNull();
-      });
-
-      expect(new Set(seen.tokens).size).toBe(1);
-      expect(seen.holds).toHaveLength(3);
-      expect(new Set(seen.holds.map(String)).size).toBe(1);
-      const ours = (await log.calls()).filter(({ args }) => seen.holds[0]?.[0]?.startsWith(args[0] ?? ''));
-      expect(ours.map(({ script }) => script)).toEqual(['acquire', 'release']);
-      await fixture.expectNothingLeft();
-    },
-  );
 
   test('case 23: the outer call keeps the lock and continues when the inner work throws', async () => {
     const client = fixture.client();
@@ -223,4 +180,52 @@ describeWithRedisServer('Re-entry', () => {
     });
     await fixture.expectNothingLeft();
   });
+});
+
+describe('Re-entry in every way', () => {
+  const fixture = VirtualFixture.use();
+
+  /** Every way to take the lock for a piece of work. */
+  const ways: Record<string, (client: LockClient, work: (lock: LockHandle) => Promise<unknown>) => Promise<unknown>> = {
+    run: async (client, work) => client.run('order', work),
+    'tryRun with wait 0': async (client, work) => client.tryRun('order', work),
+    'acquire and handle.run': async (client, work) => {
+      await using lock = await client.acquire('order');
+      return await lock.run(async () => work(lock));
+    },
+    'tryAcquire and handle.run': async (client, work) => {
+      await using lock = await client.tryAcquire('order');
+      if (!lock) throw new Error('Not obtained');
+      return await lock.run(async () => work(lock));
+    },
+  };
+  const nestings = Object.keys(ways).flatMap((outer) => Object.keys(ways).map((inner) => [outer, inner] as const));
+  const way = (name: string): (typeof ways)[string] => ways[name] as (typeof ways)[string];
+
+  test.each(nestings)(
+    'case 23: %s with a nested %s on the same key does not deadlock, and keeps its token afterwards',
+    async (outer, inner) => {
+      const client = fixture.client();
+      const log = await fixture.commandLog();
+      const seen: { tokens: number[]; holds: string[][] } = { tokens: [], holds: [] };
+      const look = async (lock: LockHandle): Promise<void> => {
+        seen.tokens.push(lock.fencingToken, currentLock('order').fencingToken);
+        seen.holds.push(await fixture.holds('order'));
+      };
+      await way(outer)(client, async (a) => {
+        await look(a);
+        await way(inner)(client, look);
+        await look(a);
+        expect(a.held).toBe(true);
+        expect(await fixture.client().tryAcquire('order')).toBeNull();
+      });
+
+      expect(new Set(seen.tokens).size).toBe(1);
+      expect(seen.holds).toHaveLength(3);
+      expect(new Set(seen.holds.map(String)).size).toBe(1);
+      const ours = (await log.calls()).filter(({ args }) => seen.holds[0]?.[0]?.startsWith(args[0] ?? ''));
+      expect(ours.map(({ script }) => script)).toEqual(['acquire', 'release']);
+      await fixture.expectNothingLeft();
+    },
+  );
 });

@@ -1,12 +1,14 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockLostError, type LockHandle } from 'nestjs-redis-lock';
+import { expectBetween } from '../../support/bounds.js';
+import { LockFixture } from '../../support/lock-fixture.js';
 import { recordEvents, rejection, timed } from '../../support/outcomes.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
 
-describeWithRedisServer('Releasing', () => {
-  const fixture = LockFixture.use();
+describe('Releasing', () => {
+  const fixture = VirtualFixture.use();
   /** A lease that ends in the middle of the work. */
   const short = { ttl: '400ms', renew: false } as const;
   const untilFree = async (): Promise<unknown> => waitFor(async () => fixture.isFree('order'));
@@ -19,7 +21,7 @@ describeWithRedisServer('Releasing', () => {
     await untilFree();
     const { result: outcome, ms } = await timed(async () => lock.release());
     expect(outcome).toBe('lost');
-    expect(ms).toBeLessThan(5_000);
+    expect(ms).toBeLessThan(1);
     expect(lost).toEqual([expect.objectContaining({ key: 'order', reason: 'expired' })]);
     expect(released).toEqual([]);
     await fixture.expectNothingLeft();
@@ -29,29 +31,13 @@ describeWithRedisServer('Releasing', () => {
     const [client, next] = [fixture.client(), fixture.client()];
     const lock = await client.acquire('order', short);
     const theirs = await next.acquire('order', { ttl: '1m', wait: '1m' });
-    // Their lock may be a grant, which only gets its full lease once it's confirmed.
-    await theirs.extend();
     const before = await fixture.redis.hgetall(fixture.redisKey('order'));
 
     const { result: outcome, ms } = await timed(async () => lock.release());
     expect(outcome).toBe('lost');
-    expect(ms).toBeLessThan(5_000);
+    expect(ms).toBeLessThan(1);
     expect(await fixture.redis.hgetall(fixture.redisKey('order'))).toEqual(before);
-    expect(await fixture.lease('order')).toBeGreaterThan(30_000);
-    expect(await theirs.release()).toBe('released');
-    await fixture.expectNothingLeft();
-  });
-
-  test('case 18: a release returns lost if the lock vanished early, and leaves the new holder untouched', async () => {
-    const [client, next] = [fixture.client(), fixture.client()];
-    const lost = recordEvents(client, 'lost');
-    const lock = await client.acquire('order', { ttl: '1m' });
-    await fixture.redis.del(fixture.redisKey('order'));
-    const theirs = await next.acquire('order', { ttl: '1m' });
-
-    expect(await lock.release()).toBe('lost');
-    expect(lost).toEqual([expect.objectContaining({ reason: 'taken' })]);
-    expect(await fixture.holds('order')).toEqual([expect.stringMatching(new RegExp(`/${theirs.fencingToken}$`))]);
+    expectBetween(await fixture.lease('order'), 59_998, 60_000);
     expect(await theirs.release()).toBe('released');
     await fixture.expectNothingLeft();
   });
@@ -86,43 +72,15 @@ describeWithRedisServer('Releasing', () => {
     await fixture.expectNothingLeft();
   });
 
-  test.each([
-    ['an Error', new Error('Out of stock')],
-    ['a text', 'Out of stock'],
-    ['undefined', undefined],
-  ])('case 19: work that throws %s rejects with that value when the release cannot reach Redis', async (_, own) => {
-    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
-    const released = recordEvents(client, 'released');
-    const outcome = await rejection(
-      client.run('order', () => {
-        proxy.close();
-        throw own as Error;
-      }),
-    );
-    expect(outcome).toBe(own);
-    expect(released).toEqual([expect.objectContaining({ outcome: 'unknown' })]);
-  });
-
-  test('case 19: work that throws rejects with its own error when Redis refuses the release', async () => {
-    const client = fixture.client();
-    const own = new Error('Out of stock');
-    const outcome = await rejection(
-      client.run('order', async () => {
-        await fixture.redis.set(fixture.redisKey('order'), 'something else than a lock');
-        throw own;
-      }),
-    );
-    expect(outcome).toBe(own);
-  });
-
   test('case 20: run resolves in time when Redis hangs at the release, and the lock is released later', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const released = recordEvents(client, 'released');
     let returnedAt = 0;
+    let restore!: () => void;
     const value = await client.run(
       'order',
       () => {
-        fixture.server.pause();
+        restore = fixture.cutOff(client);
         returnedAt = performance.now();
         return 'value';
       },
@@ -130,38 +88,35 @@ describeWithRedisServer('Releasing', () => {
     );
     const ms = performance.now() - returnedAt;
     expect(value).toBe('value');
-    expect(ms).toBeGreaterThan(250);
-    expect(ms).toBeLessThan(3_000);
+    expectBetween(ms, 300, 302);
     expect(released).toEqual([expect.objectContaining({ outcome: 'unknown' })]);
 
-    fixture.server.resume();
+    restore();
     await fixture.expectNothingLeft();
   });
 
   test('case 20: a release returns unknown in time when Redis is unreachable, and completes once Redis is back', async () => {
-    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
+    const client = fixture.client({ commandTimeout: 300 });
     const lock = await client.acquire('order', { ttl: '1m' });
-    proxy.refuse();
-    proxy.cut();
+    const restore = fixture.stopServers();
     const { result: outcome, ms } = await timed(async () => lock.release());
     expect(outcome).toBe('unknown');
-    expect(ms).toBeLessThan(3_000);
+    expectBetween(ms, 300, 302);
     expect(await fixture.holds('order')).toHaveLength(1);
     // Wait until no command of the first release attempt can still be in flight.
-    const returned = performance.now();
-    await waitFor(() => performance.now() - returned > 700);
-    await proxy.accept();
+    await fixture.sleep(700);
+    restore();
     await fixture.expectNothingLeft();
   });
 
   test("case 20: a handle's release returns unknown in time when Redis hangs, and does not throw", async () => {
     const client = fixture.client({ commandTimeout: 300 });
     const lock = await client.acquire('order', { ttl: '1m' });
-    fixture.server.pause();
+    const restore = fixture.cutOff(client);
     const { result: outcome, ms } = await timed(async () => lock.release());
     expect(outcome).toBe('unknown');
-    expect(ms).toBeLessThan(3_000);
-    fixture.server.resume();
+    expectBetween(ms, 300, 302);
+    restore();
     await fixture.expectNothingLeft();
   });
 
@@ -192,6 +147,53 @@ describeWithRedisServer('Releasing', () => {
     }
     expect(await log.count('release')).toBe(2);
     await fixture.expectNothingLeft();
+  });
+});
+
+describeWithRedisServer('Releasing on a real server', () => {
+  const fixture = LockFixture.use();
+
+  test('case 18: a release returns lost if the lock vanished early, and leaves the new holder untouched', async () => {
+    const [client, next] = [fixture.client(), fixture.client()];
+    const lost = recordEvents(client, 'lost');
+    const lock = await client.acquire('order', { ttl: '1m' });
+    await fixture.redis.del(fixture.redisKey('order'));
+    const theirs = await next.acquire('order', { ttl: '1m' });
+
+    expect(await lock.release()).toBe('lost');
+    expect(lost).toEqual([expect.objectContaining({ reason: 'taken' })]);
+    expect(await fixture.holds('order')).toEqual([expect.stringMatching(new RegExp(`/${theirs.fencingToken}$`))]);
+    expect(await theirs.release()).toBe('released');
+    await fixture.expectNothingLeft();
+  });
+
+  test.each([
+    ['an Error', new Error('Out of stock')],
+    ['a text', 'Out of stock'],
+    ['undefined', undefined],
+  ])('case 19: work that throws %s rejects with that value when the release cannot reach Redis', async (_, own) => {
+    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
+    const released = recordEvents(client, 'released');
+    const outcome = await rejection(
+      client.run('order', () => {
+        proxy.close();
+        throw own as Error;
+      }),
+    );
+    expect(outcome).toBe(own);
+    expect(released).toEqual([expect.objectContaining({ outcome: 'unknown' })]);
+  });
+
+  test('case 19: work that throws rejects with its own error when Redis refuses the release', async () => {
+    const client = fixture.client();
+    const own = new Error('Out of stock');
+    const outcome = await rejection(
+      client.run('order', async () => {
+        await fixture.redis.set(fixture.redisKey('order'), 'something else than a lock');
+        throw own;
+      }),
+    );
+    expect(outcome).toBe(own);
   });
 
   test('case 21: releasing a nested handle twice leaves the outer lock held', async () => {

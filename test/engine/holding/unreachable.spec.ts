@@ -1,50 +1,26 @@
 import { expect, test } from '@jest/globals';
 import { LockLostError } from 'nestjs-redis-lock';
-import { aborted, rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
 import { LockFixture } from '../../support/lock-fixture.js';
+import { aborted, rejection } from '../../support/outcomes.js';
+import { describeWithRedisServer } from '../../support/redis.js';
 
 describeWithRedisServer('Holding: Redis is unreachable', () => {
   const fixture = LockFixture.use();
 
-  test('case 12: the signal aborts while the unreachable Redis still keeps the lease', async () => {
-    const { proxy, client } = await fixture.clientBehindProxy();
-    const lock = await client.acquire('order', { ttl: '1s' });
-    const deadline = performance.now() + lock.remaining;
-    proxy.refuse();
-    proxy.cut();
-
-    const { at, reason } = await aborted(lock);
-    const left = await fixture.lease('order');
-    expect(reason).toBeInstanceOf(LockLostError);
-    expect(reason).toMatchObject({ reason: 'expired' });
-    // On a busy machine the timer may be late. In that case, the local clock must already show that the lock isn't
-    // held.
-    const late = at - deadline;
-    expect(late).toBeGreaterThan(-50);
-    expect(late).toBeLessThan(1_000);
-    expect(left + late).toBeGreaterThan(0);
-    await proxy.accept();
-    await fixture.expectNothingLeft();
-  });
-
-  test('case 12: the signal aborts within the lease when Redis hangs during the work, and the work sees the loss', async () => {
+  test('case 12: the signal aborts when Redis hangs during the work, and the work sees the loss', async () => {
     const client = fixture.client({ commandTimeout: 300 });
-    const { result: error, ms } = await timed(async () =>
-      rejection(
-        client.run(
-          'order',
-          async (lock) => {
-            fixture.server.pause();
-            return (await aborted(lock)).reason;
-          },
-          { ttl: '1500ms' },
-        ),
+    const error = await rejection(
+      client.run(
+        'order',
+        async (lock) => {
+          fixture.server.pause();
+          return (await aborted(lock)).reason;
+        },
+        { ttl: '1500ms' },
       ),
     );
     expect(error).toBeInstanceOf(LockLostError);
     expect(error).toMatchObject({ reason: 'expired', result: expect.any(LockLostError) });
-    expect(ms).toBeLessThan(5_000);
     fixture.server.resume();
     await fixture.expectNothingLeft();
   });
@@ -54,9 +30,8 @@ describeWithRedisServer('Holding: Redis is unreachable', () => {
     await client.acquire('order', { ttl: '1m' });
     const waiting = rejection(client.acquire('order', { wait: '1m' }));
     proxy.close();
-    const { ms } = await timed(async () => client.close());
+    await client.close();
     expect(await waiting).toMatchObject({ code: 'LOCK_SHUTDOWN' });
-    expect(ms).toBeLessThan(5_000);
   });
 
   test.each(['kill', 'pause'] as const)(

@@ -1,10 +1,11 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockTimeoutError } from 'nestjs-redis-lock';
 import { STORE_TRACE_AFTER_MS } from '../../../libs/redis-lock/src/engine/observing/holder-trace.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { timingOut } from '../../support/timing-out.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
 describeWithRedisServer('The trace of a holder', () => {
@@ -26,22 +27,19 @@ describeWithRedisServer('The trace of a holder', () => {
     expect(await Promise.all(ours.behind)).toEqual(['trace 1', 'trace 1']);
     await fixture.expectNothingLeft();
   });
+});
 
-  test('is not written for a short lock, nor without telemetry', async () => {
+describe('The trace of a holder, on virtual time', () => {
+  const fixture = VirtualFixture.use();
+
+  test.each([
+    ['is written once the lock has lasted a while', true, STORE_TRACE_AFTER_MS + 2, 1],
+    ['is not written for a shorter lock', true, STORE_TRACE_AFTER_MS - 2, 0],
+    ['is not written without telemetry', false, 5_000, 0],
+  ])('%s', async (_, isObserved, heldMs, writes) => {
     const log = await fixture.commandLog();
-    const client = fixture.client({ telemetry: new RecordedTelemetry() });
-    const short: string[] = [];
-    await waitFor(async () => {
-      const key = `short-${performance.now()}`;
-      const began = performance.now();
-      await client.run(key, () => undefined);
-      // On a busy machine, even a short lock can last long enough to leave a trace.
-      if (performance.now() - began < STORE_TRACE_AFTER_MS) short.push(key);
-      return short.length === 10;
-    });
-    const plain = await fixture.client().acquire('b');
-    await waitFor(() => plain.remaining < 29_500);
-    await plain.release();
-    for (const key of [...short, 'b']) expect(await log.ofKey(`${fixture.redisKey(key)}:trace`)).toEqual([]);
+    const client = fixture.client(isObserved ? { telemetry: new RecordedTelemetry() } : {});
+    await client.run('a', async () => fixture.sleep(heldMs));
+    expect(await log.ofKey(`${fixture.redisKey('a')}:trace`)).toHaveLength(writes);
   });
 });

@@ -1,39 +1,24 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import type { LockClient } from 'nestjs-redis-lock';
+import { POLL_CAP_MS } from 'nestjs-redis-lock/store';
+import { expectBetween } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
-import { callsOf, inboxes, inboxOf, openInboxes, untilListening, untilQueued } from '../../support/queue.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { withFrozenClock } from '../../support/frozen-clock.js';
+import { callsOf, inboxes, openInboxes, untilListening, untilQueued } from '../../support/queue.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
-describeWithRedisServer('Queue: what a contended lock costs', () => {
-  const fixture = LockFixture.use();
+describe('Queue: what a contended lock costs', () => {
+  const fixture = VirtualFixture.use();
 
   /** How many connections Redis has accepted since the statistics were reset. */
   const newConnections = async (): Promise<number> =>
     Number(/total_connections_received:(\d+)/.exec(await fixture.redis.info('stats'))?.[1]);
 
-  /**
-   * Counts the commands that Redis has received since the statistics were reset, and the most polls that are possible.
-   * Open the holder's inbox first: otherwise it opens after a second, and that publishes a message too.
-   */
-  async function costs(work: () => Promise<unknown>, pollers: number): Promise<{ scripts: number; messages: number }> {
+  /** Counts scripts and messages. Open the holder's inbox first, because opening one publishes a message too. */
+  async function costs(work: () => Promise<unknown>): Promise<{ scripts: number; messages: number }> {
     await fixture.redis.config('RESETSTAT');
-    const started = performance.now();
     await work();
-    const polls = pollers * Math.floor((performance.now() - started) / 1_500);
     const scripts = (await callsOf(fixture, 'evalsha')) + (await callsOf(fixture, 'eval'));
-    return { scripts: scripts - polls, messages: await callsOf(fixture, 'publish') };
-  }
-
-  /**
-   * Waits until the clients are queued, and have the replies that say so. A grant that overtakes such a reply costs one
-   * more command, which confirms it. This costs one ping per client, which the tests subtract.
-   */
-  async function untilSeenQueued(clients: LockClient[]): Promise<void> {
-    await untilQueued(fixture, 'order', clients.length);
-    await Promise.all(clients.map(async (client) => client.health()));
+    return { scripts, messages: await callsOf(fixture, 'publish') };
   }
 
   test.each([2, 20])(
@@ -45,12 +30,12 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
       const first = await holder.acquire('order', { ttl: '1m' });
       const { scripts, messages } = await costs(async () => {
         const done = clients.map(async (client) => client.run('order', () => true, { wait: '1m' }));
-        await untilSeenQueued(clients);
+        await untilQueued(fixture, 'order', clients.length);
         await first.release();
         await Promise.all(done);
-      }, count);
+      });
       // The first release, and an acquire, a confirmation and a release of each.
-      expect(scripts - count).toBeLessThanOrEqual(1 + 3 * count);
+      expect(scripts).toBe(1 + 3 * count);
       expect(messages).toBe(count);
       await fixture.expectNothingLeft();
     },
@@ -71,18 +56,18 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
           await (previous = lock.release());
         }),
       );
-      await untilSeenQueued(clients);
+      await untilQueued(fixture, 'order', clients.length);
       await first.release();
       await Promise.all(done);
-    }, 4);
+    });
     // The first release, one acquire per process, and for each caller a confirmation and a release, which also queues
     // the next caller.
-    expect(scripts - 4).toBeLessThanOrEqual(1 + 4 + 200);
-    expect(messages).toBeLessThanOrEqual(100);
+    expect(scripts).toBe(1 + 4 + 200);
+    expect(messages).toBe(100);
     await fixture.expectNothingLeft();
   });
 
-  test('a burst of four clients with 25 callers each costs at most one command per two hand-overs', async () => {
+  test('a burst of four clients with 25 callers each costs two commands and one message per 17 callers', async () => {
     const holder = fixture.client();
     const clients = Array.from({ length: 4 }, () => fixture.client());
     await openInboxes(fixture, holder, ...clients);
@@ -92,10 +77,10 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
         Array.from({ length: 25 }, async () => client.run('order', () => true, { wait: '1m' })),
       );
       await untilQueued(fixture, 'order', 4);
-      await withFrozenClock(async () => Promise.all([first.release(), ...done]));
-    }, 4);
-    expect(scripts).toBeLessThanOrEqual(50);
-    expect(messages).toBeLessThanOrEqual(9);
+      await Promise.all([first.release(), ...done]);
+    });
+    // Each client gets the lock twice from Redis.
+    expect([scripts, messages]).toEqual([1 + 4 + 2 * 8, 8]);
     await fixture.expectNothingLeft();
   });
 
@@ -105,7 +90,7 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     const { scripts, messages } = await costs(async () => {
       for (let round = 0; round < 50; round++) await client.run(`order-${round % 5}`, () => true, { wait: '1m' });
       expect(await client.tryRun('order-0', () => 'free')).toEqual({ ran: true, value: 'free' });
-    }, 0);
+    });
     expect([scripts, messages]).toEqual([102, 0]);
     expect([await inboxes(fixture), await newConnections()]).toEqual([[], 0]);
     await fixture.expectNothingLeft();
@@ -135,20 +120,11 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     await Promise.all(locks.map(async (lock) => lock.release()));
     await Promise.all(waiting);
     const again = await holder.acquire('order-0', { ttl: '1m' });
-    const [hold = ''] = await fixture.holds('order-0');
     const last = client.acquire('order-0', { wait: '1m' });
     await untilQueued(fixture, 'order-0', 1);
     await again.release();
     await (await last).release();
-    // On a busy machine, the holder may have held its locks long enough to open an inbox too, or be about to.
-    // Count connections, not commands: a client repeats SUBSCRIBE to check its inbox when polls overtake its messages.
-    const open = await waitFor(async () => {
-      const found = await inboxes(fixture);
-      return (await newConnections()) === found.length && found;
-    });
-    expect(open).toContain(inbox);
-    expect(open.length).toBeLessThanOrEqual(2);
-    expect((await log.subscriptions()).filter((channel) => channel !== inboxOf(fixture, hold))).toEqual([inbox]);
+    expect([await inboxes(fixture), await log.subscriptions(), await newConnections()]).toEqual([[inbox], [inbox], 1]);
     expect(await Promise.all(['psubscribe', 'ssubscribe'].map(async (name) => callsOf(fixture, name)))).toEqual([0, 0]);
     await fixture.expectNothingLeft();
   });
@@ -161,12 +137,10 @@ describeWithRedisServer('Queue: what a contended lock costs', () => {
     const queue = `${fixture.redisKey('order')}:queue`;
     const [, arrival] = await fixture.redis.zrange(queue, 0, 0, 'WITHSCORES');
     expect(Number(arrival)).toBeGreaterThan(lock.fencingToken);
-    const left = await fixture.redis.pttl(queue);
-    expect(left).toBeGreaterThan(0);
-    expect(left).toBeLessThanOrEqual(7_500);
+    expectBetween(await fixture.redis.pttl(queue), 7_495, 7_500);
     // Each poll renews the queue's expiry.
-    await waitFor(async () => (await fixture.redis.pttl(queue)) < 7_000);
-    await waitFor(async () => (await fixture.redis.pttl(queue)) > 7_000);
+    await fixture.sleep(10_000);
+    expectBetween(await fixture.redis.pttl(queue), 7_500 - POLL_CAP_MS, 7_500);
     await lock.release();
     const mine = await waiting;
     expect(mine.fencingToken).toBeGreaterThan(Number(arrival));

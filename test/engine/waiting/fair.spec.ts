@@ -1,34 +1,15 @@
-import { expect, test } from '@jest/globals';
-import type { LockClient } from 'nestjs-redis-lock';
-import { callsOf, openInboxes, pass, queueOf, untilQueued } from '../../support/queue.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describe, expect, test } from '@jest/globals';
+import type { LockClient, LockOptions } from 'nestjs-redis-lock';
+import { GRANT_CONFIRM_MS, POLL_CAP_MS } from 'nestjs-redis-lock/store';
 import { LockFixture } from '../../support/lock-fixture.js';
+import { MemoryFixture, outcomeOf } from '../../support/memory-fixture.js';
+import { rejection } from '../../support/outcomes.js';
+import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/queue.js';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
 describeWithRedisServer('Queue: fair: true', () => {
   const fixture = LockFixture.use();
-
-  test('serves alternating callers of two clients in order of arrival, each through Redis', async () => {
-    const [holder, a, b] = [fixture.client(), fixture.client(), fixture.client()];
-    // A holder opens its inbox after a second, and that publishes a message too.
-    await openInboxes(fixture, holder, a, b);
-    const first = await holder.acquire('order', { ttl: '1m' });
-    const served: number[] = [];
-    const callers: Promise<void>[] = [];
-    for (let n = 0; n < 20; n++) {
-      const work = (): number => served.push(n);
-      const client = n % 3 === 0 ? a : b;
-      callers.push(client.run('order', work, { fair: true, wait: '1m' }).then(() => undefined));
-      await untilQueued(fixture, 'order', n + 1);
-    }
-    await fixture.redis.config('RESETSTAT');
-    await first.release();
-    await Promise.all(callers);
-
-    expect(served).toEqual(Array.from({ length: 20 }, (_, n) => n));
-    expect(await callsOf(fixture, 'publish')).toBe(20);
-    await fixture.expectNothingLeft();
-  });
 
   test('makes no local hand-over, so a caller of another client that arrived in between is not overtaken', async () => {
     const [a, b] = [fixture.client(), fixture.client()];
@@ -69,6 +50,32 @@ describeWithRedisServer('Queue: fair: true', () => {
     expect(served).toEqual(['one', 'three']);
     await fixture.expectNothingLeft();
   });
+});
+
+describe('Queue: fair: true, on virtual time', () => {
+  const fixture = VirtualFixture.use();
+
+  test('serves alternating callers of two clients in order of arrival, each through Redis', async () => {
+    const [holder, a, b] = [fixture.client(), fixture.client(), fixture.client()];
+    // A holder opens its inbox after a second, and that publishes a message too.
+    await openInboxes(fixture, holder, a, b);
+    const first = await holder.acquire('order', { ttl: '1m' });
+    const served: number[] = [];
+    const callers: Promise<void>[] = [];
+    for (let n = 0; n < 20; n++) {
+      const work = (): number => served.push(n);
+      const client = n % 3 === 0 ? a : b;
+      callers.push(client.run('order', work, { fair: true, wait: '1m' }).then(() => undefined));
+      await untilQueued(fixture, 'order', n + 1);
+    }
+    await fixture.redis.config('RESETSTAT');
+    await first.release();
+    await Promise.all(callers);
+
+    expect(served).toEqual(Array.from({ length: 20 }, (_, n) => n));
+    expect(await callsOf(fixture, 'publish')).toBe(20);
+    await fixture.expectNothingLeft();
+  });
 
   test('refuses the next caller once maxWaiters callers are queued', async () => {
     const [holder, client] = [fixture.client(), fixture.client()];
@@ -81,11 +88,69 @@ describeWithRedisServer('Queue: fair: true', () => {
       (error: unknown) => error,
     );
     // If a third caller had queued, it would show up during this time.
-    await pass(200);
+    await fixture.sleep(200);
     expect(await queueOf(fixture, 'order')).toHaveLength(2);
     await first.release();
     for (const each of waiting) await (await each).release();
     expect(await third).toMatchObject({ code: 'LOCK_BUSY' });
     await fixture.expectNothingLeft();
+  });
+});
+
+const FAIR = { fair: true, wait: '1m' } as const;
+
+// A grant that expires unconfirmed marks its process as dead, and all callers of that process lose their places.
+// So a live process must confirm or return every grant, however its holder ends.
+describe.each([
+  ['lock', {}],
+  ['semaphore', { permits: 2, take: 2 }],
+])('A single attempt at a %s', (_, kind) => {
+  const fixture = MemoryFixture.use();
+
+  /** Two fair callers of one process wait, and the first is granted the key and never releases it. */
+  async function nextHolder(first: LockOptions, lostCommands = 0) {
+    const { client, link } = fixture.client();
+    const other = fixture.client().client;
+    const holder = await other.acquire('k', kind);
+    outcomeOf(client.acquire('k', { ...kind, ...FAIR, ...first }));
+    const second = outcomeOf(client.acquire('k', { ...kind, ...FAIR }));
+    await fixture.pass(200);
+    link.faults.lostCommands = lostCommands;
+    await holder.release();
+    for (let ms = 0; ms < 2 * GRANT_CONFIRM_MS + POLL_CAP_MS; ms += 20) {
+      await fixture.pass(20);
+      if (second.value) return 'the fair caller';
+      if (await other.tryAcquire('k', kind)) return `the single attempt, after ${Math.round(ms / 1_000)} s`;
+    }
+    return 'nobody';
+  }
+
+  test.each<LockOptions>([
+    { ttl: 50, renew: false },
+    { ttl: 4_000, renew: false },
+    { maxHold: 100 },
+    { maxHold: 4_000 },
+  ])('does not overtake a fair caller that waits behind a holder with %j', async (first) =>
+    expect(await nextHolder(first)).toBe('the fair caller'),
+  );
+
+  test('overtakes the callers of a process that is cut off until its grant expires', async () => {
+    expect(await nextHolder({}, Infinity)).toBe('the single attempt, after 3 s');
+  });
+});
+
+describeWithRedisServer('A single attempt at a permit in Redis', () => {
+  const fixture = LockFixture.use();
+
+  test('gets neither a free permit nor an expired one while a fair caller waits', async () => {
+    const [client, other] = [fixture.client(), fixture.client()];
+    await openInboxes(fixture, client);
+    await fixture.client().acquire('pool', { permits: 2, ttl: '1m' });
+    const waiting = client.acquire('pool', { permits: 2, take: 2, ...FAIR });
+    await untilQueued(fixture, 'pool', 1);
+    expect(await other.tryAcquire('pool', { permits: 2 })).toBeNull();
+    expect(await fixture.redis.pexpire(fixture.redisKey('pool'), 0)).toBe(1);
+    expect(await other.tryAcquire('pool', { permits: 2 })).toBeNull();
+    expect((await waiting).held).toBe(true);
   });
 });

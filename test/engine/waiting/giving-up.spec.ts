@@ -1,41 +1,14 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockOptions } from 'nestjs-redis-lock';
-import { withFrozenClock } from '../../support/frozen-clock.js';
-import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/queue.js';
-import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
+import { rejection, timed } from '../../support/outcomes.js';
+import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/queue.js';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
+import { waitFor } from '../../support/wait-for.js';
 
 describeWithRedisServer('Queue: waiters that leave', () => {
   const fixture = LockFixture.use();
-
-  test.each([
-    ['their deadline passes', { wait: 300 }, 'LOCK_TIMEOUT'],
-    ['their signal aborts', { wait: '1m' }, 'LOCK_ABORTED'],
-    ['their process shuts down', { wait: '1m' }, 'LOCK_SHUTDOWN'],
-  ] satisfies [string, LockOptions, string][])('leave the queue in Redis when %s', async (why, options, code) => {
-    const [holder, client, other] = [fixture.client(), fixture.client(), fixture.client()];
-    await openInboxes(fixture, client, other);
-    const first = await holder.acquire('order', { ttl: '1m' });
-    // Another client keeps the queue alive, so nothing in it expires by itself.
-    const behind = other.acquire('order', { ttl: '1m', wait: '1m' });
-    const [theirs] = await untilQueued(fixture, 'order', 1);
-    const stop = new AbortController();
-    // The deadline must not pass before the caller is seen in the queue.
-    const { mine } = await withFrozenClock(async () => {
-      const mine = rejection(client.acquire('order', { ...options, signal: stop.signal }));
-      await untilQueued(fixture, 'order', 2);
-      return { mine };
-    });
-    if (code === 'LOCK_ABORTED') stop.abort();
-    if (code === 'LOCK_SHUTDOWN') await client.close();
-    expect([why, await mine]).toEqual([why, expect.objectContaining({ code })]);
-    expect(await untilQueued(fixture, 'order', 1)).toEqual([theirs]);
-    await first.release();
-    await (await behind).release();
-    await fixture.expectNothingLeft();
-  });
 
   test.each(['one member for all', 'fair'] as const)(
     'give up the place in Redis with the last of a hundred callers (%s)',
@@ -79,28 +52,6 @@ describeWithRedisServer('Queue: waiters that leave', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('pass on a grant at once if it arrives after they have left', async () => {
-    const [holder, other] = [fixture.client(), fixture.client()];
-    const { proxy, client } = await fixture.clientBehindProxy();
-    await openInboxes(fixture, holder, client, other);
-    const first = await holder.acquire('order', { ttl: '1m' });
-    const stop = new AbortController();
-    const mine = rejection(client.acquire('order', { wait: '1m', signal: stop.signal }));
-    await untilQueued(fixture, 'order', 1);
-    const behind = other.acquire('order', { ttl: '1m', wait: '1m' });
-    await untilQueued(fixture, 'order', 2);
-    await fixture.redis.config('RESETSTAT');
-    proxy.hold('messages');
-    await first.release();
-    stop.abort();
-    expect(await mine).toMatchObject({ code: 'LOCK_ABORTED' });
-    proxy.release('messages');
-    const lock = await behind;
-    expect(await callsOf(fixture, 'publish')).toBe(2);
-    expect(await lock.release()).toBe('released');
-    await fixture.expectNothingLeft();
-  });
-
   test('leave nothing behind when a thousand callers of three clients give up at random while the lock keeps changing holders', async () => {
     const clients = [fixture.client(), fixture.client(), fixture.client()];
     let inside = 0;
@@ -132,6 +83,55 @@ describeWithRedisServer('Queue: waiters that leave', () => {
     }
     expect(overlaps).toBe(0);
     expect([...codes].filter((code) => code !== 'LOCK_ABORTED')).toEqual([]);
+    await fixture.expectNothingLeft();
+  });
+});
+
+describe('Queue: waiters that leave, on virtual time', () => {
+  const fixture = VirtualFixture.use();
+
+  test.each([
+    ['their deadline passes', { wait: 300 }, 'LOCK_TIMEOUT'],
+    ['their signal aborts', { wait: '1m' }, 'LOCK_ABORTED'],
+    ['their process shuts down', { wait: '1m' }, 'LOCK_SHUTDOWN'],
+  ] satisfies [string, LockOptions, string][])('leave the queue in Redis when %s', async (why, options, code) => {
+    const [holder, client, other] = [fixture.client(), fixture.client(), fixture.client()];
+    await openInboxes(fixture, client, other);
+    const first = await holder.acquire('order', { ttl: '1m' });
+    // Another client keeps the queue alive, so nothing in it expires by itself.
+    const behind = other.acquire('order', { ttl: '1m', wait: '1m' });
+    const [theirs] = await untilQueued(fixture, 'order', 1);
+    const stop = new AbortController();
+    const mine = rejection(client.acquire('order', { ...options, signal: stop.signal }));
+    await untilQueued(fixture, 'order', 2);
+    if (code === 'LOCK_ABORTED') stop.abort();
+    if (code === 'LOCK_SHUTDOWN') await client.close();
+    expect([why, await mine]).toEqual([why, expect.objectContaining({ code })]);
+    expect(await untilQueued(fixture, 'order', 1)).toEqual([theirs]);
+    await first.release();
+    await (await behind).release();
+    await fixture.expectNothingLeft();
+  });
+
+  test('pass on a grant at once if it arrives after they have left', async () => {
+    const [holder, client, other] = [fixture.client(), fixture.client(), fixture.client()];
+    await openInboxes(fixture, holder, client, other);
+    const first = await holder.acquire('order', { ttl: '1m' });
+    const stop = new AbortController();
+    const mine = rejection(client.acquire('order', { wait: '1m', signal: stop.signal }));
+    await untilQueued(fixture, 'order', 1);
+    const behind = other.acquire('order', { ttl: '1m', wait: '1m' });
+    await untilQueued(fixture, 'order', 2);
+    await fixture.redis.config('RESETSTAT');
+    const deliver = fixture.holdReplies(client);
+    await first.release();
+    stop.abort();
+    expect(await mine).toMatchObject({ code: 'LOCK_ABORTED' });
+    deliver();
+    const { result: lock, ms } = await timed(async () => behind);
+    expect(ms).toBeLessThan(2);
+    expect(await callsOf(fixture, 'publish')).toBe(2);
+    expect(await lock.release()).toBe('released');
     await fixture.expectNothingLeft();
   });
 });

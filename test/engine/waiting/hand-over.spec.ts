@@ -1,50 +1,32 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockHandle, LockOptions } from 'nestjs-redis-lock';
+import { expectBetween } from '../../support/bounds.js';
+import { LockFixture } from '../../support/lock-fixture.js';
 import { openInboxes, untilQueued } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';
-import { LockFixture } from '../../support/lock-fixture.js';
-import { withFrozenClock } from '../../support/frozen-clock.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
-describeWithRedisServer('Queue: hand-over within a process', () => {
-  const fixture = LockFixture.use();
-
-  interface Passed {
-    readonly old: LockHandle;
-    readonly lock: LockHandle;
-    readonly handedOver: boolean;
-  }
+describe('Queue: hand-over within a process', () => {
+  const fixture = VirtualFixture.use();
 
   /** Lets a holder pass the key to the next caller of its process. */
-  async function passOn(
-    client: LockClient,
-    from: LockOptions,
-    to: LockOptions,
-    work: () => Promise<unknown> = async () => undefined,
-  ): Promise<Passed> {
-    const old = await client.acquire('order', from);
-    const acquiring = client.acquire('order', { wait: '1m', ...to });
-    await work();
-    expect(await old.release()).toMatch(/released|kept/);
+  async function handOver(client: LockClient, options: LockOptions): Promise<{ old: LockHandle; lock: LockHandle }> {
+    const old = await client.acquire('order', options);
+    const acquiring = client.acquire('order', { wait: '1m', ...options });
+    expect(await old.release()).toBe('released');
     const lock = await acquiring;
-    expect(lock.fencingToken).toBeGreaterThan(old.fencingToken);
     // A token that Redis issues comes after all numbers that are reserved with the previous token.
-    return { old, lock, handedOver: lock.fencingToken === old.fencingToken + 1 };
-  }
-
-  /** The same, for a hand-over that needs no command. */
-  async function handOver(client: LockClient, from: LockOptions, to: LockOptions = from): Promise<Passed> {
-    const passed = await withFrozenClock(async () => passOn(client, from, to));
-    expect(passed.handedOver).toBe(true);
-    return passed;
+    expect(lock.fencingToken).toBe(old.fencingToken + 1);
+    return { old, lock };
   }
 
   test('hands a briefly held lock with an equal, renewed lease over without Redis, under the next token', async () => {
     const log = await fixture.commandLog();
     const { old, lock } = await handOver(fixture.client(), { ttl: '1m' });
     expect(await fixture.holds('order')).toEqual([expect.stringMatching(new RegExp(`/${old.fencingToken}$`))]);
-    expect((await log.scripts()).at(-1)).toBe('acquire');
+    expect(await log.scripts()).toEqual(['acquire']);
     expect(await lock.release()).toBe('released');
-    expect((await log.scripts()).slice(-2)).toEqual(['acquire', 'release']);
+    expect(await log.scripts()).toEqual(['acquire', 'release']);
     await fixture.expectNothingLeft();
   });
 
@@ -73,11 +55,34 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     const rows = new Map<string, number>();
     for (const { member } of held) rows.set(member, (rows.get(member) ?? 0) + 1);
     // The caller that got the lock from Redis, and 16 hand-overs.
-    expect(Math.max(...rows.values())).toBeLessThanOrEqual(17);
-    expect(rows.size).toBeGreaterThanOrEqual(6);
+    expect([...rows.values()]).toEqual([16, 17, 17, 17, 17, 16]);
     expect(Math.max(...tokens)).toBeLessThanOrEqual(Number(await fixture.redis.get(`${fixture.prefix}:fence`)));
     await fixture.expectNothingLeft();
   });
+
+  test('closes the old handle, so that later calls on it do not affect the new holder', async () => {
+    const client = fixture.client();
+    const { old, lock } = await handOver(client, { ttl: '30s' });
+    const log = await fixture.commandLog();
+    await expect(old.extend('1h')).rejects.toMatchObject({ code: 'LOCK_ARGUMENT' });
+    expect(await old.release()).toBe('released');
+    expect([old.held, old.remaining]).toEqual([false, 0]);
+    expect(await log.scripts()).toEqual([]);
+    expect(lock.held).toBe(true);
+    await lock.extend();
+    expectBetween(await fixture.lease('order'), 29_999, 30_000);
+
+    const { signal } = lock;
+    await fixture.replaceHolder('order');
+    await expect(lock.extend()).rejects.toMatchObject({ code: 'LOCK_LOST', fencingToken: lock.fencingToken });
+    expect([signal.aborted, old.signal.aborted]).toEqual([true, false]);
+    await fixture.redis.del(fixture.redisKey('order'));
+    await fixture.expectNothingLeft();
+  });
+});
+
+describeWithRedisServer('Queue: the callers of one process on a real server', () => {
+  const fixture = LockFixture.use();
 
   test('serves the waiters of other processes after at most 16 hand-overs, and tokens grow across both', async () => {
     const [client, other] = [fixture.client(), fixture.client()];
@@ -97,23 +102,20 @@ describeWithRedisServer('Queue: hand-over within a process', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('closes the old handle, so that later calls on it do not affect the new holder', async () => {
-    const client = fixture.client();
-    const { old, lock } = await handOver(client, { ttl: '30s' });
-    const log = await fixture.commandLog();
-    await expect(old.extend('1h')).rejects.toMatchObject({ code: 'LOCK_ARGUMENT' });
-    expect(await old.release()).toBe('released');
-    expect([old.held, old.remaining]).toEqual([false, 0]);
-    expect(await log.scripts()).toEqual([]);
-    expect(lock.held).toBe(true);
-    await lock.extend();
-    expect(await fixture.lease('order')).toBeLessThanOrEqual(30_000);
-
-    const { signal } = lock;
-    await fixture.replaceHolder('order');
-    await expect(lock.extend()).rejects.toMatchObject({ code: 'LOCK_LOST', fencingToken: lock.fencingToken });
-    expect([signal.aborted, old.signal.aborted]).toEqual([true, false]);
-    await fixture.redis.del(fixture.redisKey('order'));
-    await fixture.expectNothingLeft();
-  });
+  test.each([{ fair: false }, { fair: true }])(
+    "emits released before the next caller's acquired in one client with %j",
+    async ({ fair }) => {
+      const client = fixture.client();
+      const events: string[] = [];
+      client.events.on('acquired', ({ fencingToken }) => events.push(`acquired ${fencingToken}`));
+      client.events.on('released', ({ fencingToken }) => events.push(`released ${fencingToken}`));
+      const tokens: number[] = [];
+      // Each caller has a different ttl, so that no lock is handed over.
+      const runWithTtl = async (ttl: number): Promise<unknown> =>
+        client.run('order', (lock) => tokens.push(lock.fencingToken), { ttl, fair, wait: '1m' });
+      await Promise.all([60_000, 60_001, 60_002, 60_003].map(runWithTtl));
+      expect(events).toEqual(tokens.flatMap((token) => [`acquired ${token}`, `released ${token}`]));
+      await fixture.expectNothingLeft();
+    },
+  );
 });

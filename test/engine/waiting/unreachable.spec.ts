@@ -1,69 +1,91 @@
-import { expect, jest, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockUnavailableError } from 'nestjs-redis-lock';
 import { freePort, startRedis } from '../../../scripts/lib/servers.mjs';
-import { openInboxes, untilQueued } from '../../support/queue.js';
+import { expectBetween } from '../../support/bounds.js';
 import { connected } from '../../support/connected.js';
-import { rejection, timed } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
-import { waitFor } from '../../support/wait-for.js';
 import { LockFixture } from '../../support/lock-fixture.js';
+import { rejection, timed } from '../../support/outcomes.js';
+import { openInboxes, untilQueued } from '../../support/queue.js';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
+import { waitFor } from '../../support/wait-for.js';
 
 describeWithRedisServer('Acquiring: Redis is unreachable', () => {
   const fixture = LockFixture.use();
 
-  test('case 4: rejects as unavailable at the deadline if Redis was never reachable', async () => {
+  test('case 4: rejects as unavailable if Redis was never reachable', async () => {
     const client = fixture.client({ connection: `redis://127.0.0.1:${await freePort()}` });
-    const { result: error, ms } = await timed(async () => rejection(client.acquire('order', { wait: 300 })));
+    const error = await rejection(client.acquire('order', { wait: 300 }));
     expect(error).toBeInstanceOf(LockUnavailableError);
     expect(error).toMatchObject({ code: 'LOCK_UNAVAILABLE', httpStatus: 503, key: 'order' });
-    expect(ms).toBeGreaterThan(290);
-    expect(ms).toBeLessThan(3_000);
   });
 
-  test('case 4: rejects as unavailable at the deadline while Redis is down, and acquires once it is back', async () => {
+  test('case 4: rejects as unavailable while Redis is down, and acquires once it is back', async () => {
     await using server = await startRedis();
     const client = fixture.client({ connection: server.url });
     await connected(client);
     await server.kill();
 
-    const { result: error, ms } = await timed(async () => rejection(client.acquire('order', { wait: 300 })));
+    const error = await rejection(client.acquire('order', { wait: 300 }));
     expect(error).toBeInstanceOf(LockUnavailableError);
-    expect(ms).toBeGreaterThan(290);
-    expect(ms).toBeLessThan(3_000);
 
     await server.restart();
     const lock = await client.acquire('order', { wait: '30s' });
     expect(await lock.release()).toBe('released');
   });
 
-  test('case 4: rejects wait: 0 as unavailable after commandTimeout when Redis hangs, not as busy', async () => {
+  test('case 4: releases a lock that a hanging Redis acquired anyway, as soon as Redis replies', async () => {
+    // Only the replies hang: Redis runs the command, but the client doesn't learn of it.
+    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
+    proxy.hold('answers', 'messages');
+    expect(await rejection(client.acquire('order', { ttl: '1m', wait: 0 }))).toBeInstanceOf(LockUnavailableError);
+    proxy.release('answers', 'messages');
+    await fixture.expectNothingLeft();
+    expect(await fixture.redis.exists(`${fixture.prefix}:fence`)).toBe(1);
+  });
+});
+
+describe('Acquiring: how long it takes to learn that Redis is unreachable', () => {
+  const fixture = VirtualFixture.use();
+
+  test.each(['was never reachable', 'has gone down'])('case 4: rejects at the deadline if Redis %s', async (why) => {
+    const client = fixture.client();
+    if (why === 'has gone down') await connected(client);
+    fixture.stopServers();
+    const { result: error, ms } = await timed(async () => rejection(client.acquire('order', { wait: 300 })));
+    expect(error).toBeInstanceOf(LockUnavailableError);
+    expectBetween(ms, 300, 301);
+  });
+
+  test('case 4: rejects wait: 0 as unavailable within four times commandTimeout when Redis hangs, not as busy', async () => {
     const client = fixture.client({ commandTimeout: 300 });
     await connected(client);
-    fixture.server.pause();
+    const restore = fixture.cutOff(client);
     const { result: error, ms } = await timed(async () => rejection(client.acquire('order', { wait: 0 })));
     expect(error).toBeInstanceOf(LockUnavailableError);
-    expect(ms).toBeLessThan(3_000);
+    expectBetween(ms, 3 * 300, 4 * 300);
     expect(await rejection(client.tryAcquire('order'))).toBeInstanceOf(LockUnavailableError);
 
-    fixture.server.resume();
+    restore();
     await fixture.expectNothingLeft();
   });
 
   test('case 4: rejects each queued caller as unavailable at its own deadline when Redis hangs', async () => {
     const client = fixture.client();
     await connected(client);
-    fixture.server.pause();
+    const restore = fixture.cutOff(client);
+    const waits = [300, 500, 700];
     const errors = await Promise.all(
-      [300, 500, 700].map(async (wait) => timed(async () => rejection(client.acquire('order', { wait })))),
+      waits.map(async (wait) => timed(async () => rejection(client.acquire('order', { wait })))),
     );
     expect(errors.map(({ result }) => result)).toEqual([
       expect.any(LockUnavailableError),
       expect.any(LockUnavailableError),
       expect.any(LockUnavailableError),
     ]);
-    expect(Math.max(...errors.map(({ ms }) => ms))).toBeLessThan(7_000);
+    for (const [n, wait] of waits.entries()) expectBetween(errors[n]?.ms, wait, wait + 1);
 
-    fixture.server.resume();
+    restore();
     await fixture.expectNothingLeft();
   });
 
@@ -72,21 +94,13 @@ describeWithRedisServer('Acquiring: Redis is unreachable', () => {
     await openInboxes(fixture, client);
     const lock = await holder.acquire('order', { ttl: '1m' });
 
-    // The last poll becomes overdue only 40 ms before the deadline, so its timer must be on time.
-    jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
-    try {
-      const acquiring = rejection(client.acquire('order', { wait: 900 }));
-      await untilQueued(fixture, 'order', 1);
-      // This reply follows that of the acquire.
-      expect(await client.isLocked('order')).toBe(true);
-      fixture.server.pause();
-      await jest.advanceTimersByTimeAsync(900);
-      expect(await acquiring).toBeInstanceOf(LockUnavailableError);
-    } finally {
-      jest.useRealTimers();
-    }
+    // The last poll becomes overdue only 40 ms before the deadline.
+    const acquiring = rejection(client.acquire('order', { wait: 900 }));
+    await untilQueued(fixture, 'order', 1);
+    const restore = fixture.cutOff(client);
+    expect(await acquiring).toBeInstanceOf(LockUnavailableError);
 
-    fixture.server.resume();
+    restore();
     await lock.release();
     await fixture.expectNothingLeft();
   });
@@ -101,43 +115,34 @@ describeWithRedisServer('Acquiring: Redis is unreachable', () => {
 
     const acquiring = rejection(client.acquire('order', { wait: 3_200 }));
     await waitFor(async () => (await log.count('acquire')) > 0);
-    fixture.server.pause();
+    const restore = fixture.cutOff(client);
     expect(await acquiring).toBeInstanceOf(LockUnavailableError);
 
-    fixture.server.resume();
+    restore();
     await lock.release();
     await fixture.expectNothingLeft();
-  });
-
-  test('case 4: releases a lock that a hanging Redis acquired anyway, as soon as Redis replies', async () => {
-    // Only the replies hang: Redis runs the command, but the client doesn't learn of it.
-    const { proxy, client } = await fixture.clientBehindProxy({ commandTimeout: 300 });
-    proxy.hold('answers', 'messages');
-    expect(await rejection(client.acquire('order', { ttl: '1m', wait: 0 }))).toBeInstanceOf(LockUnavailableError);
-    proxy.release('answers', 'messages');
-    await fixture.expectNothingLeft();
-    expect(await fixture.redis.exists(`${fixture.prefix}:fence`)).toBe(1);
   });
 
   test("case 4: acquires nothing when Redis wakes up after the command's deadline", async () => {
     const client = fixture.client({ commandTimeout: 300 });
     await connected(client);
-    fixture.server.pause();
+    const restore = fixture.cutOff(client);
     expect(await rejection(client.acquire('order', { ttl: '1m', wait: 0 }))).toBeInstanceOf(LockUnavailableError);
-    const givenUp = performance.now();
-    await waitFor(() => performance.now() - givenUp > 500);
-    fixture.server.resume();
+    await fixture.sleep(500);
+    restore();
     await fixture.expectNothingLeft();
+    await fixture.sleep(100);
     // Redis hasn't even issued a token.
     expect(await fixture.redisKeys()).toEqual([]);
   });
 
   test('rejects pending calls at once on close if Redis was never reachable, without waiting for their timeouts', async () => {
-    const client = fixture.client({ connection: `redis://127.0.0.1:${await freePort()}`, commandTimeout: '1m' });
+    fixture.stopServers();
+    const client = fixture.client({ commandTimeout: '1m' });
     const pending = [rejection(client.isLocked('order')), rejection(client.acquire('order', { wait: '1h' }))];
     await client.close();
     const { result, ms } = await timed(async () => Promise.all(pending));
     expect(result).toMatchObject([{ code: 'LOCK_UNAVAILABLE' }, { code: 'LOCK_SHUTDOWN' }]);
-    expect(ms).toBeLessThan(6_000);
+    expect(ms).toBe(0);
   });
 });

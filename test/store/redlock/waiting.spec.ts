@@ -1,8 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { LockTimeoutError, type LockClient } from 'nestjs-redis-lock';
+import { timed } from '../../support/outcomes.js';
 import { inboxOf } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 import { RedlockServers } from './servers.js';
 
@@ -50,10 +52,9 @@ describeWithRedisServer('A Redlock waiter', () => {
       await waitFor(() => lock.nodes === 5);
       const next = b.acquire('k', { wait: '15s' });
       await queued('k', 1);
-      const released = performance.now();
       await lock.release();
       const got = await next;
-      expect(performance.now() - released).toBeLessThan(5_000);
+      expect(got.fencingToken).toBeGreaterThan(lock.fencingToken);
       await got.release();
     }
     await servers.expectNothingLeft();
@@ -91,5 +92,22 @@ describeWithRedisServer('A Redlock waiter', () => {
     await queued('k', 0);
     await lock.release();
     await servers.expectNothingLeft();
+  });
+});
+
+describe('The time of a Redlock waiter', () => {
+  const fixture = VirtualFixture.use('redlock');
+
+  test('ends a few round trips after the release', async () => {
+    const [a, b] = [fixture.client(SLOW), fixture.client(SLOW)];
+    for (let round = 0; round < 5; round++) {
+      const lock = await a.acquire('k');
+      const next = b.acquire('k', { wait: '15s' });
+      await fixture.sleep(100);
+      const { result: got, ms } = await timed(async () => (await lock.release(), next));
+      expect(ms).toBeLessThan(6);
+      await got.release();
+    }
+    await fixture.expectNothingLeft();
   });
 });
