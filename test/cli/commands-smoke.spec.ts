@@ -1,10 +1,11 @@
 import { expect, test } from '@jest/globals';
+import { startRedis } from '../../scripts/lib/servers.mjs';
 import { PageStream } from '../dashboard/support/page-stream.js';
 import { dailyTask } from '../support/daily-task.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { cli, cliJson, cliToHead } from './support/cli.js';
+import { cli, cliJson, cliToHead, runDoctor } from './support/cli.js';
 import { RunningProgram } from './support/running-program.js';
 
 // Each call starts a process, so the details of each command are in the long suite.
@@ -46,5 +47,20 @@ describeWithRedisServer('The command line', () => {
     const { version } = await page.until('the set-up arrives', ({ setup }) => setup);
     expect(version).toMatch(/^\d+\.\d+\.\d+/);
     expect((await cli(['--version'])).stdout).toBe(`${version}\n`);
+  });
+
+  test('lets the doctor find a server that evicts locks', async () => {
+    const server = await fixture.ownRedis('--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru');
+    const { code, findings } = await runDoctor(['--url', server.url]);
+    expect(findings).toContainEqual(expect.stringMatching(/^FAIL .*allkeys-lru/));
+    expect(code).toBe(1);
+  });
+});
+
+describeWithRedisServer('The command conformance', () => {
+  test('accepts a plain Redis', async () => {
+    await using server = await startRedis();
+    const result = await cliJson(['conformance', '--url', server.url, '--timeout', '15s']);
+    expect(result).toMatchObject({ code: 0, json: { ok: true, protocol: 1 } });
   });
 });

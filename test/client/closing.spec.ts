@@ -1,10 +1,11 @@
 import { expect, jest, test } from '@jest/globals';
+import { createLockClient, LockShutdownError } from 'nestjs-redis-lock';
 import { connected } from '../support/connected.js';
 import { dailyTask } from '../support/daily-task.js';
 import { internalsOf } from '../support/internals.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedisServer, describeWithRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
 import { deferred } from '../support/wait-for.js';
 
 describeWithRedisServer('Background work that is going while its client closes', () => {
@@ -32,5 +33,26 @@ describeWithRedisServer('Background work that is going while its client closes',
     await locks.close();
     stored.resolve(false);
     expect([fixture.warnings, locks.stats().templates]).toEqual([[], []]);
+  });
+});
+
+describeWithRedis('A client that closes while a command is in flight', () => {
+  test('still releases the lock that the command acquires', async () => {
+    const options = { connection: sharedRedisUrl(), prefix: uniquePrefix() };
+    const closing = createLockClient(options);
+    const other = createLockClient(options);
+    try {
+      expect(await closing.isLocked('ready')).toBe(false);
+      const acquisitions = ['a', 'b', 'c'].map(async (key) => closing.acquire(key));
+      const refused = Promise.allSettled(acquisitions);
+      await closing.close();
+      for (const result of await refused) {
+        expect(result).toMatchObject({ status: 'rejected', reason: expect.any(LockShutdownError) });
+      }
+      for (const key of ['a', 'b', 'c']) expect(await other.isLocked(key)).toBe(false);
+    } finally {
+      await closing.close();
+      await other.close();
+    }
   });
 });

@@ -1,11 +1,14 @@
-import { expect, test } from '@jest/globals';
-import { METRICS } from '../../libs/redis-lock/src/otel/metric-table.js';
+import { describe, expect, test } from '@jest/globals';
+import { METRICS, METRIC_PREFIX, type Metric } from '../../libs/redis-lock/src/otel/metric-table.js';
+import { sections, tableRows } from '../docs/markdown.js';
+import { readPage } from '../docs/pages.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { untilQueued } from '../support/queue.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
+import { alertQueries } from './promql.js';
 
 describeWithRedisServer('The metrics of locks', () => {
   const fixture = LockFixture.use();
@@ -155,5 +158,47 @@ describeWithRedisServer('The metrics of locks', () => {
     });
     // No task was scheduled.
     expect(wrong.map(({ name }) => name)).toEqual(['task.runs', 'task.problems', 'task.last_success', 'task.paused']);
+  });
+});
+
+const page = sections(readPage('docs/monitoring.md'));
+const rowsOf = (heading: string): string[][] => tableRows(page.get(heading) ?? '');
+
+/** The name that OpenTelemetry's exporter gives a metric in Prometheus. */
+function prometheusName({ name, kind }: Metric): string {
+  return (METRIC_PREFIX + name).replaceAll('.', '_') + (kind === 'counter' ? '_total' : '');
+}
+
+describe('The page on telemetry', () => {
+  test.each([
+    ['Lock metrics', ['template', 'mode', 'client']],
+    ['Client metrics', ['client']],
+  ])('%s: has the metrics of the code', (heading, common) => {
+    const metrics = Object.values<Metric>(METRICS).filter(
+      ({ attributes }) => attributes.includes('template') === common.includes('template'),
+    );
+    const rows = metrics.map((metric) => [
+      `\`${metric.name}\``,
+      `\`${prometheusName(metric)}\``,
+      metric.kind,
+      metric.unit && `\`${metric.unit}\``,
+      metric.attributes
+        .filter((name) => !common.includes(name))
+        .map((name) => `\`${name}\``)
+        .join(', '),
+    ]);
+    expect(rowsOf(heading).map((row) => row.slice(0, 5))).toEqual(rows);
+  });
+
+  test('explains every attribute, and no other', () => {
+    const attributes = new Set(Object.values<Metric>(METRICS).flatMap((metric) => metric.attributes));
+    const explained = rowsOf('Attributes').map(([name = '']) => name.replaceAll('`', ''));
+    // Those two explain themselves: the client's name, and the name of a script.
+    expect([...explained, 'client', 'script'].sort()).toEqual([...attributes].sort());
+  });
+
+  test('lists the alerts', () => {
+    const alerts = new Set(alertQueries().map(({ title }) => `\`${title}\``));
+    expect(rowsOf('Dashboard and alerts').map(([name]) => name)).toEqual([...alerts]);
   });
 });

@@ -1,7 +1,11 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import type { Redis } from 'ioredis';
+import { freePort } from '../../scripts/lib/free-port.mjs';
 import { Network } from '../../scripts/lib/network.mjs';
+import { describeWithRedis, newRedis, sharedRedisUrl, uniquePrefix } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
 
 describe('The network between clients and a server', () => {
   let server: Server;
@@ -84,4 +88,134 @@ describe('The network between clients and a server', () => {
     await closed;
     expect(upstream.destroyed).toBe(true);
   });
+});
+
+describeWithRedis('The network between clients and Redis', () => {
+  let proxy: Network;
+  let direct: Redis;
+  let client: Redis;
+  let key: string;
+
+  beforeEach(async () => {
+    proxy = await Network.to(Number(new URL(sharedRedisUrl()).port));
+    direct = newRedis();
+    client = newRedis(proxy.url, { maxRetriesPerRequest: 0, retryStrategy: null });
+    client.on('error', () => {});
+    key = uniquePrefix();
+    await client.set(key, 'before');
+  });
+
+  afterEach(async () => {
+    client.disconnect();
+    proxy.close();
+    await direct.del(key);
+    direct.disconnect();
+  });
+
+  test('forwards everything by default', async () => {
+    expect(await client.get(key)).toBe('before');
+    expect(proxy.count()).toBe(1);
+  });
+
+  test('holdReplies delays the reply, but not the command', async () => {
+    proxy.hold('answers', 'messages');
+    let answered = false;
+    const reply = client.set(key, 'held').finally(() => (answered = true));
+    await waitFor(async () => (await direct.get(key)) === 'held');
+    expect(answered).toBe(false);
+    proxy.release('answers', 'messages');
+    expect(await reply).toBe('OK');
+  });
+
+  test('hold buffers one kind of traffic, and release forwards it in order', async () => {
+    proxy.hold('commands');
+    const writes = [client.set(key, 'one'), client.append(key, ' two')];
+    await direct.set(key, 'untouched');
+    await direct.ping();
+    expect(await direct.get(key)).toBe('untouched');
+    proxy.release('commands');
+    expect(await Promise.all(writes)).toEqual(['OK', 7]);
+
+    proxy.hold('answers');
+    let answered = false;
+    const reply = client.set(key, 'held').finally(() => (answered = true));
+    await waitFor(async () => (await direct.get(key)) === 'held');
+    expect(answered).toBe(false);
+    proxy.release('answers');
+    expect(await reply).toBe('OK');
+  });
+
+  test('treats data sent to a subscriber as messages, not replies', async () => {
+    const messages: string[] = [];
+    const subscriber = newRedis(proxy.url);
+    subscriber.on('message', (_, message) => messages.push(message));
+    await subscriber.subscribe(key);
+    proxy.hold('messages');
+    const before = proxy.passed('messages');
+    await direct.publish(key, 'late');
+    expect(await client.get(key)).toBe('before');
+    expect([messages, proxy.passed('messages')]).toEqual([[], before]);
+    proxy.release('messages');
+    await waitFor(() => messages.length === 1);
+    expect(proxy.passed('messages')).toBe(before + 1);
+    subscriber.disconnect();
+  });
+
+  test('delay slows one kind of traffic, and keeps the order', async () => {
+    const delays = [120, 0];
+    proxy.delay('answers', () => delays.shift() ?? 0);
+    const started = performance.now();
+    const order: string[] = [];
+    const slow = client.get(key).then(() => order.push('slow'));
+    await waitFor(() => delays.length === 1);
+    const quick = client.ping().then(() => order.push('quick'));
+    await Promise.all([slow, quick]);
+    expect(order).toEqual(['slow', 'quick']);
+    expect(performance.now() - started).toBeGreaterThan(115);
+  });
+
+  test('passed counts what was forwarded', async () => {
+    const before = proxy.passed('commands');
+    await client.get(key);
+    await client.get(key);
+    expect(proxy.passed('commands')).toBe(before + 2);
+    proxy.hold('commands');
+    const held = client.get(key);
+    await direct.ping();
+    expect(proxy.passed('commands')).toBe(before + 2);
+    proxy.release('commands');
+    await held;
+  });
+
+  test('dropAnswer drops the reply together with the connection', async () => {
+    proxy.dropAnswer();
+    await expect(client.set(key, 'lost')).rejects.toThrow('Connection is closed');
+    expect(await direct.get(key)).toBe('lost');
+  });
+
+  test('cut breaks the open connections', async () => {
+    proxy.cut();
+    await waitFor(() => client.status === 'end');
+    expect(proxy.count()).toBe(0);
+  });
+
+  test('refuse keeps open connections, and rejects new ones until accept', async () => {
+    proxy.refuse();
+    expect(await client.get(key)).toBe('before');
+    const refused = newRedis(proxy.url, { lazyConnect: true, retryStrategy: null });
+    refused.on('error', () => {});
+    await expect(refused.connect()).rejects.toThrow('Connection is closed');
+
+    await proxy.accept();
+    await refused.connect();
+    expect(await refused.get(key)).toBe('before');
+    refused.disconnect();
+  });
+});
+
+test('freePort returns no port twice, although nobody listens on them', async () => {
+  // As many random draws from its range almost always include a repeat.
+  const ports: number[] = [];
+  while (ports.length < 400) ports.push(await freePort());
+  expect(new Set(ports).size).toBe(ports.length);
 });

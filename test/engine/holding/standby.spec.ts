@@ -1,13 +1,36 @@
 import { expect, test } from '@jest/globals';
 import type { RedisOptions } from 'ioredis';
 import type { LockClientOptions } from 'nestjs-redis-lock';
+import type * as Library from 'nestjs-redis-lock';
 import { newPage, slotsIn, type Slot } from '../../../libs/redis-lock/src/thread/slots.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
-import type * as Library from 'nestjs-redis-lock';
 
-// A thread can only run compiled files, so blocked.serial.spec.ts tests one that works. Here, it can't start.
+describeWithRedisServer('A watchdog with a thread', () => {
+  const fixture = LockFixture.use();
+
+  // blocked.serial.spec.ts has the other kinds of locks, and the limits.
+  test('keeps the lock of a process whose event loop is blocked for longer than the lease', async () => {
+    const holder = fixture.process(new URL('../../support/puppet.mjs', import.meta.url), {
+      url: `${fixture.server.url}?connectionName=holder`,
+      client: { watchdog: 'thread', maxBlocked: '1h' },
+      hold: [{ key: 'order', options: { ttl: '6s' } }],
+    });
+    await holder.waitForEvent('obtained');
+    // For commands, for messages, and the thread's.
+    await waitFor(async () => String(await fixture.redis.client('LIST')).split(' name=holder ').length > 3);
+    holder.writeLine('block 6500');
+    await holder.waitForEvent('awake');
+    expect(await fixture.client().tryAcquire('order')).toBeNull();
+    holder.writeLine('release order');
+    expect(await Promise.race([holder.waitForEvent('done'), holder.waitForEvent('failed')])).toMatchObject({
+      event: 'done',
+    });
+  });
+});
+
+// A thread can only run compiled files, so here it can't start.
 describeWithRedisServer('A watchdog whose thread cannot run', () => {
   const fixture = LockFixture.use();
 

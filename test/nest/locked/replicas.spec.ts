@@ -4,7 +4,8 @@ import { LockDefaults, Locked, LockedHandler, LockService, RedisLockModule } fro
 import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
 import { connected } from '../../support/connected.js';
 import { rejection } from '../../support/outcomes.js';
-import { describeWithRedisServer } from '../../support/redis.js';
+import { describeWithRedisServer, newRedis } from '../../support/redis.js';
+import { waitFor } from '../../support/wait-for.js';
 import { NestFixture } from '../support/nest-fixture.js';
 
 @Injectable()
@@ -63,5 +64,18 @@ describeWithRedisServer('Locks that wait for replicas, on a server without WAIT 
     // The warning has been logged already, and isn't repeated.
     await rejection(module.get(OfMethod).buy());
     expect(fixture.logs.of('warn')).toEqual(expected);
+  });
+});
+
+describeWithRedisServer('A lock that waits for a replica', () => {
+  const fixture = NestFixture.use();
+
+  test('is on that replica before the work starts', async () => {
+    const master = await fixture.ownRedis('--repl-diskless-sync-delay', '0');
+    const replica = newRedis((await fixture.ownRedis('--replicaof', '127.0.0.1', String(master.port))).url);
+    fixture.closeLater(() => replica.disconnect());
+    await waitFor(async () => (await replica.info('replication')).includes('master_link_status:up'));
+    const client = fixture.client({ connection: master.url, replicas: { ack: 1, timeout: '8s' } });
+    expect(await client.run('order', async () => replica.exists(fixture.redisKey('order')))).toBe(1);
   });
 });

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { Inject, Injectable, Module, type ModuleMetadata } from '@nestjs/common';
 import {
   LockArgumentError,
@@ -9,6 +9,7 @@ import {
   type RedisLockModuleOptions,
   type RedisLockOptionsFactory,
 } from 'nestjs-redis-lock';
+import { Test } from '@nestjs/testing';
 import { rejection, thrownBy } from '../../support/outcomes.js';
 import { describeWithRedis, newRedis, sharedRedisUrl } from '../../support/redis.js';
 import { locksOf, NestFixture } from '../support/nest-fixture.js';
@@ -221,5 +222,22 @@ describeWithRedis('RedisLockModule', () => {
       // Only the same client can re-enter the lock.
       expect(await app.get(Orders).buy(7)).toBe(7);
     });
+  });
+});
+
+describe('forRoot in two modules', () => {
+  test.each([
+    [{}, 1],
+    [{ name: 'other' }, 0],
+    [{ prefix: 'other', isGlobal: false }, 0],
+  ])('with %j in the second logs %i warnings at startup', async (second, count) => {
+    const warn = jest.fn();
+    const options = { store: 'memory', logger: { warn } } as const;
+    @Module({ imports: [RedisLockModule.forRoot({ ...options, ...second })] })
+    class Feature {}
+    const app = await Test.createTestingModule({ imports: [RedisLockModule.forRoot(options), Feature] }).compile();
+    await app.init();
+    await app.close();
+    expect(warn.mock.calls.flat()).toEqual(Array(count).fill(expect.stringContaining('Import it once')));
   });
 });

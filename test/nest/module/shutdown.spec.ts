@@ -1,6 +1,8 @@
-import { expect, test } from '@jest/globals';
-import { Controller, Get, Injectable, Param } from '@nestjs/common';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { Controller, Get, Injectable, Param, Module } from '@nestjs/common';
 import { currentLock, Locked, LockLostError, LockService, LockShutdownError, type Duration } from 'nestjs-redis-lock';
+import { NestFactory } from '@nestjs/core';
+import { setImmediate } from 'node:timers/promises';
 import { startRedis } from '../../../scripts/lib/servers.mjs';
 import { recordEvents, rejection } from '../../support/outcomes.js';
 import { describeWithRedis, describeWithRedisServer, newRedis } from '../../support/redis.js';
@@ -180,5 +182,62 @@ describeWithRedisServer('Closing an application with locks', () => {
     await Promise.all([buying, closing]);
     await waitFor(async () => (await connections()) === 1);
     expect(await inspector.keys('*{*')).toEqual([]);
+  });
+});
+
+describeWithRedis('The warning about shutdown hooks', () => {
+  const fixture = NestFixture.use();
+  const environment = process.env['NODE_ENV'];
+  const listeners = process.listeners('SIGTERM');
+
+  beforeEach(() => {
+    process.removeAllListeners('SIGTERM');
+  });
+
+  afterEach(() => {
+    process.env['NODE_ENV'] = environment;
+    process.removeAllListeners('SIGTERM');
+    for (const listener of listeners) process.on('SIGTERM', listener);
+  });
+
+  async function warningsOfStart(nodeEnv: string | undefined, hooks: boolean): Promise<string[]> {
+    if (nodeEnv === undefined) delete process.env['NODE_ENV'];
+    else process.env['NODE_ENV'] = nodeEnv;
+    @Module({ imports: [fixture.lockModule()] })
+    class AppModule {}
+    const app = await NestFactory.create(AppModule, { logger: fixture.logs });
+    fixture.closeLater(() => app.close());
+    if (hooks) app.enableShutdownHooks();
+    await app.listen(0, '127.0.0.1');
+    await setImmediate();
+    return fixture.logs.of('warn').filter((line) => line.includes('SIGTERM'));
+  }
+
+  test.each(['production', 'development', undefined])(
+    'is logged once with the remedy if hooks are off and NODE_ENV is %s',
+    async (nodeEnv) => {
+      const warnings = await warningsOfStart(nodeEnv, false);
+      expect(warnings).toHaveLength(1);
+      expect(warnings[0]).toContain('app.enableShutdownHooks()');
+    },
+  );
+
+  test('is not logged if hooks are on', async () => {
+    expect(await warningsOfStart('production', true)).toEqual([]);
+  });
+
+  test('is not logged if an application without a server enables hooks right after its bootstrap', async () => {
+    process.env['NODE_ENV'] = 'production';
+    @Module({ imports: [fixture.lockModule()] })
+    class AppModule {}
+    const app = await NestFactory.createApplicationContext(AppModule, { logger: fixture.logs });
+    fixture.closeLater(() => app.close());
+    app.enableShutdownHooks();
+    await setImmediate();
+    expect(fixture.logs.of('warn').filter((line) => line.includes('SIGTERM'))).toEqual([]);
+  });
+
+  test('is not logged in tests', async () => {
+    expect(await warningsOfStart('test', false)).toEqual([]);
   });
 });
