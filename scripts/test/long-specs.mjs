@@ -8,6 +8,7 @@ const LONG = [
   'campaigns/siege',
   'campaigns/simulation/(proof|redis|simulation|ticks)',
   'cli/conformance-rules',
+  'engine/promises/other-stores',
   'store/contract/(breaks|lacks)',
   'transactions/nesting',
   // Failovers, outages, load, and processes that are stopped or killed

@@ -61,7 +61,8 @@ class Scene {
   }
 }
 
-describe.each<Backend>(['redis', 'memory', 'redlock'])('On %s, the promises of a lock', (backend) => {
+/** Tests each promise of a lock in each way to get it. */
+export function testPromises(backend: Backend): void {
   const fixture = VirtualFixture.use(backend);
 
   describe.each(WAYS.filter(({ onRedlock }) => onRedlock ?? backend !== 'redlock'))('that is $name:', (way) => {
@@ -192,4 +193,4 @@ describe.each<Backend>(['redis', 'memory', 'redlock'])('On %s, the promises of a
       });
     }
   });
-});
+}
