@@ -1,4 +1,5 @@
 import type { LockPeers, PeerListener, PeerSubscription } from '../lock-store.js';
+import type { RedisConnection } from './connection/redis-connection.js';
 import type { Servers } from './connection/servers.js';
 import { Subscription } from './connection/subscription.js';
 import { inboxPrefix, scratchKey } from './physical-key.js';
@@ -18,13 +19,12 @@ export class RedisPeers implements LockPeers {
 
   listen(channels: readonly [string, ...string[]], listener: PeerListener): PeerSubscription {
     const [first, ...others] = channels;
-    const names = [this.nameOf(first), ...others.map((name) => this.nameOf(name))] as const;
     let notRefused = this.deps.servers.length;
     const subscriptions = this.deps.servers.map((servers) => {
       const subscription = new Subscription({
         ...this.deps,
         servers,
-        channels: names,
+        channels: [this.nameOf(first, servers), ...others.map((name) => this.nameOf(name, servers))],
         onMessage: (message) => listener.heard(message),
         onOpened: () => listener.opened?.(),
         // If one server refuses, messages may still arrive through the others.
@@ -39,9 +39,10 @@ export class RedisPeers implements LockPeers {
 
   async say(channel: string, message: string): Promise<void> {
     const { servers, prefix } = this.deps;
-    const publish = ['PUBLISH', this.nameOf(channel), message] as const;
     const ready = servers.flatMap((each) => each.serverFor(scratchKey(prefix)) ?? []).filter(({ isReady }) => isReady);
-    await Promise.all(ready.map(async (server) => server.call(channel, publish, 'Redis refuses PUBLISH')));
+    const publish = async (server: RedisConnection): Promise<unknown> =>
+      server.call(channel, ['PUBLISH', this.nameOf(channel, server), message], 'Redis refuses PUBLISH');
+    await Promise.all(ready.map(publish));
   }
 
   async close(subscriptions: Iterable<Subscription> = this.opened): Promise<void> {
@@ -55,9 +56,9 @@ export class RedisPeers implements LockPeers {
 
   /**
    * Channels share the prefix of the inboxes, which every user of the locks may subscribe to. No client's name begins
-   * with `@`, so they can't collide.
+   * with `@`, so they can't collide. Pub/sub ignores database numbers, so the name has to keep them apart.
    */
-  private nameOf(channel: string): string {
-    return `${inboxPrefix(this.deps.prefix)}@${channel}`;
+  private nameOf(channel: string, { database }: Servers): string {
+    return `${inboxPrefix(this.deps.prefix)}@${channel}${database === 0 ? '' : `@db${database}`}`;
   }
 }

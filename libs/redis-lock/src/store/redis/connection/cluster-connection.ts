@@ -65,6 +65,10 @@ export class ClusterConnection implements Servers {
     this.refreshing = time.setInterval(() => this.refresh(), SLOTS_REFRESH_MS).unref();
   }
 
+  get database(): number {
+    return Number(this.cluster.options.redisOptions?.db ?? 0);
+  }
+
   get generation(): number {
     let sum = this.retiredGenerations;
     for (const { generation } of this.nodes.values()) sum += generation;

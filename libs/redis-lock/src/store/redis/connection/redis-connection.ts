@@ -55,6 +55,10 @@ export class RedisConnection {
     return this.link.isReady;
   }
 
+  get database(): number {
+    return Number(this.redis.options.db ?? 0);
+  }
+
   get generation(): number {
     return this.link.generation;
   }

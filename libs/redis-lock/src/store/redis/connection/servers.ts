@@ -8,6 +8,9 @@ export interface Servers {
   /** Whether a script may use the keys of several locks, because the server isn't known to be sharded. */
   readonly isSingleServer: boolean;
 
+  /** The number of the database that has the keys. */
+  readonly database: number;
+
   /** How many times a connection for commands has broken. */
   readonly generation: number;
 
