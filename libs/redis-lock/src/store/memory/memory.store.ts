@@ -89,6 +89,10 @@ export class MemoryLockStore implements LockStore {
     const { key, member, token, share, minHoldMs, successor } = command;
     if (share) return this.shares.release(command);
     const hold = this.holds.find(key);
+    if (hold && hold.member === undefined && member === COOLDOWN_HOLDER) {
+      this.holds.put(key, { ...hold, expiresAt: Math.min(hold.expiresAt, leaseNow() + minHoldMs) });
+      return { status: 'kept' };
+    }
     if (token === undefined) this.queues.drop(key, member);
     if (!hold || !owns(hold, member, token)) {
       if (!hold) this.grantNext(key);

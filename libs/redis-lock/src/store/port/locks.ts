@@ -14,6 +14,9 @@ export interface CoreStore {
    * Ends the member's hold on the key, and grants the lock to the next member in the queue. It never touches another
    * member's hold. Without a token, the member *leaves*: the store releases whatever it holds, and removes it from the
    * queue.
+   *
+   * Optionally, the member `minHold` with the token 0 stands for the key's cooldown: the store cuts what is left of that
+   * to `minHoldMs`, and replies `kept`. Scheduled tasks use it after their schedule has changed.
    */
   release(command: ReleaseCommand): Promise<ReleaseReply>;
 

@@ -1,5 +1,5 @@
 import type { ReleaseReply } from '../../lock-store.js';
-import { BEFORE_TOKEN, HOLDS_FIELD, COOLDOWN_FIELD, UNSEEN, UNTIL_FIELD } from '../../layout.js';
+import { BEFORE_TOKEN, HOLDS_FIELD, COOLDOWN_FIELD, COOLDOWN_HOLDER, UNSEEN, UNTIL_FIELD } from '../../layout.js';
 import { CLOCK } from './fragments/clock.js';
 import { HELD_REPLY, GRANT } from './fragments/grants.js';
 import { CURRENT, LEAVE, OWN } from './fragments/holds.js';
@@ -18,7 +18,8 @@ type RawRelease =
  * Ends a member's hold, or starts its minHold cooldown, and grants the lock to the next waiter. With an empty token,
  * the member *leaves*: it loses any hold and its place in the queue. The script never touches another member's hold,
  * and queues no successor if the lock was lost. A joined lock stays with its other owners. If the queue's key contains
- * foreign data, the data stays and the successor isn't queued: its own acquire then fails with the reason.
+ * foreign data, the data stays and the successor isn't queued: its own acquire then fails with the reason. The member
+ * `minHold` stands for a cooldown, and cuts what is left of it to ARGV 3.
  *
  * ARGV  1 member, 2 token, or '' for any, 3 minHold in ms from the acquisition, which was at token / 1000, or earlier
  *       if the counter is ahead of the clock; and for a successor: 4 its member, 5 its lease in ms, 6 its arrival
@@ -83,6 +84,10 @@ elseif holds or redis.call('HGET', KEYS[lock], '${HOLDS_FIELD}') then
 else
   -- The token is empty, or there is a minHold, or the member no longer owns the lock.
   local field, left = current()
+  if field == '${COOLDOWN_FIELD}' and member == '${COOLDOWN_HOLDER}' then
+    redis.call('PEXPIRE', KEYS[lock], math.min(left, tonumber(ARGV[3])))
+    return {'kept'}
+  end
   local owner, token = split(field)
   if ARGV[2] == '' and isQueued then redis.call('ZREM', KEYS[queue], member, member .. '${UNSEEN}') end
   if owner ~= member or (ARGV[2] ~= '' and ARGV[2] ~= token) then

@@ -1,5 +1,5 @@
 import type { ReleaseReply } from '../../lock-store.js';
-import { BEFORE_TOKEN, COOLDOWN_FIELD } from '../../layout.js';
+import { BEFORE_TOKEN, COOLDOWN_FIELD, COOLDOWN_HOLDER } from '../../layout.js';
 import { CLOCK } from '../../redis/scripts/fragments/clock.js';
 import { SET_EXPIRY } from '../../redis/scripts/fragments/holds.js';
 import { CLIENT_OF, SPLIT } from '../../redis/scripts/fragments/names.js';
@@ -31,7 +31,8 @@ end
 
 /**
  * Ends a member's hold on this server, or starts its minHold cooldown, and wakes the next waiter. With an empty token,
- * the member *leaves*: it loses any hold, and is removed from the waiters.
+ * the member *leaves*: it loses any hold, and is removed from the waiters. The member `minHold` stands for a cooldown,
+ * and cuts what is left of it to ARGV 3.
  *
  * ARGV  1 member, 2 token, or '' for any, 3 minHold in ms from the acquisition, which was at token / 1000
  * Reply: 1 for released, 2 for kept, or 0 if the member didn't own the lock
@@ -47,6 +48,10 @@ export const releaseScript = defineScript<
 local member = ARGV[1]
 local isQueued = isQueue(redis.call('PTTL', KEYS[queue]))
 local status
+if member == '${COOLDOWN_HOLDER}' and redis.call('HGET', KEYS[lock], '${COOLDOWN_FIELD}') then
+  redis.call('PEXPIRE', KEYS[lock], math.min(redis.call('PTTL', KEYS[lock]), tonumber(ARGV[3])))
+  return 2
+end
 if ARGV[2] ~= '' and ARGV[3] == '0' then
   status = redis.call('HDEL', KEYS[lock], member .. '${BEFORE_TOKEN}' .. ARGV[2])
   if not isQueued then return status end
