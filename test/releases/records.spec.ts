@@ -52,6 +52,14 @@ describeWithRedisServer('Features built on locks:', () => {
       expect(await second.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
     });
 
+    test("today's node cuts the cooldown that a longer interval of the release has left", async () => {
+      const [now, old] = first.checkout === release ? [second, first] : [first, second];
+      expect(await old.locks.guard('report', () => 'ran', { every: '24h' })()).toBe('ran');
+      expect(await now.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
+      expect(await servers[0]?.pttl('lock:{scheduler:report}')).toBeLessThanOrEqual(54_000);
+      expect(await old.locks.tryAcquire('scheduler:report')).toBeNull();
+    });
+
     test('an election has one leader, and the other version succeeds it', async () => {
       const leader = first.locks.elect('leader', { onElected: () => {} });
       const { fencingToken } = await waitFor(() => leader.leadership);

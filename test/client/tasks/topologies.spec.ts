@@ -6,6 +6,8 @@ import { startCluster, startSentinelGroup } from '../../../scripts/lib/topologie
 import { ClientFixture } from '../../support/client-fixture.js';
 import { describeWithRedisServer, newRedis, LONG_COMMAND_TIMEOUT } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
+import { changeSchedules, COOLDOWN_WAS_CUT } from '../../support/change-schedules.js';
+import { dailyTask } from '../../support/daily-task.js';
 import { internalsOf } from '../../support/internals.js';
 
 describeWithRedisServer('A task is retried by another node, listed and paused', () => {
@@ -26,6 +28,7 @@ describeWithRedisServer('A task is retried by another node, listed and paused', 
     const operator = fixture.client({ connection });
     expect(await operator.pauseTask('export')).toMatchObject({ pause: { until: undefined } });
     expect(await operator.listTasks()).toMatchObject([{ name: 'export', lastFailure: { error: 'Error: broke' } }]);
+    expect(await changeSchedules(() => fixture.client({ connection }))).toEqual(COOLDOWN_WAS_CUT);
     return attempts;
   }
 
@@ -39,6 +42,22 @@ describeWithRedisServer('A task is retried by another node, listed and paused', 
     const name = `${fixture.redisKey('scheduler:export')}:answer`;
     expect(JSON.parse((await redis.get(name))!).runs).toMatchObject([{ attempt: 2 }, { attempt: 1 }, earlier]);
     expect((await redis.ttl(name)) / 86_400).toBeCloseTo(35, 1);
+  });
+
+  test('but only within its database, of which 0 keeps the channel of earlier releases', async () => {
+    const { url } = await fixture.ownRedis();
+    const redis = newRedis(url);
+    fixture.closeLater(() => redis.disconnect());
+    const tasks = [0, 1].map((db) => dailyTask(fixture, fixture.client({ connection: `${url}/${db}` }), 'export'));
+    const channels = async (): Promise<string[]> => (await redis.pubsub('CHANNELS', '*tasks*')).map(String).sort();
+    await waitFor(async () => (await channels()).length === 2);
+    expect(await channels()).toEqual(['', '@db1'].map((suffix) => `${fixture.prefix}:inbox:@tasks${suffix}`));
+    const own = newRedis(`${url}/1`);
+    fixture.closeLater(() => own.disconnect());
+    const operator = fixture.client({ connection: own });
+    await waitFor(async () => (await operator.listTasks()).length === 1);
+    for (let count = 0; count < 5; count++) await operator.runTask('export');
+    expect(tasks.map(({ ticks }) => ticks.length)).toEqual([0, 5]);
   });
 
   test('with Sentinel', async () => {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { Inject, Injectable, type Provider, type Type } from '@nestjs/common';
+import { Global, Inject, Injectable, Module, type Provider, type Type } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
 import { Test, type TestingModule } from '@nestjs/testing';
 import { CronJob } from 'cron';
@@ -145,4 +145,31 @@ test('each tick still runs once with a scheduler that no longer exposes its jobs
   await start(Reports).finally(() => spy.mockRestore());
   await jest.advanceTimersByTimeAsync(70_000);
   expect([ticks, warnings]).toEqual([[TICK], []]);
+});
+
+test('a tick that passes during a slow start counts as a call of the scheduler', async () => {
+  @Injectable()
+  class Sessions {
+    @Cron('0 2 * * *', { timeZone: 'UTC' })
+    @CronLocked('purge')
+    async purge(): Promise<void> {
+      ticks.push(currentTask().tick);
+    }
+  }
+  // Blocks the process past the tick, after the scheduler's turn and before that of the locks.
+  const onApplicationBootstrap = (): void => jest.setSystemTime(TICK + 1_500);
+  @Global()
+  @Module({ providers: [{ provide: 'slow', useValue: { onApplicationBootstrap } }] })
+  class SlowModule {}
+
+  await start(Sessions);
+  await jest.advanceTimersByTimeAsync(59_900);
+  const imports = [ScheduleModule.forRoot(), SlowModule, RedisLockModule.forRoot({ store })];
+  const app = await Test.createTestingModule({ imports, providers: [Sessions] }).compile();
+  const skipped: unknown[] = [];
+  app.get(LockService).events.on('warning', ({ code }) => void warnings.push(code));
+  app.get(LockService).events.on('skipped', ({ tick }) => void skipped.push(tick));
+  apps.push(await app.init());
+  await jest.advanceTimersByTimeAsync(1_000);
+  expect([ticks, skipped, warnings]).toEqual([[TICK], [TICK], []]);
 });

@@ -1,6 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
 import { CronTime } from 'cron';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { changeSchedules, COOLDOWN_WAS_CUT } from '../../support/change-schedules.js';
 import { RedlockServers } from './servers.js';
 import { internalsOf } from '../../support/internals.js';
 
@@ -26,6 +27,10 @@ describeWithRedisServer('Scheduled tasks on Redlock', () => {
     const job = kind === 'a tick' ? { cronTime: new CronTime(new Date()) } : undefined;
     const guarded = locks.guard('report', () => 'ran', job ? {} : { every: '1h' });
     expect([await guarded.call(job), await guarded.call(job)]).toEqual(['ran', undefined]);
+  });
+
+  test('cut the cooldown of an earlier schedule', async () => {
+    expect(await changeSchedules(async () => servers.connectedClient())).toEqual(COOLDOWN_WAS_CUT);
   });
 
   test('reject catchUp, which needs stored records', () => {

@@ -122,6 +122,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   /**
    * Runs a scheduled task now, unless it's running anywhere, and waits until it ends. It runs on this node if the task
    * is registered here, and otherwise on one live node. It runs while the task is paused too, and isn't retried.
+   * In a listener of the task's `missed`, `abandoned` or `exhausted` event, it waits until the task's lock is free.
    * @param name the name that was passed to `@CronLocked` or {@link guard}.
    * @param options `tick`: the past tick to run, for `currentTask().tick`. `by`: the operator's name, for the task's
    * record.
@@ -152,6 +153,17 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    */
   async resumeTask(name: string, options: ResumeTaskOptions = {}): Promise<TaskStatus> {
     return this.taskControl.resume(name, options);
+  }
+
+  /**
+   * Forgets a task whose job you have deleted for good: its runs, its pause and a pending retry. A node that still has
+   * the job keeps running it, even if it was paused, and the task is listed again.
+   * @returns true if the task is gone, also if it was unknown. False while it's running or in its cooldown.
+   * @throws LockUnavailableError, LockShutdownError. LockArgumentError for an invalid name, and if the store keeps no
+   * records.
+   */
+  async removeTask(name: string): Promise<boolean> {
+    return this.taskControl.remove(name);
   }
 
   /**

@@ -42,7 +42,7 @@ export interface TaskHealth {
   readonly missed?: { readonly tick: number; readonly count: number } | undefined;
   /** The ticks that are known to have failed or been missed, and aren't done or running. The latest comes first. */
   readonly undoneTicks: readonly number[];
-  /** The one of `undoneTicks` that `failure` or `missed` is about. Pass it to `runTask`. */
+  /** The one of `undoneTicks` that `failure` or `missed` is about, unless a retry follows. Pass it to `runTask`. */
   readonly tickToRerun?: number | undefined;
 }
 

@@ -7,7 +7,8 @@ import { StartThrottle } from './start-throttle.js';
 interface RegisteredTask {
   startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }>;
   declaredSchedule(): { readonly schedule?: string | undefined; readonly nextTick?: number | undefined } | undefined;
-  refresh(): void;
+  refresh(wasRemoved?: boolean): void;
+  staysRemoved(): boolean;
   logFailure(error: unknown): void;
 }
 
@@ -25,6 +26,8 @@ export class TaskRegistry {
   isStarting = false;
   /** Called for each task that is added. */
   onAdd: (() => void) | undefined;
+  /** Called if the other nodes should read a task's state again. */
+  onChange: ((name: string) => void) | undefined;
   readonly createdAt = time.wallNow();
   readonly startThrottle = new StartThrottle();
   private readonly latest = new Map<string, Entry>();

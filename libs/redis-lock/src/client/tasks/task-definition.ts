@@ -15,6 +15,8 @@ export interface TaskSource {
   /** The period of a task that runs at intervals. */
   readonly intervalMs: number | undefined;
   readonly work: () => unknown;
+  /** A time before the job was created, if that may have been before the task was. */
+  readonly since?: number;
 }
 
 /** The name and the validated options of a scheduled task. It belongs to no client. */

@@ -1,7 +1,9 @@
-import { isRetryable } from '../../engine/commands/retries.js';
+import { isRetryable, retry } from '../../engine/commands/retries.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockSettings } from '../../engine/model/settings.js';
 import type { Moment } from '../../shared/clock.js';
+import { COOLDOWN_HOLDER, type LockHolder } from '../../shared/holder-messages.js';
+import { LockBusyError } from '../../shared/lock.errors.js';
 import type { LockState } from '../../store/lock-store.js';
 import { time } from '../../shared/time.js';
 import { LockKey } from '../key/lock-key.js';
@@ -10,8 +12,12 @@ import { TICK_WINDOW_MS } from './ticks/schedule.js';
 import { retryOnSplitVote } from './split-vote.js';
 import type { TaskDefinition } from './task-definition.js';
 import { tickKey } from './task-keys.js';
-import { BRIEF_LOCK } from './record/record-store.js';
+import { BRIEF_LOCK, TaskRecordStore } from './record/record-store.js';
+import { isRunning } from './record/task-record.js';
 import { cooldownFor, type Timing } from './ticks/tick-timing.js';
+
+/** The pause before a call asks again for a lock that a node holds only to update the record, in ms. */
+const BUSY_RETRY_MS = 50;
 
 /** A run that this node tries to start. */
 export interface DueRun extends Timing {
@@ -23,6 +29,10 @@ export interface DueRun extends Timing {
   readonly retryUntil?: number | undefined;
   /** Set if no other node would take the tick over, so that a shutdown has to wait for it. */
   readonly claimedAt?: Moment | undefined;
+  /** Whether it's known to come from the schedule, and not from a call of the application. */
+  readonly isFromSchedule?: boolean | undefined;
+  /** Replaces the task's `wait`. */
+  readonly wait?: number | undefined;
 }
 
 /** Whether a run belongs to a tick or an interval of the schedule. */
@@ -76,15 +86,60 @@ export class TaskLocks {
     // Only a plain call may re-enter a lock that its caller holds. No cooldown follows a run by hand.
     const options = { ...task.options, ...((isScheduled(due) || due.by) && { reentrant: false }) };
     const cooldown = (minHoldMs: number): number => (due.by ? 0 : cooldownFor(minHoldMs, due));
-    const wait = due.attempt === undefined ? (options.wait ?? 0) : 0;
+    const wait = due.wait ?? options.wait ?? 0;
     const acquire = async (waitFor = wait): Promise<ScopeHandle> =>
       locks.acquireTask(task.key, { ...options, wait: waitFor }, cooldown, requestOf(due));
+    // A call that waits would sit the cooldown out. If Redis is unavailable, acquiring deals with that.
+    if (wait !== 0 && due.isFromSchedule) await this.isFreeFor(due).catch(() => false);
     const isInterval = isScheduled(due) && due.tick === undefined;
-    return (isInterval ? retryOnSplitVote(locks, task.key, acquire) : acquire()).catch(async (error: unknown) => {
+    const nextDelayMs = async (error: unknown, retries: number): Promise<number | undefined> => {
+      if (!(error instanceof LockBusyError) || retries * BUSY_RETRY_MS > BRIEF_LOCK.ttlMs) return undefined;
+      if (due.isFromSchedule && (await this.trimCooldown(error.holder, due))) return 0;
+      return due.attempt === undefined && (await this.isBookkeeping(error.holder)) ? BUSY_RETRY_MS : undefined;
+    };
+    const attempt = async (): Promise<ScopeHandle> =>
+      isInterval ? retryOnSplitVote(locks, task.key, acquire) : acquire();
+    return retry(attempt, { nextDelayMs }).catch(async (error: unknown) => {
       // The outage has outlasted `wait`, but not the tick.
       if (wait !== 0 && canRetry(due, error)) return acquire(0);
       throw error;
     });
+  }
+
+  /** Whether the task's lock is free, once a cooldown that other code has set is cut to the length that this code sets. */
+  async isFreeFor(due: Timing): Promise<boolean> {
+    const state = await this.inspectTask();
+    return state.status === 'free' || this.trimCooldown(state, due);
+  }
+
+  /**
+   * Returns whether the cooldown has ended, because this code sets none. Otherwise the rest stays: a run may only just
+   * have ended, and the cooldown is all that keeps an interval from running again on the next node.
+   */
+  private async trimCooldown(found: LockHolder | undefined, due: Timing): Promise<boolean> {
+    const { locks, task } = this;
+    const key = task.key.text;
+    const ownMs = task.options.minHold === undefined ? locks.deps.settings.lock.minHoldMs : task.minHoldMs;
+    const minHoldMs = cooldownFor(ownMs, due);
+    const isTooLong = ({ holder, remainingMs }: LockHolder): boolean =>
+      holder === COOLDOWN_HOLDER && remainingMs > Math.max(ownMs, minHoldMs);
+    if (!found || !isTooLong(found)) return false;
+    const command = { key, member: COOLDOWN_HOLDER, token: 0, minHoldMs };
+    const { status } = await locks.callStore(key, async (store) => store.release(command));
+    const left = status === 'lost' ? await this.inspectTask() : undefined;
+    if (left?.status === 'held' && isTooLong(left)) {
+      const message = `The task "${task.name}" was skipped, because the store can't shorten the cooldown of its earlier schedule. Force-release "${key}".`;
+      locks.warnings.warn('TASK_SKIPPED', message, { once: key });
+    }
+    return minHoldMs === 0 && (left?.status ?? 'free') === 'free';
+  }
+
+  /** Whether a node holds the lock for no run, but only to report a problem or to note a new schedule. */
+  private async isBookkeeping(found: LockHolder | undefined): Promise<boolean> {
+    const { locks, task } = this;
+    const isBrief = found && found.holder !== COOLDOWN_HOLDER && found.remainingMs <= BRIEF_LOCK.ttlMs;
+    if (!isBrief || !locks.deps.store.answers) return false;
+    return (await new TaskRecordStore(locks, task.name).read())?.record.runs.some(isRunning) === false;
   }
 
   async inspectTask(): Promise<LockState> {

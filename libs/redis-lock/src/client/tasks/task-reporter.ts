@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { inspect } from 'node:util';
 import { isLockError, type LockError, type LockErrorCode } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
@@ -30,6 +31,9 @@ const SKIP_CODES: readonly LockErrorCode[] = [
   'LOCK_SHUTDOWN',
   'LOCK_LOST',
 ];
+
+/** In the listeners of a task's problems, and whatever they start: the task's key. */
+export const reportedTask = new AsyncLocalStorage<string | undefined>();
 
 /** Whether an error means that this node can't have the task's lock now. */
 export function isReasonToSkip(error: unknown): error is LockError {
@@ -99,13 +103,19 @@ export class TaskReporter {
       locks.engine.monitor.notify((all) =>
         all.taskProblem?.({ template, kind, count: problem.kind === 'missed' ? problem.count : 1 }),
       );
-      if (tick !== undefined) locks.events.emitSafely(kind, { key: text, template, tick, ...details });
+      if (tick === undefined) continue;
+      reportedTask.run(text, () => locks.events.emitSafely(kind, { key: text, template, tick, ...details }));
     }
   }
 
-  /** Logs an error that no caller receives. */
-  reportFailure(error: unknown): void {
-    this.locks.warnings.warn('TASK_FAILED', `${this.called} failed: ${inspect(error)}`);
+  /**
+   * Logs an error that no caller receives, or that of an attempt.
+   * @param retryAt when the next attempt is due; undefined if there is none.
+   */
+  reportFailure(error: unknown, failed?: Attempt, retryAt?: number): void {
+    const retry = retryAt === undefined ? 'no retry follows' : `the next is due at ${iso(retryAt)}`;
+    const which = failed ? ` attempt ${failed.attempt} at its tick of ${iso(failed.tick)}, and ${retry}` : '';
+    this.locks.warnings.warn('TASK_FAILED', `${this.called} failed${which}: ${inspect(error)}`);
   }
 
   /** Passes a record that this node has read or written to telemetry. */

@@ -3,6 +3,7 @@ import { isRetryable } from '../../engine/commands/retries.js';
 import { recordAfterCommit, onWorkReturned } from '../../transactions/holding/after-commit.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { LockArgumentError, LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
+import { runOutsideContext } from '../../shared/async-context.js';
 import { elapsedSince, now } from '../../shared/clock.js';
 import { time } from '../../shared/time.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
@@ -19,7 +20,7 @@ import type { Recovery } from './task-options.js';
 import { chooseRun, planTask } from './checks/next-run.js';
 import { TaskRecorder } from './record/task-recorder.js';
 import { hasStarted, withStart } from './record/recorded-runs.js';
-import { isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
+import { isReasonToSkip, reportedTask, TaskReporter, type Skipped } from './task-reporter.js';
 import { isSameRecord, type Declared, type TaskRecord } from './record/task-record.js';
 import { LONGEST_PERIOD_MS, retryDeadline } from './ticks/tick-timing.js';
 import { CheckTimer } from './checks/check-timer.js';
@@ -45,6 +46,7 @@ export class TaskRunner {
   private readonly recordCheck: RecordCheck;
   private checkTimer: CheckTimer | undefined;
   private warnIfReplaced: (() => void) | undefined;
+  private wasRemoved = false;
   /** How many calls are trying to start their run. */
   private pendingCalls = 0;
   /** The run whose work is going on this node. */
@@ -58,13 +60,14 @@ export class TaskRunner {
     private readonly source: TaskSource,
   ) {
     const { settings, store } = locks.deps;
-    this.job = new JobTracker(locks.tasks.createdAt);
+    this.job = new JobTracker(locks.tasks.createdAt, source.since);
     this.recovery = settings.enabled && store.answers ? task.recovery : undefined;
     this.taskLocks = new TaskLocks(locks, task, this.recovery !== undefined);
     this.reporter = new TaskReporter(locks, task.key, source.called);
     this.declaration = new ScheduleDeclaration(locks.warnings, task.name, source, this.job);
     const { recovery, reporter, declaration, taskLocks } = this;
-    this.recorder = new TaskRecorder(locks, task.name, { recovery, reporter, declaration });
+    const staysRemoved = (): boolean => this.staysRemoved();
+    this.recorder = new TaskRecorder(locks, task.name, { recovery, reporter, declaration, staysRemoved });
     this.recordCheck = new RecordCheck(locks, task, {
       taskLocks,
       hasPendingCall: () => this.pendingCalls > 0,
@@ -97,6 +100,7 @@ export class TaskRunner {
       recovers: this.recovery !== undefined,
       isInterval: source.intervalMs !== undefined,
       findJob: source.job,
+      otherDueAt: () => (locks.tasks.find(task.key.text) === this ? this.declaration.otherDueAt() : Infinity),
       check: async (view) => this.check(view),
       onError: (error) => this.reporter.reportFailure(error),
     });
@@ -117,7 +121,9 @@ export class TaskRunner {
     const firedAt = this.job.claimFiring(job);
     if (firedAt !== undefined && this.job.isExtraFiring(firedAt)) return undefined;
     if (firedAt !== undefined) await locks.tasks.startThrottle.wait();
-    const call = this.job.identifyCall(job, firedAt) ?? { periodMs: source.intervalMs, isDirect };
+    const periodMs = source.intervalMs;
+    const isFromSchedule = periodMs !== undefined && !isDirect;
+    const call = this.job.identifyCall(job, firedAt) ?? { periodMs, isDirect, isFromSchedule };
     if (!isScheduled(call) && findTask()?.name === task.name) {
       // A task that calls itself is still in the same run.
       return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), async () => work());
@@ -140,9 +146,19 @@ export class TaskRunner {
    * Starts a run outside the schedule, also while the task is paused. It isn't retried.
    * @throws LockArgumentError if the task has no such tick, and what `acquire` throws.
    */
-  async startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }> {
+  async startByHand(
+    tick: number | undefined,
+    by: string,
+    wait?: number,
+  ): Promise<{ readonly ended: Promise<unknown> }> {
+    // A problem is reported under the task's lock, often just before a run, so a listener would always find it busy.
+    if (reportedTask.getStore() === this.task.key.text) {
+      return reportedTask.run(undefined, async () =>
+        runOutsideContext(async () => this.startByHand(tick, by, Infinity)),
+      );
+    }
     if (tick !== undefined) await this.assertKnownTick(tick);
-    const started = await this.start({ tick, by }, undefined);
+    const started = await this.start({ tick, by, wait }, undefined);
     if (!('lock' in started)) throw new LockShutdownError(this.task.key.text);
     return { ended: this.runToEnd(started, this.source.work) };
   }
@@ -153,8 +169,14 @@ export class TaskRunner {
   }
 
   /** Reads the task's settings again, because another client may have changed them. */
-  refresh(): void {
+  refresh(wasRemoved = false): void {
+    this.wasRemoved ||= wasRemoved;
     this.checkTimer?.checkSoon(1);
+  }
+
+  /** Whether this node leaves the task out if nothing is stored. Only a call or a started cron job brings it back. */
+  staysRemoved(): boolean {
+    return this.wasStopped() || (this.wasRemoved && this.declaration.active()?.nextTick === undefined);
   }
 
   /** Logs the error of a run that no caller on this node waits for. */
@@ -171,6 +193,7 @@ export class TaskRunner {
       view.fired = { firstTick: view.fired?.firstTick ?? tick, tick, startBy };
     }
     if (!call.isDirect) this.declaration.countCall();
+    this.wasRemoved = false;
     this.pendingCalls++;
     try {
       const claimedAt = recovery || tick === undefined ? undefined : now();
@@ -283,15 +306,14 @@ export class TaskRunner {
     try {
       return await locks.complete(asCall(lock, { name: source.called }), run, task.options.onLost);
     } finally {
-      if (this.recovery) this.checkTimer?.checkSoon();
+      if (this.recovery || this.declaration.otherDueAt() < Infinity) this.checkTimer?.checkSoon();
     }
   }
 
   /** See {@link CheckedTask.check}. */
   private async check(view: ScheduleView | undefined): Promise<boolean> {
-    const { locks, task, job, recovery, recordCheck } = this;
-    // A job that was never started on this node doesn't count, nor does one whose task has been replaced.
-    const wasStopped = !view && job.hasBeenActive && locks.tasks.find(task.key.text) === this;
+    const { locks, task, source, job, recovery, recordCheck } = this;
+    const wasStopped = !view && this.wasStopped();
     const audited = !recovery && locks.deps.store.answers ? view : undefined;
     try {
       const at = time.wallNow();
@@ -299,7 +321,8 @@ export class TaskRunner {
       // A tick that has begun gets its retries, even if the job has stopped since.
       if (recovery && (view ?? wasStopped) && !(await recordCheck.recover(state, view))) return false;
       if (audited && !(await recordCheck.audit(state, audited, at))) return false;
-      const isDue = audited !== undefined && hasPassedTicks(state, audited, at);
+      // An interval that its own `minHold` skips has no run for periods on end, which mustn't look overdue.
+      const isDue = audited ? hasPassedTicks(state, audited, at) : task.minHoldMs > (source.intervalMs ?? Infinity);
       await this.recorder.declare(state, at, isDue, wasStopped ? job.view?.stoppedAt : undefined);
       return true;
     } catch (error) {
@@ -308,12 +331,19 @@ export class TaskRunner {
     }
   }
 
+  /** A job that was never started on this node doesn't count, nor does one whose task has been replaced. */
+  private wasStopped(): boolean {
+    return this.job.hasBeenActive && !this.declaration.active() && this.locks.tasks.find(this.task.key.text) === this;
+  }
+
   /** Starts a run without a call: a missed tick, or a retry. */
   private async startCatchUp(due: DueRun, view: ScheduleView | undefined): Promise<void> {
     const started = await this.start(due, view);
     if (!('lock' in started)) return;
-    // The scheduler didn't start this run, so it can't log the error.
-    this.runToEnd(started, this.source.work).catch((error: unknown) => this.reporter.reportFailure(error));
+    let hasReturned = false;
+    const work = async (): Promise<void> => Promise.resolve(this.source.work()).then(() => void (hasReturned = true));
+    // The work's error is logged with its attempt. No scheduler would log the others.
+    this.runToEnd(started, work).catch((error: unknown) => hasReturned && this.reporter.reportFailure(error));
   }
 
   private async assertKnownTick(tick: number): Promise<void> {

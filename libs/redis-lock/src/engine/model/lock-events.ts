@@ -49,8 +49,8 @@ export interface LockEvents {
    */
   skipped: [LockEvent & { readonly code: LockErrorCode; readonly tick: number | undefined; readonly paused?: true }];
   /**
-   * No node started the ticks from `firstTick` to `tick`, and none will. `count` stops at 100. Like `exhausted`, it's
-   * emitted on one node.
+   * No node started the ticks from `firstTick` to `tick` in time. Without `catchUp` and `attempts`, a call that arrives
+   * later still runs its tick. `count` stops at 100. Like `exhausted`, it's emitted on one node.
    */
   missed: [LockEvent & { readonly tick: number; readonly firstTick: number; readonly count: number }];
   /** The node that ran this attempt at a tick died or lost its lock. */

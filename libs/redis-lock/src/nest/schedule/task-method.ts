@@ -48,6 +48,8 @@ export class TaskMethod {
       job,
       intervalMs,
       work: async () => this.invoke(),
+      // The scheduler may have started the job long before this module's turn came.
+      since: locks.tasks.createdAt,
     });
   }
 

@@ -18,6 +18,8 @@ export interface CheckedTask {
   /** Whether it has no job that could appear or start later. */
   readonly isInterval: boolean;
   findJob(): CronJobLike | undefined;
+  /** When a run is expected that this node won't start; Infinity if none is. Every wake after that time checks. */
+  otherDueAt(): number;
   /**
    * Checks the record, and starts a catch-up or a retry if one is due. Resolves to whether there's nothing more to do
    * until the next tick, and never rejects.
@@ -30,7 +32,7 @@ export interface CheckedTask {
 
 /**
  * Decides when a node checks a task's record: at startup, and after each tick until that tick is settled. Every node
- * knows the schedule, so it sends the store nothing in between.
+ * knows the schedule, so it sends the store nothing in between, unless it has found another one there.
  */
 export class CheckTimer {
   /** When the next check is due, in ms since 1970; 0 for the next time the timer fires. */
@@ -63,12 +65,13 @@ export class CheckTimer {
     // `checkSoon` has set a timer in the meantime.
     if (this.timer) return;
     const isSettled = this.dueAt > 0;
-    if (isSettled && task.isInterval) return;
+    const otherDueAt = task.otherDueAt() + AFTER_TICK_MS;
+    if (isSettled && task.isInterval && otherDueAt === Infinity) return;
     if (isSettled && this.view) this.rounds = 0;
     const pauseMs = isSettled && this.view ? CHECK_BACKOFF.maxMs : backoffDelay(this.rounds++, CHECK_BACKOFF);
     // A settled task wakes too, without sending a command: the job may have been stopped or given another schedule.
     const now = time.wallNow();
-    const times = [this.dueAt, task.job.view?.next ?? 0].filter((at) => at > this.wokeAt);
+    const times = [this.dueAt, otherDueAt, task.job.view?.next ?? 0].filter((at) => at > this.wokeAt);
     this.sleep(Math.min(pauseMs, ...times.map((at) => at - now)));
   }
 
@@ -79,7 +82,7 @@ export class CheckTimer {
     const view = task.job.observeActive(task.findJob());
     const hasChanged = view !== this.view || now < before;
     this.view = view;
-    if (!hasChanged && now < this.dueAt) return;
+    if (!hasChanged && now < Math.min(this.dueAt, task.otherDueAt() + AFTER_TICK_MS)) return;
     // The ticks that pass after the application has stopped a job are checked too, to inform the other nodes.
     const followed = view ?? (task.job.hasBeenActive ? task.job.view : undefined);
     this.dueAt = (followed?.next ?? Infinity) + (view ? AFTER_TICK_MS : 0);
@@ -89,8 +92,10 @@ export class CheckTimer {
   private sleep(ms: number): void {
     time.clearTimeout(this.timer);
     // A strong reference keeps a pending retry alive: nothing else may refer to a job for a single date any more.
-    // And it lets the timer notice that a job has been deleted.
-    const isNeeded = (this.dueAt === 0 && this.task.recovers) || (this.view?.next ?? Infinity) < Infinity;
+    // And it lets the timer notice that a job has been deleted, and say so at its next tick.
+    const { recovers, job } = this.task;
+    const isOwed = job.hasBeenActive && (this.dueAt === 0 || this.task.otherDueAt() < Infinity);
+    const isNeeded = isOwed || (this.dueAt === 0 && recovers) || (this.view?.next ?? Infinity) < Infinity;
     const watch = isNeeded ? { deref: (): CheckTimer => this } : new WeakRef(this);
     this.timer = CheckTimer.timerFor(watch, Math.max(1, ms));
   }

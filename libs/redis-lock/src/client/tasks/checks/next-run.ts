@@ -1,6 +1,6 @@
 import { TICK_WINDOW_MS, type TickRange } from '../ticks/schedule.js';
 import type { ScheduleView } from '../ticks/job-tracker.js';
-import { BRIEF_LOCK, type TaskState } from '../record/record-store.js';
+import { BRIEF_LOCK, latestDeclared, type TaskState } from '../record/record-store.js';
 import type { DueRun } from '../task-locks.js';
 import type { Recovery } from '../task-options.js';
 import type { Skipped, TaskProblem } from '../task-reporter.js';
@@ -86,10 +86,8 @@ export function chooseRun(
   if (run && (run.attempt > 1 || (run.tick === tick && attempt === 1))) return run;
   if (isPausedTick(settings, tick)) return { isPaused: true };
   if (recovery) return { takenTick: record.tick >= tick ? tick : undefined };
-  // Someone may have run a tick by hand since it was reported as missed.
-  const isMissed =
-    record.missed !== undefined && tick <= record.missed.tick && record.missed.tick < now + WRONG_CLOCK_MS;
-  return hasRecord && (isMissed || hasStarted(record, tick)) ? { takenTick: tick } : { tick, attempt: 1 };
+  // A report of the tick as missed doesn't stop a late call, but a run by hand that has followed the report does.
+  return hasRecord && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
 }
 
 /** The runs that never ended, and that no node has reported. */
@@ -146,17 +144,19 @@ function withMissed(record: TaskRecord, missed: readonly TickRange[]): Pick<Plan
 
 /** Adds what this node knows to the record. */
 function withLocalKnowledge(record: TaskRecord, settings: TaskSettings, view: ScheduleView, now: number): TaskRecord {
-  const since = Math.max(followedSince(record, view, now), switchedOffUntil({ record, settings }, view, now));
+  const since = Math.max(
+    followedSince({ record, settings }, view, now),
+    switchedOffUntil({ record, settings }, view, now),
+  );
   return { ...record, schedule: view.schedule.text, since, tick: Math.max(record.tick, view.started) };
 }
 
 /** Since when the record's ticks have been those of this node's schedule. */
-function followedSince(
-  { schedule: text, since, declared }: TaskRecord,
-  { schedule }: ScheduleView,
-  now: number,
-): number {
-  if (text === schedule.text) return since;
+function followedSince(state: TaskState, { schedule, noticedAt }: ScheduleView, now: number): number {
+  const { schedule: text, since, declared } = state.record;
+  // Tasks without these options leave `text` alone, so after a rollback it can be ours although another has applied.
+  if (text === schedule.text)
+    return (latestDeclared(state)?.schedule ?? text) === text ? since : Math.max(since, noticedAt);
   // Another spelling, or another schedule with the same next tick, still owes that tick.
   const isSameTick = declared?.schedule === text && declared.nextTick === schedule.next(declared.at);
   return isSameTick ? Math.max(since, declared.at) : now;

@@ -45,9 +45,10 @@ export class RecordCheck {
     if (!run && isSameRecord(record, state.record)) return isSettled;
     // Requesting a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
     // the arguments, and waits for the result or the error.
-    if ((await deps.taskLocks.inspectTask()).status === 'held' || deps.hasPendingCall()) return false;
+    const due = run && { ...run, periodMs: view?.schedule.periodAfter(run.tick), wait: 0 };
+    if (!(await deps.taskLocks.isFreeFor(due ?? {})) || deps.hasPendingCall()) return false;
     if (this.locks.engine.isShuttingDown) throw new LockShutdownError(task.key.text);
-    await (run ? deps.startRun({ ...run, periodMs: view?.schedule.periodAfter(run.tick) }, view) : this.report(view));
+    await (due ? deps.startRun(due, view) : this.report(view));
     return false;
   }
 

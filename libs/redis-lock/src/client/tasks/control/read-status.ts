@@ -19,7 +19,7 @@ export async function readStatus(locks: LockRunner, name: string): Promise<TaskS
     readMarkingAbandoned(locks, recordStore, name),
     recordStore.readHistory(),
   ]);
-  if (!stored && !local) return undefined;
+  if (!stored && (!local || local.staysRemoved())) return undefined;
   const state = stored ?? NO_STATE;
   const { runs, lastSuccess, lastFailure, missed, open } = history ? mergeHistory(state.record, history) : state.record;
   const own = local?.declaredSchedule();
@@ -62,7 +62,11 @@ async function readMarkingAbandoned(
   // The run may just have ended.
   const later = await recordStore.read();
   const isDead = later?.record.runs.find(isRunning)?.at === running.at;
-  return later && isDead ? { ...later, record: markAbandoned(later.record) } : later;
+  if (!later || !isDead) return later;
+  const { open } = later.record;
+  // The next node that looks retries it. When its node died isn't known, only that it was after the start.
+  const retry = open && open.attempt < (open.attempts ?? 1) && { open: { retryAt: running.at + 1, ...open } };
+  return { ...later, record: { ...markAbandoned(later.record), ...retry } };
 }
 
 /** Adds the runs of nodes of earlier releases that keep no record. */

@@ -31,6 +31,7 @@ export class TaskControl {
     this.peers = new TaskPeers(locks);
     locks.tasks.onAdd = (): void =>
       this.keepsRecords && !locks.engine.isShuttingDown ? this.peers.listen() : undefined;
+    locks.tasks.onChange = (name): void => void this.peers.announceChange(name);
   }
 
   get keepsRecords(): boolean {
@@ -99,13 +100,11 @@ export class TaskControl {
     return this.changeSettings('resumeTask', name, (settings) => withResume(settings, time.wallNow(), by));
   }
 
-  /**
-   * Forgets a task's record, settings and history. A node that still has the task stores it anew.
-   * @returns false, and removes nothing, while the task is running or in its cooldown.
-   */
   async remove(name: string): Promise<boolean> {
     const { locks } = this;
-    const lock = await catchNotAcquired(locks.acquireInternal(LockKey.of(taskKey(name)), BRIEF_LOCK));
+    const key = LockKey.of(taskKey(LockKey.of(name).text));
+    this.assertKeepsRecords('removeTask');
+    const lock = await catchNotAcquired(locks.acquireInternal(key, BRIEF_LOCK));
     if (typeof lock === 'string') return false;
     try {
       const command = { key: historyKey(name), text: 'null', keepMs: 1 };
@@ -117,7 +116,7 @@ export class TaskControl {
     } finally {
       await lock.release();
     }
-    await this.peers.announceChange(name);
+    await this.peers.announceChange(name, true);
     return true;
   }
 

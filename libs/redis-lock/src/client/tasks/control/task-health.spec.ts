@@ -23,7 +23,7 @@ describe('The health of a task', () => {
     ['a failed run without a tick, after a good tick', { runs: [noTick(failed(3)), ok(2)] }, 'ok'],
     ['a failed interval', { runs: [noTick(failed(3))] }, 'failed'],
     ['an interval that was a cron job', { schedule: 'every 5 ms', runs: [noTick(ok(3)), failed(2)] }, 'ok'],
-    ['a pending retry', { runs: [failed(2)], retry: { tick: 2, attempt: 2, at: 3 } }, 'retrying', 2],
+    ['a pending retry', { runs: [failed(2)], retry: { tick: 2, attempt: 2, at: 3 } }, 'retrying'],
     ['a running retry', { runs: [{ ...running(2), attempt: 2 }, failed(2)] }, 'retrying'],
     ['a miss before a run without a tick', { runs: [noTick(ok(6))], missed: missed(5) }, 'missed', 5],
     ['a miss before a good tick', { runs: [ok(6)], missed: missed(5) }, 'ok'],

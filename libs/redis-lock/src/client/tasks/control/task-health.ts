@@ -2,6 +2,7 @@ import type { TaskHealth, TaskStatus } from '../../../shared/task-status.js';
 import { latestDeclared, type TaskState } from '../record/record-store.js';
 import { isRunning, isTime, type Declared } from '../record/task-record.js';
 import { currentPause, isPausedTick } from '../record/task-settings.js';
+import { intervalOf, nextDueAt } from '../ticks/tick-timing.js';
 
 /** How long after its time a run may take to reach the record, in ms. */
 const GRACE_MS = 10_000;
@@ -24,7 +25,7 @@ export function assessTask(task: Outcomes, lateness: Lateness = {}): TaskHealth 
   const failure = last?.failed ? last : ended.find(({ tick }) => isOpen(tick));
   const missed = isOpen(task.missed?.tick) ? task.missed : undefined;
   const undoneTicks = undone.filter((tick) => tick !== running?.tick).sort((one, other) => other - one);
-  const tickToRerun = undoneTicks.find((tick) => isOpen(tick) || tick === failure?.tick);
+  const tickToRerun = undoneTicks.find((tick) => tick !== retry?.tick && (isOpen(tick) || tick === failure?.tick));
 
   const { overdueSince: due = 0, overrunSince: outlasted = 0, isStopped } = lateness;
   const isTaken = running ?? runs.find(({ at, tick, by }) => tick === due || (at >= due && by === undefined));
@@ -65,11 +66,6 @@ export function findLateness(state: TaskState, own: Omit<Declared, 'at'> | undef
   const resumedAt = settings.pauses.at(-1)?.until ?? 0;
   const isOver = record.tick >= nextTick || (isTime(Number(schedule)) && isPausedTick(settings, nextTick));
   const idleSince = Math.max(stored?.at ?? now, resumedAt, last ? last.at + (last.ms ?? 0) : 0);
-  // Each node counts an interval from its own start, so two runs can be almost two periods apart.
-  const dueAt = periodMs ? idleSince + 2 * periodMs : isOver ? Infinity : nextTick;
+  const dueAt = nextDueAt({ at: idleSince, schedule, nextTick: isOver ? Infinity : nextTick }) ?? Infinity;
   return { overdueSince: ifPassed(Math.max(resumedAt, record.open?.retryAt ?? dueAt)) };
-}
-
-function intervalOf(schedule = ''): number | undefined {
-  return Number(/^every (\S+) ms$/.exec(schedule)?.[1]) || undefined;
 }

@@ -36,7 +36,7 @@ type Reply =
 
 /** A client broadcasts `find`, and sends `run` to the first node that replies with `offer`. See docs/protocol.md. */
 type Message =
-  | { readonly type: 'changed'; readonly name: string }
+  | { readonly type: 'changed'; readonly name: string; readonly removed?: true | undefined }
   | { readonly type: 'find'; readonly id: string; readonly name: string }
   | (RunRequest & { readonly type: 'run'; readonly id: string; readonly node: string })
   | (Reply & { readonly id: string });
@@ -77,9 +77,9 @@ export class TaskPeers {
   /**
    * Tells all nodes to read a task's settings. A node that misses the message reads them before its next run anyway.
    */
-  async announceChange(name: string): Promise<void> {
-    this.locks.tasks.find(taskKey(name))?.refresh();
-    await this.send({ type: 'changed', name });
+  async announceChange(name: string, removed?: true): Promise<void> {
+    this.locks.tasks.find(taskKey(name))?.refresh(removed);
+    await this.send({ type: 'changed', name, removed });
   }
 
   /** @throws LockArgumentError if no node has the task. LockUnavailableError, LockShutdownError. */
@@ -138,7 +138,7 @@ export class TaskPeers {
   private onMessage(message: Message | null | undefined): void {
     if (typeof message?.type !== 'string') return;
     const { engine, tasks } = this.locks;
-    if (message.type === 'changed') return tasks.find(taskKey(message.name))?.refresh();
+    if (message.type === 'changed') return tasks.find(taskKey(message.name))?.refresh(message.removed === true);
     if (message.type === 'run') return void (message.node === engine.instance && this.serve(message.id, message));
     if (message.type !== 'find') return this.requests.get(message.id)?.(message);
     const task = tasks.find(taskKey(message.name));

@@ -3,6 +3,7 @@ import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
 import { time } from '../../../shared/time.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import type { ScheduleDeclaration } from '../ticks/schedule-declaration.js';
+import { NO_SETTINGS } from './task-settings.js';
 import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from './record-store.js';
 import { canRetry, type DueRun } from '../task-locks.js';
 import type { Recovery } from '../task-options.js';
@@ -19,6 +20,7 @@ interface RecorderDeps {
   readonly recovery: Recovery | undefined;
   readonly reporter: TaskReporter;
   readonly declaration: ScheduleDeclaration;
+  readonly staysRemoved: () => boolean;
 }
 
 /**
@@ -30,7 +32,7 @@ export class TaskRecorder {
 
   constructor(
     private readonly locks: LockRunner,
-    name: string,
+    private readonly name: string,
     private readonly deps: RecorderDeps,
   ) {
     this.recordStore = new TaskRecordStore(locks, name);
@@ -40,6 +42,7 @@ export class TaskRecorder {
   async read(): Promise<TaskState> {
     const state = (await this.recordStore.read()) ?? NO_STATE;
     this.deps.declaration.compare(latestDeclared(state));
+    this.deps.declaration.noteExpected(state);
     this.deps.reporter.reportRecord(state.record, state.settings);
     return state;
   }
@@ -68,6 +71,7 @@ export class TaskRecorder {
     if (recovery) await this.recordStore.write(lock, record, recovery.catchUpMs + (periodMs ?? LONGEST_PERIOD_MS));
     else await this.recordStore.tryWrite(lock, record, periodMs ?? 0);
     if (!lock.lost) reporter.reportRecord(record);
+    if (declaration.noteDeclared()) this.locks.tasks.onChange?.(this.name);
     return record;
   }
 
@@ -79,9 +83,13 @@ export class TaskRecorder {
     const { recovery, reporter } = this.deps;
     const error = failure ? formatError(failure.cause) : lock.lost && formatError(lock.lost);
     const ended = withEnd(record, error, time.wallNow(), recovery);
-    const { tick, attempt = 1, exhausted } = ended.runs[0] ?? {};
-    if (tick !== undefined && exhausted && !lock.lost) {
-      reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause: failure?.cause }]);
+    const { at = 0, tick, attempt = 1, exhausted, by } = ended.runs[0] ?? {};
+    if (tick !== undefined && recovery && !by && failure) {
+      // If the lock is lost, this end isn't recorded, and the next node that looks retries at once.
+      const retryAt = lock.lost ? time.wallNow() : Math.max(ended.open?.retryAt ?? 0, at + lock.hold.minHoldMs);
+      reporter.reportFailure(failure.cause, { tick, attempt }, exhausted ? undefined : retryAt);
+      if (exhausted && !lock.lost)
+        reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause: failure.cause }]);
     }
     let isSuccess = false;
     try {
@@ -104,10 +112,16 @@ export class TaskRecorder {
    * @throws LockBusyError, and the other errors of `acquire`.
    */
   async declare(state: TaskState, at: number, isDue: boolean, stoppedAt = 0): Promise<void> {
-    const { declaration } = this.deps;
+    const { declaration, staysRemoved } = this.deps;
     const declared = (isDue || declaration.isNewerThan(latestDeclared(state), at)) && { declared: declaration.own(at) };
     const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
-    if (!this.locks.deps.store.answers || !(declared || stopped)) return;
-    await this.recordStore.changeSettings((settings) => ({ ...settings, ...declared, ...stopped }), 0);
+    if (!this.locks.deps.store.answers || !(declared || stopped) || (state === NO_STATE && staysRemoved())) return;
+    await this.recordStore.changeSettings((settings) => {
+      // The task was removed since the state was read.
+      if (settings === NO_SETTINGS && state.settings !== NO_SETTINGS && staysRemoved()) return settings;
+      declaration.noteExpected({ ...state, settings });
+      return { ...settings, ...declared, ...stopped };
+    }, 0);
+    if (declaration.noteDeclared()) this.locks.tasks.onChange?.(this.name);
   }
 }

@@ -43,6 +43,8 @@ export interface ScheduleView {
 export interface TaskCall extends Timing {
   /** Whether the application made the call, rather than the scheduler. */
   readonly isDirect: boolean;
+  /** Also true for the first call after a firing that comes too late to be sure of that. */
+  readonly isFromSchedule: boolean;
 }
 
 /** `cron` fires at once for a tick that has passed while the job was starting, up to this long ago, in ms. */
@@ -61,11 +63,14 @@ export class JobTracker {
   /** Distinguishes a job that was stopped on purpose from a job that hasn't been started yet. */
   hasBeenActive = false;
   private previous: ScheduleView | undefined;
-  private observedAt = time.wallNow();
   /** The firings that have been matched to a call. `cron` makes a new `Date` for each. */
   private readonly claimed = new WeakSet<Date>();
 
-  constructor(private readonly upSince: number) {}
+  /** @param observedAt a time before the job was created. */
+  constructor(
+    private readonly upSince: number,
+    private observedAt = time.wallNow(),
+  ) {}
 
   /** Updates the view from the job's current schedule. Returns undefined if the job has no schedule. */
   observe(job: CronJobLike | undefined): ScheduleView | undefined {
@@ -153,7 +158,8 @@ export class JobTracker {
     const tick = fired ?? view.schedule.recent(now, view.next);
     // An old firing may have led to no call at all.
     const isOwn = firedAt && fired ? now - firedAt < TICK_WINDOW_MS : mayBeCalling(job, now) && !firedAt;
-    return { tick, periodMs: tick && view.schedule.periodAfter(tick), isDirect: !isOwn };
+    const periodMs = tick && view.schedule.periodAfter(tick);
+    return { tick, periodMs, isDirect: !isOwn, isFromSchedule: tick !== undefined && (isOwn || fired !== undefined) };
   }
 }
 

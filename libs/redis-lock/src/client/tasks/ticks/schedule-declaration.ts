@@ -1,7 +1,10 @@
 import { time } from '../../../shared/time.js';
 import type { Warnings } from '../../../shared/warnings.js';
 import { isStopped, type JobTracker } from './job-tracker.js';
-import type { Declared } from '../record/task-record.js';
+import { latestDeclared, type TaskState } from '../record/record-store.js';
+import { isRunning, type Declared } from '../record/task-record.js';
+import { TICK_WINDOW_MS } from './schedule.js';
+import { nextDueAt } from './tick-timing.js';
 import type { TaskSource } from '../task-definition.js';
 
 /** At how many of its own ticks a node must find a different schedule in the store before it warns. */
@@ -16,6 +19,10 @@ const DEPLOYMENT_MS = 10 * 60_000;
 /** Describes the schedule that this node declares for a task, and compares it with those of other nodes. */
 export class ScheduleDeclaration {
   private calls = 0;
+  /** When the stored schedules that this node doesn't follow expect a run. */
+  private readonly expected = new Map<string, number>();
+  /** What this node last declared beside another schedule. The other nodes look again when that is due. */
+  private told: Declared | undefined;
   private disagreement: { schedule: string; since: number; count: number; atCall: number } | undefined;
 
   constructor(
@@ -47,6 +54,42 @@ export class ScheduleDeclaration {
   /** Notes that the scheduler has called the task on this node. */
   countCall(): void {
     this.calls++;
+  }
+
+  /**
+   * Call it with every state that is read. If the nodes of another schedule are gone when it's due, as after a
+   * deployment, this node has to look and declare its own, or the task would count as overdue.
+   */
+  noteExpected(state: TaskState): void {
+    const { record, settings } = state;
+    const [own, latest, now] = [this.active(), latestDeclared(state), time.wallNow()];
+    if (!own) this.expected.clear();
+    // A node whose job is stopped says so once the stored tick has passed.
+    const isOwed = own !== undefined || (this.job.hasBeenActive && (latest?.nextTick ?? 0) > (settings.stoppedAt ?? 0));
+    if (isOwed && latest?.schedule) this.expected.set(latest.schedule, Math.max(now, nextDueAt(latest) ?? 0));
+    // A run declares its node's schedule again when it ends, which can be at any moment.
+    if (own && record.declared?.schedule && record.runs.some(isRunning))
+      this.expected.set(record.declared.schedule, now);
+    this.expected.delete(own?.schedule ?? '');
+  }
+
+  /** When to look next. That time stays for a minute after it has passed, because the other clock may be behind. */
+  otherDueAt(): number {
+    for (const [schedule, at] of this.expected)
+      if (at + TICK_WINDOW_MS < time.wallNow()) this.expected.delete(schedule);
+    return Math.min(...this.expected.values());
+  }
+
+  /**
+   * Call it after each write. Returns whether to tell the nodes of another schedule, which may be asleep until their
+   * own tick. Telling them every time would make two nodes answer each other forever.
+   */
+  noteDeclared(): boolean {
+    const { told } = this;
+    const own = this.expected.size > 0 ? this.active() : undefined;
+    if (!own) return false;
+    this.told = own;
+    return !told || told.schedule !== own.schedule || own.at > (nextDueAt(told) ?? Infinity) + TICK_WINDOW_MS / 2;
   }
 
   /** Warns if other nodes keep declaring a different schedule or method. */

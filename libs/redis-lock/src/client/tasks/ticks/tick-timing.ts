@@ -1,4 +1,5 @@
 import { time } from '../../../shared/time.js';
+import type { Declared } from '../record/task-record.js';
 import { TICK_WINDOW_MS } from './schedule.js';
 
 /** Where a run stands in its schedule. */
@@ -19,6 +20,17 @@ export const LONGEST_PERIOD_MS = 366 * 24 * 3_600_000;
 const FREE_SHARE = 0.1;
 /** The minimum of that part, in ms, if each tick has its own lock as well. */
 const FREE_MS = 500;
+
+/** The period of a declared schedule, in ms; undefined unless it's an interval. */
+export function intervalOf(schedule = ''): number | undefined {
+  return Number(/^every (\S+) ms$/.exec(schedule)?.[1]) || undefined;
+}
+
+/** When a run is expected. Each node counts an interval from its own start, so runs can be almost two periods apart. */
+export function nextDueAt({ at, schedule, nextTick }: Declared): number | undefined {
+  const periodMs = intervalOf(schedule);
+  return periodMs ? at + 2 * periodMs : nextTick;
+}
 
 /**
  * The deadline for retrying a run while Redis is unavailable, in ms since 1970. Undefined for a call outside of a

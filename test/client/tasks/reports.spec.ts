@@ -1,0 +1,109 @@
+import { describe, expect, test } from '@jest/globals';
+import { CronJob } from 'cron';
+import { currentTask, type GuardOptions } from 'nestjs-redis-lock';
+import { deferred } from '../../support/wait-for.js';
+import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
+
+const nodes = new CronNodes();
+const ran = (): unknown[] => nodes.runs.map(([tick]) => tick);
+const broken = async (): Promise<never> => Promise.reject(new Error('database is down'));
+const sleep = async (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+describe('a call that arrives after its tick was reported as missed', () => {
+  /** A node whose job fires, but whose call the test makes. */
+  function queued() {
+    const locks = nodes.client();
+    const missed: number[] = [];
+    locks.events.on('missed', ({ tick }) => void missed.push(tick));
+    const guarded = locks.guard('export', () => currentTask().tick, { job: () => job });
+    const job: CronJob = CronJob.from({ cronTime: '0 * * * *', timeZone: 'UTC', onTick: () => {}, start: true });
+    return { locks, guarded, missed };
+  }
+
+  test('runs on one node, and ends the alarm', async () => {
+    const [one, other] = [queued(), queued()];
+    await nodes.until(5 * MINUTE);
+    expect([[...one.missed, ...other.missed], await one.guarded()]).toEqual([[TICK], TICK]);
+    await nodes.until(10 * MINUTE);
+    expect(await other.guarded()).toBeUndefined();
+    expect(await one.locks.listTasks()).toMatchObject([{ health: { state: 'ok' } }]);
+  });
+
+  test('runs even if the report still has the lock', async () => {
+    const { locks, guarded } = queued();
+    let call: unknown;
+    locks.events.on('missed', () => void (call = guarded()));
+    const keep = nodes.store.answers.keep.bind(nodes.store.answers);
+    nodes.store.answers.keep = async (command) => sleep(100).then(async () => keep(command));
+    await nodes.until(2 * MINUTE);
+    expect(await call).toBe(TICK);
+  });
+
+  test('is skipped if someone has run the tick by hand', async () => {
+    const { locks, guarded } = queued();
+    await nodes.until(5 * MINUTE);
+    await locks.runTask('export', { tick: TICK });
+    expect(await guarded()).toBeUndefined();
+  });
+});
+
+describe('runTask in a listener', () => {
+  test.each<[string, GuardOptions, number, number[]]>([
+    ['on its own', {}, 2 * MINUTE, [TICK]],
+    ['on its own, with attempts', { attempts: 2 }, 2 * MINUTE, [TICK]],
+    ['by the next run', {}, HOUR - 10_000, [TICK + HOUR, TICK]],
+    ['by a catch-up', { catchUp: '10m' }, HOUR + MINUTE, [TICK + HOUR, TICK]],
+  ])('redoes a tick that is reported as missed %s', async (_, options, restartAt, ticks) => {
+    const first = nodes.start(options);
+    await nodes.until(-1_000);
+    await first.stop();
+    await nodes.until(restartAt);
+    const { locks } = nodes.start({ ...options, work: async () => sleep(MINUTE) });
+    const results: unknown[] = [];
+    locks.events.on('missed', ({ tick }) => {
+      void sleep(1).then(async () => results.push(await locks.runTask('export', { tick })));
+    });
+    await nodes.until(restartAt + 30_000);
+    expect(await locks.runTask('export')).toEqual({ ran: false, reason: 'busy' });
+    await nodes.until(restartAt + 3 * MINUTE);
+    expect([ran(), results]).toEqual([ticks, [{ ran: true }]]);
+  });
+
+  test('redoes an exhausted tick, and its work does not wait for itself', async () => {
+    const { locks } = nodes.start({
+      attempts: 1,
+      work: async (): Promise<unknown> => (nodes.runs.length === 1 ? broken() : locks.runTask('export')),
+    });
+    let result: unknown;
+    locks.events.on('exhausted', ({ tick }) => void (result = locks.runTask('export', { tick })));
+    await nodes.until(1_000);
+    expect([await result, ran()]).toEqual([{ ran: true, value: { ran: false, reason: 'busy' } }, [TICK, TICK]]);
+  });
+});
+
+describe('a failed attempt', () => {
+  const failures = (): string[] => nodes.warnings.flatMap((line) => /^\[TASK_FAILED\] (.*)/.exec(line)?.[1] ?? []);
+  const line = (attempt: number, retry: string): string =>
+    `guard("export") failed attempt ${attempt} at its tick of 2026-01-05T02:00:00.000Z, and ${retry}: Error: database is down`;
+
+  test.each<[GuardOptions, string]>([
+    [{ retryDelay: '2m' }, '02:02'],
+    [{ minHold: '3m' }, '02:03'],
+  ])('is logged once, with the time of the next for %j', async (options, at) => {
+    nodes.start({ attempts: 2, work: broken, ...options });
+    await nodes.until(5 * MINUTE);
+    expect(failures()).toEqual([line(1, `the next is due at 2026-01-05T${at}:00.000Z`), line(2, 'no retry follows')]);
+  });
+
+  test.each([
+    [2, { retry: { tick: TICK, attempt: 2 }, health: { state: 'overdue', tickToRerun: undefined } }],
+    [1, { retry: undefined, health: { state: 'failed', tickToRerun: TICK } }],
+  ])('whose node has died is to be rerun only if no retry follows: %i attempts', async (attempts, status) => {
+    const { link, job } = nodes.start({ attempts, work: async () => deferred().promise });
+    await nodes.until(1_000);
+    link.isDown = true;
+    await job.stop();
+    await nodes.until(2 * MINUTE);
+    expect(await nodes.client().listTasks()).toMatchObject([status]);
+  });
+});
