@@ -69,7 +69,7 @@ describe('The tasks command', () => {
     expect(notes.flat()).toEqual([
       expect.stringContaining('cleanup: paused until it is resumed (by bob\\x1b[2J at '),
       expect.stringContaining(` on ${HERE} (tick ${tick}): TypeError: no \\x1b[31mrows second line`),
-      `report: to rerun: tasks run report --tick ${tick}`,
+      `report: to rerun: tasks run report --tick ${tick} --prefix ${fixture.prefix} --url ${fixture.server.url}`,
     ]);
     expect(code).toBe(0);
 
@@ -132,7 +132,7 @@ describe('The tasks command', () => {
     const { code, stderr } = await tasks('run', 'report', '--yes');
     expect([code, (await tasks('--check')).code]).toEqual([0, 1]);
     const [, rerun = ''] = /Use: tasks (.*)/.exec(stderr) ?? [];
-    await tasks(...rerun.split(' '), '--yes');
+    await cli(['tasks', ...rerun.split(' '), '--yes']);
     expect([task.ticks, (await tasks('--check')).code]).toEqual([[task.lastTick, undefined, task.lastTick], 0]);
     expect((await status())?.runs[0]?.by).toBe(userInfo().username);
   });
@@ -145,8 +145,31 @@ describe('The tasks command', () => {
       'PX',
       600_000,
     );
-    expect(await tasks('--check')).toMatchObject({ code: 1, stdout: expect.stringMatching(/overdue[^]*was due/) });
-    expect([(await tasks('report', '--check')).code, (await tasks()).code]).toEqual([1, 0]);
+    const advice =
+      /overdue[^]*was due[^]*disabled:? +tasks pause report --prefix[^]*deleted:? +tasks remove report --prefix/;
+    expect(await tasks('--check')).toMatchObject({ code: 1, stdout: expect.stringMatching(advice) });
+    expect(await tasks('report', '--check')).toMatchObject({ code: 1, stdout: expect.stringMatching(advice) });
+    expect((await tasks()).code).toBe(0);
+  });
+
+  test('--check fails for a run that has been going for longer than --max-run', async () => {
+    const { locks, task, status } = await node();
+    const finish = deferred();
+    task.work = async () => finish.promise;
+    const run = locks.runTask('report');
+    await waitFor(async () => (await status())?.health.state === 'running');
+    expect((await tasks('--check', '--max-run', '1h')).code).toBe(0);
+    expect(await tasks('--check', '--max-run', '1ms')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/\nreport: running for .*, longer than --max-run\n$/),
+    });
+    finish.resolve();
+    await run;
+    expect((await tasks('report', '--check', '--max-run', '1ms')).code).toBe(0);
+  });
+
+  test.each([[['--max-run', '1h']], [['--check', '--max-run', 'soon']]])('rejects %j', async (flags) => {
+    expect(await tasks(...flags)).toMatchObject({ code: 2, stderr: expect.stringContaining('--max-run') });
   });
 
   test('takes a time that it has printed', async () => {

@@ -199,6 +199,7 @@ export const en = {
   ago: (age: string) => `${age} ago`,
   wasDue: (time: string) => `Was due ${time}`,
   notTaken: 'no node has taken it',
+  ifOff: 'Disabled or deleted? Run “tasks pause” or “tasks remove”.',
   overrun: (time: string) => `Still running, past the tick of ${time}`,
   stopped: 'The job is switched off',
   failingTasks: (n: number) => `${many(n, 'task needs', 'tasks need')} attention.`,

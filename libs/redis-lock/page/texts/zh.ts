@@ -183,6 +183,7 @@ export const zh: Texts = {
   ago: (age) => `${age}前`,
   wasDue: (time) => `应于 ${time} 触发`,
   notTaken: '没有节点执行它',
+  ifOff: '已禁用或删除？请运行“tasks pause”或“tasks remove”。',
   overrun: (time) => `仍在运行，已超过 ${time} 的触发`,
   stopped: '作业已停用',
   failingTasks: (n) => `${count(n)} 个任务需要关注。`,

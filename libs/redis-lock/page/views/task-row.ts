@@ -59,7 +59,8 @@ function buttons(row: TaskRow, { state, redraw }: Ui): TemplateResult {
 
 function next({ pause, resumed, retry, nextTick, health }: TaskRow, now: number): Content {
   if (pause) return html`<strong>${pausedText(pause)}</strong>${note(pausedBy(pause))}`;
-  if (health.overdueSince) return html`⚠ ${text.wasDue(time(health.overdueSince))}${note(text.notTaken)}`;
+  if (health.overdueSince)
+    return html`⚠ ${text.wasDue(time(health.overdueSince))}${note(text.notTaken)}${note(text.ifOff)}`;
   if (health.isStopped) return html`<strong>${text.stopped}</strong>`;
   if (nextTick === undefined && !retry && !resumed) return nothing;
   return html`${nextTick && time(nextTick)}${nextTick && nextTick > now ? note(text.inTime(age(nextTick - now))) : nothing}

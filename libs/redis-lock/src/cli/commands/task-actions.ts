@@ -59,7 +59,7 @@ export function addRun(tasks: Command): void {
       );
       const which = options.tick ? `for the tick ${tickText(options.tick)}` : 'without a tick';
       return confirmAndRun(call, RUN, `Run ${printable(name)} ${which}?`, async (client, task) => {
-        const rerun = options.tick === undefined && rerunText(task);
+        const rerun = options.tick === undefined && rerunText(task, call);
         if (rerun)
           process.stderr.write(`This run has no tick, so the failed or missed one stays undone. Use: ${rerun}\n`);
         const run = await client.taskControl.start(name, options);
@@ -166,7 +166,7 @@ export function addRemove(tasks: Command): void {
     async (call) => {
       const { name, output } = withName(call);
       return confirmAndRun(call, REMOVE, `Remove ${printable(name)}?`, async (client) => {
-        const removed = await client.taskControl.remove(name);
+        const removed = await client.removeTask(name);
         const result = removed ? 'was removed' : 'was not removed: it is running, or in its cooldown';
         output.write({ removed }, () => `${printable(name)} ${result}.`);
         return removed ? EXIT.ok : EXIT.finding;
@@ -181,11 +181,12 @@ function withName<Flags>(call: Invocation<Flags>): Invocation<Flags> & { name: s
 
 /** Shows the task and the consequences, and runs the action if the user confirms or has passed `--yes`. */
 async function confirmAndRun(
-  { args: [name = ''], flags: { yes }, target, output }: Invocation<ActionFlags>,
+  { args: [name = ''], flags, target, output }: Invocation<ActionFlags>,
   consequences: string,
   question: string,
   act: (client: LockClient, task: TaskStatus) => Promise<ExitCode>,
 ): Promise<ExitCode> {
+  const { yes } = flags;
   if (!yes) requireTerminal();
   return withClient(target, async (client) => {
     const [task] = await client.taskControl.describe([name]);
@@ -195,7 +196,7 @@ async function confirmAndRun(
     }
     if (!yes) {
       const lines = wrap(consequences, output.width ?? 80);
-      process.stderr.write(`${summaryText(task, output)}\n\n${lines.join('\n')}\n\n`);
+      process.stderr.write(`${summaryText(task, { flags, output })}\n\n${lines.join('\n')}\n\n`);
       if (!(await confirm(question))) {
         output.write(null, () => 'Nothing was changed.');
         return EXIT.finding;

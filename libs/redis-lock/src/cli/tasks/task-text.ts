@@ -1,11 +1,15 @@
 import type { TaskStatus, RecordedRun } from '../../shared/task-status.js';
 import { isRunning } from '../../client/tasks/record/task-record.js';
+import type { Invocation } from '../commands/command.js';
 import { processText } from '../locks/lock-columns.js';
 import { clockText } from '../output/clock-text.js';
 import { durationText } from '../output/duration-text.js';
-import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
 import { tableText, type Column } from '../output/table.js';
+import { taskCommand } from './task-command.js';
+
+/** The output, and the flags that a printed command has to repeat. */
+type Call = Pick<Invocation<object>, 'flags' | 'output'>;
 
 /** How many runs the list of tasks sums up. */
 const RECENT = 5;
@@ -30,14 +34,18 @@ const RUNS: readonly Column<RecordedRun>[] = [
 ];
 
 /** Lists tasks, and below them whatever needs attention. */
-export function tasksText(tasks: readonly TaskStatus[], { colors, width }: Output): string {
-  const notes = tasks.flatMap((task) => notesOf(task).map((note) => `${colors.bold(printable(task.name))}: ${note}`));
+export function tasksText(tasks: readonly TaskStatus[], call: Call): string {
+  const { colors, width } = call.output;
+  const notes = tasks.flatMap((task) =>
+    notesOf(task, call).map((note) => `${colors.bold(printable(task.name))}: ${note}`),
+  );
   return [tableText(tasks, TASKS, colors, width), ...(notes.length > 0 ? [notes.join('\n')] : [])].join('\n\n');
 }
 
 /** Describes a task and its runs. Each error gets a separate line, so that it's never truncated. */
-export function taskText(task: TaskStatus, output: Output): string {
-  const summary = summaryText(task, output);
+export function taskText(task: TaskStatus, call: Call): string {
+  const { output } = call;
+  const summary = summaryText(task, call);
   if (task.runs.length === 0) return summary;
   const [head, ...rows] = tableText(task.runs, RUNS, output.colors, output.width).split('\n');
   const lines = task.runs.map(({ error }, index) => rows[index] + (error ? `\n  ${printable(error)}` : ''));
@@ -45,7 +53,8 @@ export function taskText(task: TaskStatus, output: Output): string {
 }
 
 /** Describes the state of a task. */
-export function summaryText(task: TaskStatus, { colors }: Output): string {
+export function summaryText(task: TaskStatus, call: Call): string {
+  const { colors } = call.output;
   const { name, schedule, pause, resumed, retry, missed, lastSuccess, lastFailure } = task;
   const facts = {
     State: [task.health.state, latenessText(task)].filter(Boolean).join(': '),
@@ -56,7 +65,8 @@ export function summaryText(task: TaskStatus, { colors }: Output): string {
     'Last failure': lastFailure && failureText(lastFailure),
     Retry: retry && retryText(retry),
     Missed: missed && missedText(missed),
-    'To rerun': rerunText(task),
+    'To rerun': rerunText(task, call),
+    ...Object.fromEntries(overdueAdvice(task, call)),
   };
   const lines = Object.entries(facts).flatMap(([label, fact]) => (fact ? colors.dim(label.padEnd(14)) + fact : []));
   return [colors.bold(printable(name)), ...lines].join('\n');
@@ -74,17 +84,26 @@ export function nodeText({ host, pid }: Pick<RecordedRun, 'host' | 'pid'>): stri
 }
 
 /** The command that redoes the tick for which a task is flagged, if there is one. */
-export function rerunText({ name, health: { tickToRerun } }: TaskStatus): string | undefined {
-  const quoted = /^[\w.:/@-]+$/.test(name) ? name : `'${printable(name).replaceAll("'", "'\\''")}'`;
-  return tickToRerun === undefined ? undefined : `tasks run ${quoted} --tick ${tickText(tickToRerun)}`;
+export function rerunText({ name, health: { tickToRerun } }: TaskStatus, { flags }: Call): string | undefined {
+  return tickToRerun === undefined ? undefined : taskCommand('run', name, flags, '--tick', tickText(tickToRerun));
 }
 
-function notesOf(task: TaskStatus): string[] {
+/** Nothing tells a job that was disabled or deleted from one whose nodes are down. */
+function overdueAdvice({ name, health }: TaskStatus, { flags }: Call): [when: string, command: string][] {
+  if (!health.overdueSince) return [];
+  return [
+    ['If disabled', taskCommand('pause', name, flags)],
+    ['If deleted', taskCommand('remove', name, flags)],
+  ];
+}
+
+function notesOf(task: TaskStatus, call: Call): string[] {
   const { pause, retry, health } = task;
   const { failure, missed } = health;
-  const rerun = rerunText(task);
+  const rerun = rerunText(task, call);
   return [
     latenessText(task),
+    ...overdueAdvice(task, call).map(([when, command]) => `${when.toLowerCase()}: ${command}`),
     failure && `${outcomeOf(failure)} at ${failureText(failure)}`,
     missed && `missed ${missedText(missed)}`,
     retry ? retryText(retry) : rerun && `to rerun: ${rerun}`,

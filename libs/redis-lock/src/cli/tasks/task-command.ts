@@ -1,0 +1,25 @@
+import { CONNECTION_FLAGS } from '../connection/flags.js';
+import { printable } from '../output/printable.js';
+
+/**
+ * A command for one task, quoted for a shell. It repeats the connection flags that were given, because without them it
+ * could reach a task of the same name in another application.
+ */
+export function taskCommand(action: string, name: string, given: object, ...args: string[]): string {
+  const flags = CONNECTION_FLAGS.toReversed().flatMap(([usage]) => {
+    const [flag = '', placeholder = ''] = usage.split(' ');
+    const value: unknown = Reflect.get(
+      given,
+      flag.slice(2).replace(/-(\w)/, (_, first: string) => first.toUpperCase()),
+    );
+    if (typeof value !== 'string') return value ? [flag] : [];
+    // Such a URL may contain a password.
+    return [flag, placeholder.startsWith('<url') && /[@?]/.test(value) ? '<url>' : quote(value)];
+  });
+  const words = name.startsWith('-') ? [...args, ...flags, '--', quote(name)] : [quote(name), ...args, ...flags];
+  return ['tasks', action, ...words].join(' ');
+}
+
+function quote(word: string): string {
+  return /^[\w.:/@,-]+$/.test(word) ? word : `'${printable(word).replaceAll("'", "'\\''")}'`;
+}
