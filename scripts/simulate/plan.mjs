@@ -85,6 +85,7 @@ const CYCLE = 8;
  * @property {number} aheadMs how far the counter of the tokens is ahead of the servers' clocks, as after a failover
  * @property {Fault[]} faults
  * @property {import('./tasks/plan.mjs').TaskPlan} [task]
+ * @property {import('./tasks/deployment-plan.mjs').DeploymentPlan} [deployments]
  */
 
 /**

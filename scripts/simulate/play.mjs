@@ -1,6 +1,7 @@
 import { World } from './world/world.mjs';
 import { heal, inject } from './faults.mjs';
 import { describe, Violation } from './ledger.mjs';
+import { DeploymentWorld } from './tasks/deployment-world.mjs';
 import { TaskWorld } from './tasks/task-world.mjs';
 
 /** How long callers may take to finish once nothing is broken any more, in ms: more than the longest wait. */
@@ -27,7 +28,7 @@ const SETTLED_MS = 60_000;
  * @returns {Promise<Outcome>}
  */
 export async function play(library, plan, records) {
-  const world = new (plan.task ? TaskWorld : World)(library, plan, records);
+  const world = new (plan.deployments ? DeploymentWorld : plan.task ? TaskWorld : World)(library, plan, records);
   /** @type {string[]} */
   let ticks = [];
   const { scheduler, violations, ledger } = world;
@@ -38,7 +39,7 @@ export async function play(library, plan, records) {
     for (let number = 0; number < plan.clients; number++) world.populate();
     inject(world);
     await scheduler.run(plan.ms, isBroken);
-    if (world instanceof TaskWorld) ticks = await world.settle();
+    if (world instanceof TaskWorld || world instanceof DeploymentWorld) ticks = await world.settle();
     if (!isBroken()) await finish(world);
     // Node reports what nobody has handled when it has nothing else to do.
     await new Promise((resolve) => setImmediate(resolve));

@@ -109,7 +109,7 @@ async function explain(library, { plan, kind }, said) {
   const smallest = await shrink(library, plan, kind);
   await tell(library, smallest, said);
   said(`This story again: npm run simulate -- --plan '${JSON.stringify(smallest)}'`);
-  const mode = plan.task ? '--ticks 1' : `--topology ${plan.topology}`;
+  const mode = (plan.task ?? plan.deployments) ? '--ticks 1' : `--topology ${plan.topology}`;
   said(`The whole of it: npm run simulate -- --seed ${plan.seed} --seeds 1 ${mode}`);
 }
 

@@ -1,5 +1,6 @@
 import { randomOf } from '../../lib/campaign/plan.mjs';
 import { planOf } from '../plan.mjs';
+import { deploymentPlanOf } from './deployment-plan.mjs';
 
 /**
  * @typedef {object} TaskPlan the scheduled task that all nodes have; times are in ms
@@ -30,13 +31,21 @@ const FAULTS = /** @type {const} */ ([
 const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume', 'run', 'run a tick', 'switch off']);
 
 /**
- * The plan of a seed whose nodes run a scheduled task instead of callers.
+ * The plan of a seed whose nodes run a scheduled task instead of callers. In every third, the task changes, and
+ * nothing else goes wrong, so that each skipped call and each alarm can be judged.
  *
  * @param {number} seed
  * @returns {import('../plan.mjs').Plan}
  */
 export function taskPlanOf(seed) {
   const random = randomOf(seed ^ 0x71c5);
+  const base = { ...planOf(seed, 'single'), callers: 0, keys: 0, deeds: [], ttls: [] };
+  if (seed % 3 === 0) {
+    const clients = 1 + Math.floor(random() * 3);
+    const deployments = deploymentPlanOf(random, clients);
+    const ms = deployments.steps.reduce((sum, step) => sum + step.ms, 0);
+    return { ...base, ms, clients, slowMs: 20, deaf: 0, wrong: 0, aheadMs: 0, faults: [], deployments };
+  }
   /** @template T @param {readonly T[]} values */
   const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
   const period = oneOf([2_000, 10_000, 40_000, 120_000]);
@@ -66,12 +75,8 @@ export function taskPlanOf(seed) {
     share: random(),
   }));
   return {
-    ...planOf(seed, 'single'),
+    ...base,
     ms: TICKS * period,
-    callers: 0,
-    keys: 0,
-    deeds: [],
-    ttls: [],
     slowMs: oneOf([20, 300]),
     faults: faults.sort((one, other) => one.at - other.at),
     task: { period, workMs, throws, options, actions: actions.sort((one, other) => one.at - other.at) },

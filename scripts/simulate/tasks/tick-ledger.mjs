@@ -88,7 +88,9 @@ export class TickLedger {
   began(tick, attempt) {
     const fate = this.of(tick);
     if (tick % this.task.period !== 0) this.broken('invented', tick, 'is not in the schedule');
-    if (this.record?.missed?.tick === tick) this.broken('false report', tick, 'runs after it was recorded as missed');
+    // With the default options, a late call runs whatever has been reported.
+    if (!this.isPlain && this.record?.missed?.tick === tick)
+      this.broken('false report', tick, 'runs after it was recorded as missed');
     if (fate.completed) this.broken('twice', tick, 'runs again after it was recorded as completed');
     if (attempt <= fate.attempt || attempt > (this.task.options.attempts ?? 1)) {
       this.broken('attempts', tick, `has attempt ${attempt} after attempt ${fate.attempt}`);

@@ -29,6 +29,8 @@ describe('The simulation of a scheduled task', () => {
       'exhausted',
       'overlapped',
       'switched off',
+      'completed, while deploying',
+      'completed late, while deploying',
     ]) {
       expect(figures[result]?.value).toBeGreaterThan(0);
     }
@@ -56,6 +58,16 @@ describe('The simulation of a scheduled task', () => {
       /: silent: /,
     ],
     ['a shutdown gives a claimed tick back', '!due.claimedAt ||', 'true ||', /: dropped: /],
+    [
+      'a report stops a late call',
+      'hasRecord && hasStarted(record, tick)',
+      'hasRecord && (record.missed?.tick === tick || hasStarted(record, tick))',
+      /: vetoed: /,
+    ],
+    ['an old cooldown stays', '!found || !isTooLong(found)', 'true', /: cooldown: /],
+    ['an old cooldown is ended outright', 'token: 0, minHoldMs }', 'token: 0, minHoldMs: 0 }', /: twice: /],
+    ['nodes ignore other schedules', 'Math.min(...this.expected.values())', 'Infinity', /: false alarm: /],
+    ['nothing is ever overdue', 'due && !isTaken ? due : undefined', 'undefined', /: no alarm: /],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
   ])(
     'fails if %s',

@@ -1,0 +1,146 @@
+import { Violation } from '../ledger.mjs';
+import { EPOCH_MS } from '../world/world.mjs';
+
+/**
+ * @typedef {import('./deployment-plan.mjs').Version} Version
+ * @typedef {{ from: number, to: number }} Span in ms of the true time
+ * @typedef {Span & { tick: number | undefined, isLast: boolean, outcome?: 'ok' | 'failed' | 'lost' }} Run
+ */
+
+/** How wrong a node's clock is at most, in ms. */
+export const SKEW_MS = 3_000;
+
+/** What a task may take to show as overdue, or to be looked at by a node, in ms. */
+const NOTICE_MS = 10_000 + 2 * SKEW_MS + 1_000;
+
+/** How long the commands around a run take at most, in ms. */
+const COMMANDS_MS = 1_000;
+
+/** The states for which `tasks --check` fails. */
+const TROUBLE = new Set(['overdue', 'failed', 'missed']);
+
+/** The longest cooldown that a version sets, in ms. @param {Version} version */
+function cooldownOf({ kind, period, options: { minHold = 0 } }) {
+  return Math.max(minHold, kind === 'interval' ? 0.9 * period : 0);
+}
+
+/** Judges a task that changes, by what has really happened. It never reads the task's record. */
+export class DeploymentLedger {
+  /** What all nodes run, and since when; undefined while they differ. @type {{ version: Version, since: number, state: 'up' | 'down' | 'deleted' | 'removed' } | undefined} */
+  calm;
+  /** Pauses and cooldowns. @type {Span[]} */
+  obstacles = [];
+  /** @type {Run[]} */
+  #runs = [];
+  /** What became of each tick that has fired. @type {Map<number, string>} */
+  #ticks = new Map();
+  /** When the nodes were last all down. */
+  #downUntil = -1;
+  #removedAt = -1;
+  /** No run may begin before this, whichever of the deployed versions starts it. */
+  #restsUntil = 0;
+
+  /** @param {() => number} now the true time @param {(violation: Violation) => void} found */
+  constructor(now, found) {
+    this.now = now;
+    this.found = found;
+  }
+
+  /** The result of each tick. */
+  get results() {
+    return [...this.#ticks.values()];
+  }
+
+  /** @param {number} tick */
+  fired(tick) {
+    if (!this.#ticks.has(tick)) this.#ticks.set(tick, 'not run, while deploying');
+  }
+
+  /** A node has a version, which may cut the cooldown to its own. @param {Version} version */
+  deployed({ kind, period }) {
+    const ownMs = kind === 'interval' ? 0.9 * period : 0;
+    this.#restsUntil = Math.min(this.#restsUntil, (this.#runs.at(-1)?.from ?? 0) + ownMs);
+  }
+
+  /** @param {Version} version @param {Version[]} live @param {number | undefined} tick @param {number} attempt */
+  began(version, live, tick, attempt) {
+    const from = this.now();
+    if (from < this.#restsUntil - COMMANDS_MS) this.#broken('twice', 'an interval runs twice in one period');
+    if (tick !== undefined && attempt === 1 && this.#runs.some((run) => run.tick === tick)) {
+      this.#broken('twice', `tick ${tick} runs again`);
+    }
+    /** @type {Run} */
+    const run = { from, to: Infinity, tick, isLast: attempt >= (version.options.attempts ?? 1) };
+    this.#runs.push(run);
+    this.#restsUntil = Infinity;
+    for (const each of [version, ...live]) this.deployed(each);
+    return run;
+  }
+
+  /** @param {Run} run @param {NonNullable<Run['outcome']>} outcome */
+  ended(run, outcome) {
+    Object.assign(run, { to: this.now(), outcome });
+    if (run.tick === undefined || outcome !== 'ok') return;
+    const isLate = run.from + EPOCH_MS - run.tick > 60_000;
+    this.#ticks.set(run.tick, isLate ? 'completed late, while deploying' : 'completed, while deploying');
+  }
+
+  /** A due call runs, here or on another node, unless something is in its way. @param {Span} call @param {number} [tick] */
+  skipped({ from, to }, tick) {
+    if (tick !== undefined && this.#runs.some((run) => run.tick === tick)) return;
+    // A tick that is due while a retry is pending gives way to it.
+    const runs = this.#runs.map((run) => ({
+      ...run,
+      to: run.isLast || run.outcome === 'ok' ? run.to : run.to + NOTICE_MS,
+    }));
+    const since = tick === undefined ? from : Math.min(from, tick - EPOCH_MS);
+    const isInTheWay = (/** @type {Span} */ span) => span.from - COMMANDS_MS <= to && since <= span.to + COMMANDS_MS;
+    if ([...runs, ...this.obstacles].some(isInTheWay)) return;
+    this.#broken('vetoed', `the call at ${from.toFixed(0)} ms is skipped, with no run, pause or cooldown in its way`);
+  }
+
+  /** Every node has made a call within one period. @param {number} remainingMs of the cooldown that Redis has now */
+  rests(remainingMs) {
+    if (this.calm?.state !== 'up') return;
+    const { version, since } = this.calm;
+    const ownMs = cooldownOf(version);
+    if (remainingMs <= ownMs || this.now() < since + version.period + version.lateMs + NOTICE_MS) return;
+    this.#broken('cooldown', `${remainingMs} ms are left of a cooldown, and the deployed code sets ${ownMs} ms`);
+  }
+
+  /** Once things are calm, a task shows trouble exactly when something is undone. @param {string | undefined} state */
+  listed(state) {
+    if (this.calm?.state === 'down') this.#downUntil = this.now();
+    if (this.calm?.state === 'removed') this.#removedAt = this.now();
+    if (!this.calm || this.now() < this.calm.since + NOTICE_MS) return;
+    if ((this.calm.state === 'removed') !== (state === undefined)) {
+      return this.#broken('listed', `the task is ${state ?? 'not listed'}, and its nodes are ${this.calm.state}`);
+    }
+    const isUndone = state === undefined ? undefined : this.#isUndone(this.calm);
+    if (isUndone === undefined || isUndone === TROUBLE.has(state ?? '')) return;
+    if (isUndone) this.#broken('no alarm', `the task is ${state}, although work is undone`);
+    else this.#broken('false alarm', `the task is ${state}, although nothing is undone`);
+  }
+
+  /** Undefined if either answer is right, as while a run is going. @param {NonNullable<DeploymentLedger['calm']>} calm */
+  #isUndone({ version, since, state }) {
+    const now = this.now();
+    const last = this.#runs.findLast(({ from }) => from > this.#removedAt);
+    if (last && (now < last.to + COMMANDS_MS || last.outcome === 'lost')) return undefined;
+    if (state === 'down') {
+      const dueBy = Math.max(since, ...this.obstacles.map(({ to }) => to)) + 2 * version.period;
+      return now > dueBy + NOTICE_MS || undefined;
+    }
+    if (last?.outcome === 'failed') return last.isLast || undefined;
+    const newest = Math.max(...this.#ticks.keys());
+    const isOpen = version.kind === 'cron' && this.#ticks.get(newest)?.startsWith('not run');
+    // The run of an interval doesn't make up for a tick.
+    const latest = version.kind === 'cron' ? this.#runs.findLast(({ tick }) => tick !== undefined) : last;
+    return isOpen || (latest?.from ?? 0) < this.#downUntil ? undefined : false;
+  }
+
+  /** @param {string} kind @param {string} what */
+  #broken(kind, what) {
+    this.found(new Violation(kind, what));
+  }
+}

@@ -1,0 +1,211 @@
+import { ALONE, describe, isStillOurs, Violation } from '../ledger.mjs';
+import { World } from '../world/world.mjs';
+import { DeploymentLedger, SKEW_MS } from './deployment-ledger.mjs';
+
+/**
+ * @typedef {import('../world/world.mjs').Station} Station
+ * @typedef {import('./deployment-plan.mjs').Version} Version
+ * @typedef {{ version: Version, isDeleted: boolean, guarded?: () => Promise<unknown> }} App
+ */
+
+const NAME = 'export';
+const LOCK = `lock:{scheduler:${NAME}}`;
+const FAILURE = new Error('The export failed');
+
+/** How often the monitor lists the task, in ms. */
+const LOOK_MS = 7_000;
+
+/** By then, a node has started a tick that another one gave back, in ms. */
+const TAKE_OVER_MS = 15_000;
+
+/** A world in which the task changes: other schedules and options are deployed node by node, and jobs are deleted. */
+export class DeploymentWorld extends World {
+  /** It keeps every task, so that the history doesn't depend on the garbage collector. @type {Map<Station, App>} */
+  #apps = new Map();
+  /** A client without the task, as on the command line. @type {Station | undefined} */
+  #monitor;
+  /** What a node that starts now runs. */
+  #version;
+
+  /** @param {ConstructorParameters<typeof World>} args */
+  constructor(...args) {
+    super(...args);
+    const { scheduler } = this;
+    this.deployments = /** @type {import('./deployment-plan.mjs').DeploymentPlan} */ (this.plan.deployments);
+    this.#version = /** @type {Version} */ (this.deployments.versions[0]);
+    this.calls = new DeploymentLedger(
+      () => scheduler.now,
+      (violation) => this.violated(violation),
+    );
+    for (const { data } of this.servers) {
+      const expire = data.PEXPIRE.bind(data);
+      /** @type {import('./deployment-ledger.mjs').Span | undefined} */
+      let cooldown;
+      data.PEXPIRE = (key, ms) => {
+        if (key === LOCK && data.HGET(key, '@rest')) {
+          if (cooldown) cooldown.to = Math.min(cooldown.to, scheduler.now);
+          this.calls.obstacles.push((cooldown = { from: scheduler.now, to: scheduler.now + Number(ms) }));
+        }
+        return expire(key, ms);
+      };
+    }
+    this.populate();
+  }
+
+  /** @override @param {Station} station */
+  begin(station) {
+    if (this.#monitor) {
+      station.machine.wallMs += (2 * this.random() - 1) * SKEW_MS;
+      const app = { version: this.#version, isDeleted: false };
+      this.#apps.set(station, app);
+      this.calls.deployed(app.version);
+      void this.#schedule(station, app);
+    } else {
+      this.#monitor = station;
+      this.leaving.push(...this.stations.splice(this.stations.indexOf(station), 1));
+      void this.#watch(station);
+      void this.#deploy(station);
+    }
+  }
+
+  /** Returns the result of each tick, once the last cooldown has ended. */
+  async settle() {
+    const { scheduler, violations, calls } = this;
+    this.isOver = true;
+    const end = Math.max(scheduler.now, ...calls.obstacles.map(({ to }) => to));
+    const longestMs = Math.max(...this.deployments.versions.map(({ period }) => 2.5 * period));
+    await scheduler.run(end + longestMs, () => violations.length > 0);
+    return calls.results;
+  }
+
+  /** @param {Station} monitor */
+  async #deploy({ client }) {
+    const { scheduler, calls, deployments } = this;
+    for (const [index, { kind, version, nodeMs, pauseMs, ms }] of deployments.steps.entries()) {
+      const end = scheduler.now + ms;
+      await this.#pass(1_000);
+      if (this.isOver) return;
+      this.#version = /** @type {Version} */ (deployments.versions[version]);
+      this.note(index, () => `STEP: ${kind} ${JSON.stringify(this.#version)}`);
+      if (pauseMs > 0 && calls.calm && calls.calm.state !== 'removed') {
+        calls.obstacles.push({ from: scheduler.now - SKEW_MS, to: scheduler.now + pauseMs + SKEW_MS });
+        await client.pauseTask(NAME, { until: `${pauseMs}ms` });
+      }
+      calls.calm = undefined;
+      for (const station of index === 0 ? [] : [...this.stations]) {
+        if (kind === 'deploy') this.populate();
+        await this.#pass(nodeMs);
+        if (kind.startsWith('delete')) Object.assign(this.#apps.get(station) ?? {}, { isDeleted: true });
+        else this.#shutDown(station);
+        await this.#pass(nodeMs);
+      }
+      const isRemoved = kind === 'delete and remove' && (await this.#remove(client));
+      const state = kind === 'deploy' ? 'up' : kind === 'all down' ? 'down' : isRemoved ? 'removed' : 'deleted';
+      calls.calm = { version: this.#version, since: scheduler.now, state };
+      await this.#pass(end - scheduler.now);
+      if (kind !== 'all down') continue;
+      calls.calm = undefined;
+      for (let count = 0; count < this.plan.clients; count++) this.populate();
+    }
+  }
+
+  /** Waits for the calls that are under way, and for their retries. @param {Station['client']} client */
+  async #remove(client) {
+    await this.#pass(2 * TAKE_OVER_MS);
+    // `--library` may name a build without it.
+    return !this.isOver && 'removeTask' in client && client.removeTask(NAME);
+  }
+
+  /** @param {Station} station */
+  #shutDown(station) {
+    if (this.isOver) return;
+    this.note(0, () => `${station.name} shuts down`);
+    this.leaving.push(...this.stations.splice(this.stations.indexOf(station), 1));
+    this.on(station.machine, () => void station.client.close());
+  }
+
+  /** @param {Station} monitor */
+  async #watch({ client }) {
+    for (await this.sleep(LOOK_MS); !this.isOver; await this.sleep(LOOK_MS)) {
+      const { calm } = this.calls;
+      // What `listTasks` does once it has scanned for the names.
+      /** @type {import('nestjs-redis-lock').TaskStatus[]} */
+      const [status] = await Reflect.get(client, 'taskControl').describe([NAME]);
+      if (calm !== this.calls.calm || this.isOver) continue;
+      this.story?.tell(`the monitor sees ${status?.health.state}`);
+      this.calls.listed(status?.health.state);
+      for (const { data } of this.servers) if (data.HGET(LOCK, '@rest')) this.calls.rests(data.PTTL(LOCK));
+    }
+  }
+
+  /** Fires the task as a `CronJob` or `setInterval` does. @param {Station} station @param {App} app */
+  async #schedule(station, app) {
+    const { kind, period, lateMs, options } = app.version;
+    const { wallNow } = this.library.time;
+    const after = (/** @type {number} */ ms) => (kind === 'cron' ? Math.floor(ms / period) * period : ms) + period;
+    const isActive = () => !this.isOver && !app.isDeleted && this.stations.includes(station);
+    const job = {
+      cronTime: {
+        source: `each ${period} ms`,
+        timeZone: 'UTC',
+        getNextDateFrom: (/** @type {Date} */ start) => ({ toMillis: () => after(start.getTime()) }),
+      },
+      /** @type {Date | null} */
+      lastExecution: null,
+      get isActive() {
+        return isActive();
+      },
+    };
+    const schedule = kind === 'cron' ? { job: () => (app.isDeleted ? undefined : job) } : { every: period };
+    const work = async () => this.#work(station, app.version);
+    const guarded = (app.guarded = station.client.guard(NAME, work, { ...options, ...schedule }));
+    for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
+      while (wallNow() < next && isActive()) await this.#pass(Math.min(next - wallNow(), 30_000));
+      if (!isActive()) return;
+      job.lastExecution = new Date(wallNow());
+      if (kind === 'cron') this.calls.fired(next);
+      await this.#pass(lateMs);
+      if (isActive()) void this.#call(guarded, kind === 'cron' ? next : undefined, isActive);
+    }
+  }
+
+  /** @param {() => Promise<unknown>} guarded @param {number | undefined} tick @param {() => boolean} isActive */
+  async #call(guarded, tick, isActive) {
+    const from = this.scheduler.now;
+    try {
+      if (await guarded()) return;
+      const to = this.scheduler.now;
+      await this.sleep(TAKE_OVER_MS);
+      if (isActive()) this.calls.skipped({ from, to }, tick);
+    } catch (error) {
+      const isLost = this.library.isLockError(error) && error.code === 'LOCK_LOST';
+      if (error !== FAILURE && !isLost) this.violated(new Violation('unexpected', describe(error)));
+    }
+  }
+
+  /** @param {Station} station @param {Version} version */
+  async #work({ name, machine, busy }, version) {
+    const { tick, attempt } = this.library.currentTask();
+    const lock = this.library.currentLock();
+    const who = `${name}, attempt ${attempt} of tick ${tick}`;
+    const isHeld = () => isStillOurs(lock);
+    this.note((tick ?? 0) + attempt, () => `${who} begins`);
+    const live = this.stations.flatMap((station) => this.#apps.get(station)?.version ?? []);
+    const run = this.calls.began(version, live, tick, attempt);
+    const stay = this.ledger.enter({ key: NAME, who, machine, token: lock.fencingToken, ...ALONE, isHeld });
+    busy.add(who);
+    await this.sleep(this.random() * this.deployments.workMs);
+    busy.delete(who);
+    this.ledger.leave(stay);
+    const throws = this.random() < this.deployments.throws;
+    this.note(Number(throws), () => `${who} ${throws ? 'throws' : 'returns'}`);
+    this.calls.ended(run, !isHeld() ? 'lost' : throws ? 'failed' : 'ok');
+    if (throws) throw FAILURE;
+    return true;
+  }
+
+  /** Sleeps in steps, so that no timer outlives the world. @param {number} ms */
+  async #pass(ms) {
+    for (let left = ms; left > 0 && !this.isOver; left -= 30_000) await this.sleep(Math.min(left, 30_000));
+  }
+}
