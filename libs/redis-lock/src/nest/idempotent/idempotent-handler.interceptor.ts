@@ -46,7 +46,7 @@ export function idempotentHandlerInterceptor(
     intercept(context: ExecutionContext, handler: CallHandler): Observable<unknown> {
       const where = formatLocation('@IdempotentHandler', context.getClass(), context.getHandler().name);
       if (context.getType() !== 'http') {
-        throw new LockArgumentError(`${where}: it needs an HTTP request; use @Idempotent for other handlers.`, where);
+        throw new LockArgumentError(`${where}: it needs HTTP. Let the handler call an @Idempotent method.`, where);
       }
       const request = context.switchToHttp().getRequest<IdempotentRequest>();
       const header = request.headers[KEY_HEADER];

@@ -39,9 +39,9 @@ export type IdempotentDecorator<Args extends unknown[], When = Condition> = <
 ) => void;
 
 /**
- * Runs the method once per key and stores its result. The first call runs under a lock, and calls that arrive meanwhile
- * wait for it. Later calls, on any node, get the stored result without running. If a call fails, nothing is stored, and
- * the next one runs. See `LockService.idempotent`.
+ * Runs the method once per key, under a lock, and stores its result. Concurrent and later calls, on any node, get that
+ * result without running, so acknowledge a message outside the method. If a call fails, nothing is stored, and the next
+ * one runs. See `LockService.idempotent`.
  *
  * >```ts
  * >@Idempotent('payment:<event.id>', { keep: '3d' })

@@ -120,8 +120,8 @@ export type LockedDecorator<Args extends unknown[], Options> = <M extends (...ar
 ) => void;
 
 /**
- * Runs every call of the method under a lock, across all nodes. The lock is held until the promise settles, or until
- * the Observable or async iterable ends. A call made inside the same lock re-enters it.
+ * Runs each call under a lock, across all nodes, until its promise settles or its Observable or async iterable ends. A
+ * nested call re-enters the lock. A refused call skips the method, so acknowledge a message outside it.
  *
  * >```ts
  * >@Locked('order:<userId>:<voucherId>', { wait: '2s' })
