@@ -15,8 +15,13 @@ const LINE = /^(\S.*?)\s+\/\/ (src\/\S+), (.+)$/gm;
  * @param {string} code
  */
 export function inStyleOf({ esm, runner }, code) {
-  const style = runner === 'vitest' ? code.replace("'@jest/globals'", "'vitest'") : code;
+  const style = runner === 'vitest' ? code.replace("'@jest/globals'", "'vitest'") : forJest(code);
   return esm ? style : style.replace(/(from '\.[^']*)\.js'/g, "$1'");
+}
+
+/** A spec for Vitest, changed as the testing guide says for Jest. @param {string} code */
+export function forJest(code) {
+  return code.replace(" vi } from 'vitest'", " jest as vi } from 'vitest'").replace("'vitest'", "'@jest/globals'");
 }
 
 /**

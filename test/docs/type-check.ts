@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import ts from 'typescript';
+import { forJest } from '../../scripts/matrix/page-app.mjs';
 import type { CodeBlock } from './markdown.js';
 
 /** Something that the compiler does not like in a block. */
@@ -14,7 +15,7 @@ const root = join(import.meta.dirname, '../..');
 
 /** A block as a file; what it uses without showing it comes after it, so that its lines keep their numbers. */
 function sourceOf({ code, prelude }: CodeBlock): string {
-  if (prelude === undefined) return code;
+  if (prelude === undefined) return forJest(code);
   return `${code}\n${readFileSync(join(root, `test/docs/preludes/${prelude}.ts`), 'utf8')}`;
 }
 

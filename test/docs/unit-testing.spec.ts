@@ -1,0 +1,3 @@
+import { importGuideSpec } from './guide-spec.js';
+
+await importGuideSpec('shop/src/reports.spec.ts');
