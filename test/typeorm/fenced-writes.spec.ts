@@ -1,7 +1,7 @@
-import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globals';
 import { FencedError, LockArgumentError } from 'nestjs-redis-lock';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
-import { DataSource, EntitySchema, In, IsNull, Raw } from 'typeorm';
+import { DataSource, EntityManager, EntitySchema, In, IsNull, LessThan, Raw } from 'typeorm';
 import { startMariadb, type MariadbServer } from '../../scripts/lib/servers.mjs';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
@@ -11,6 +11,7 @@ interface Row {
   id: number;
   stock: number;
   token: number | null;
+  price?: number;
   deletedAt?: Date;
   shelf?: { id: number };
 }
@@ -22,6 +23,11 @@ const Item = new EntitySchema<Row>({
     id: { type: 'int', primary: true },
     stock: { type: 'int' },
     token: { type: 'bigint', name: 'fence', nullable: true },
+    price: {
+      type: 'int',
+      default: 0,
+      transformer: { to: (euros) => euros && euros * 100, from: (cents) => cents / 100 },
+    },
     deletedAt: { type: 'datetime', deleteDate: true, nullable: true },
   },
   relations: { shelf: { type: 'many-to-one', target: 'shelf', createForeignKeyConstraints: false } },
@@ -53,8 +59,8 @@ describeWithMariadb('fencedUpdate', () => {
       const items = source().getRepository(Item);
       await items.clear();
       await items.insert([
-        { id: 1, stock: 10, token: null, shelf: { id: 7 } },
-        { id: 2, stock: 10, token: 50 },
+        { id: 1, stock: 10, token: null, price: 1, shelf: { id: 7 } },
+        { id: 2, stock: 10, token: 50, price: 90 },
       ]);
     });
 
@@ -163,6 +169,22 @@ describeWithMariadb('fencedUpdate', () => {
       const stale = fencedUpdate(source().manager, Item, { id }, { stock: 0 }, 40, column);
       await expect(stale).rejects.toMatchObject({ code: 'LOCK_FENCED', newerToken: 50 });
       expect(await row(2)).toEqual({ id: 2, stock: 10, token: 50 });
+    });
+
+    test("applies a column's transformer to an operator once", async () => {
+      const { manager } = source();
+      expect(await fencedUpdate(manager, Item, { price: LessThan(2) }, { stock: 0 }, 60, column)).toBe(1);
+      const stale = fencedUpdate(manager, Item, { price: In([90]) }, { stock: 0 }, 40, column);
+      await expect(stale).rejects.toMatchObject({ code: 'LOCK_FENCED', newerToken: 50 });
+      expect([(await row(1)).stock, (await row(2)).stock]).toEqual([0, 10]);
+    });
+
+    test("shows no failure to a tracer of TypeORM's update", async () => {
+      const update = jest.spyOn(EntityManager.prototype, 'update');
+      await fencedUpdate(source().manager, Item, { id: 1 }, { stock: 0 }, 60, column);
+      const calls = update.mock.results.map(({ value }) => value);
+      update.mockRestore();
+      expect(await Promise.allSettled(calls)).not.toContainEqual(expect.objectContaining({ status: 'rejected' }));
     });
 
     test('is undone with the transaction', async () => {

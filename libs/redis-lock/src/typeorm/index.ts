@@ -8,6 +8,9 @@ export { holdLocksUntilCommit } from './hold-locks-until-commit.js';
 /** The columns to write. A function returns SQL, as in `stock: () => 'stock - 1'`. */
 export type FencedValues<Entity extends ObjectLiteral> = Parameters<UpdateQueryBuilder<Entity>['set']>[0];
 
+/** How TypeORM writes a `where`, or one of its alternatives, that has no condition. */
+const NO_CONDITION = /(?:\(|OR )1=1(?:\)| OR)/u;
+
 /** Options of {@link fencedUpdate}. */
 export interface FencedUpdateOptions {
   /**
@@ -50,11 +53,14 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
       name,
     );
   }
+  // Without brackets, an OR in a `Raw` condition would bypass the token.
+  const condition = new Brackets((inner) => void inner.where(where ?? {}));
+  // Both statements share the condition: each `where()` applies a column's transformer to its operator again, in place.
+  const update = manager.createQueryBuilder().update(entity).where(condition);
   // An UPDATE also matches soft-deleted rows.
-  const query = manager.createQueryBuilder(entity, 'fenced').withDeleted().select('1');
-  const selectsAll = (each: unknown): boolean =>
-    typeof each !== 'object' || !each || query.clone().where(each).getQuery() === query.getQuery();
-  if ([where].flat().some(selectsAll) || Object.values(where).every((value) => value === undefined)) {
+  const query = update.clone().select('1').withDeleted();
+  const isEmpty = typeof where !== 'object' || Object.values(where ?? {}).every((value) => value === undefined);
+  if (isEmpty || NO_CONDITION.test(query.getQuery())) {
     throw new LockArgumentError(
       `fencedUpdate: select the rows of ${name} with "where"; without a condition, every row would be updated.`,
       name,
@@ -63,20 +69,13 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
   const token = tokenOf(lock, name);
   const fence = manager.connection.driver.escape(column.databaseName);
   const refusal = await refusalOf(manager, entity, where);
-  const update = manager
-    .createQueryBuilder()
-    .update(entity)
+  update
     .set({ ...values, [property]: token })
-    // Without brackets, an OR in a `Raw` condition would bypass the token.
-    .where(new Brackets((inner) => void inner.where(where)))
     .andWhere(`(${fence} IS NULL OR ${fence} <= :fencingToken)`, { fencingToken: token });
   const affected = refusal ? 0 : (await update.execute()).affected;
   // Some databases count the rows that matched, others only those that changed.
   if (affected !== 0) return affected ?? 0;
-  query
-    .select(`MIN(COALESCE(fenced.${property}, 0))`, 'oldest')
-    .addSelect(`MAX(fenced.${property})`, 'newest')
-    .where(where);
+  query.select(`MIN(COALESCE(${fence}, 0))`, 'oldest').addSelect(`MAX(${fence})`, 'newest');
   // Inside a transaction, a plain read may return a snapshot from before the later holder's write.
   if (manager.queryRunner?.isTransactionActive) query.setLock('pessimistic_read');
   const { oldest = null, newest } = (await query.getRawOne<Record<'oldest' | 'newest', unknown>>()) ?? {};
@@ -88,17 +87,18 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
 
 /**
  * Returns the error with which `manager.update` refuses a `where`; that depends on TypeORM's version and options. The
- * trial has neither values nor a query builder, so it fails right after that check.
+ * trial gets a query builder that does nothing.
  */
 async function refusalOf(
   manager: EntityManager,
   entity: EntityTarget<ObjectLiteral>,
   where: object,
 ): Promise<Error | undefined> {
-  const trial = Object.create(manager, { createQueryBuilder: { value: undefined } }) as EntityManager;
+  const idle = (): object => ({ update: idle, set: idle, where: idle, execute: () => ({}) });
+  const trial = Object.create(manager, { createQueryBuilder: { value: idle } }) as EntityManager;
   try {
     // The prototype's method, so that a spy or a tracer on the manager doesn't see the trial.
-    await (Object.getPrototypeOf(manager) as EntityManager).update.call(trial, entity, where, undefined as never);
+    await (Object.getPrototypeOf(manager) as EntityManager).update.call(trial, entity, where, {});
   } catch (error) {
     if ((error as Error).name === 'TypeORMError') return error as Error;
   }
