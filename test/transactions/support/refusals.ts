@@ -105,6 +105,13 @@ export function describeRefusedCommits(fixture: NestFixture, database: DatabaseF
       await expectStored([]);
     });
 
+    test('also refuses a retry without a rollback, which is only a savepoint in it', async () => {
+      const { runner, expectStored } = await refused(start, async (each) => each.commitTransaction());
+      expect(await rejection(runner.manager.transaction(addInvoice))).toMatchObject({ code: 'LOCK_LOST' });
+      await runner.release();
+      await expectStored([]);
+    });
+
     test('is rolled back even if a subscriber fails the rollback', async () => {
       const { runner, expectStored } = await refused(start, async (each) => each.commitTransaction());
       runner.dataSource.subscribers.push({ beforeTransactionRollback: async () => Promise.reject(new Error('no')) });

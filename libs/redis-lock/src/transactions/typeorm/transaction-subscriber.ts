@@ -72,7 +72,7 @@ export class TransactionSubscriber {
 
   beforeTransactionCommit({ queryRunner }: TransactionEvent): Promise<void> | undefined {
     const current = this.findActive(queryRunner);
-    if (!current || current.depth > 1) return undefined;
+    if (!current || (current.depth > 1 && !current.isRefused)) return undefined;
     const { transaction } = current;
     transaction.isCommitting = true;
     if (!transaction.misuse && transaction.requiredHolds.size === 0) return undefined;
