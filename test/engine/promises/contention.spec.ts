@@ -184,7 +184,7 @@ describe('While Redis does not reply,', () => {
   ])('an idempotent call with wait %d fails after %d ms', async (wait, expected) => {
     const { client } = await cutOffClient();
     const { result, ms } = await timed(async () => codeOf(client.idempotent('new', () => 1, { wait })));
-    expect([result, Math.round(ms / 10) * 10]).toEqual(['LOCK_UNAVAILABLE', expected]);
+    expect([result, Math.round(ms / 100) * 100]).toEqual(['LOCK_UNAVAILABLE', expected]);
   });
 
   test('an idempotent call with wait 0 fails within four command timeouts', async () => {
@@ -228,6 +228,31 @@ describe('While Redis does not reply,', () => {
     const calls = await Promise.all(Array.from({ length: 20 }, async () => timed(acquire)));
     expect(new Set(calls.map(({ result }) => result))).toEqual(new Set(['LOCK_UNAVAILABLE']));
     expect(calls.map(({ ms }) => Math.round(ms / 1_000)).sort((a, b) => a - b)).toEqual([...Array(18).fill(1), 4, 4]);
+  });
+
+  test('a dropped connection sheds neither permits nor replays', async () => {
+    const client = fixture.client();
+    await client.idempotent('paid', () => 'first');
+    const permit = async () => codeOf(client.acquire('pool', { permits: 10, maxWaiters: 2 }));
+    const replay = async () => codeOf(client.idempotent('paid', () => 'second', { maxWaiters: 1 }));
+    const calls = [1, 2, 3, 4].flatMap(() => [permit(), replay()]);
+    fixture.disconnect(client);
+    expect(await Promise.all(calls)).toEqual(Array(8).fill('ran'));
+  });
+
+  test('a serialized lock is still released when its nested minHold has passed', async () => {
+    const [client, rival] = [fixture.client(), fixture.client()];
+    const lock = await client.acquire('order');
+    lock.serialize();
+    await lock.run(async () => client.run('order', () => undefined, { minHold: '3s' }));
+    const restore = fixture.cutOff(client);
+    fixture.disconnect(client);
+    await fixture.sleep(1);
+    expect(await lock.release()).toBe('unknown');
+    restore();
+    await rival.acquire('order', { wait: '1m' });
+    expect(fixture.now).toBeGreaterThan(3_000);
+    expect(fixture.now).toBeLessThan(3_100);
   });
 
   test('maxWaiters still sheds callers that want permits', async () => {

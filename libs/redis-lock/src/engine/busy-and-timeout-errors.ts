@@ -1,15 +1,13 @@
 import { LockBusyError, LockTimeoutError, LockUnavailableError, type LockError } from '../shared/lock.errors.js';
 import { ALREADY_HELD_REMEDY, type LockHolder, type TimeoutCause } from '../shared/holder-messages.js';
 import type { HeldReply } from '../store/lock-store.js';
+import { HEALTHY_MS } from './commands/command-timeout.js';
 import type { Hold } from './holding/hold.js';
 import type { KeyName } from './model/key-name.js';
 import type { LockSettings } from './model/settings.js';
 import type { Retainer } from './holding/retainer.js';
 import type { KeyQueue } from './waiting/key-queue.js';
 import type { LockRequest } from './waiting/request.js';
-
-/** A healthy Redis can take this long to receive a command, in ms. */
-export const HEALTHY_MS = 250;
 
 /** The reason in the error while the holder of the key is still unknown. */
 const LOCAL_CALLER_AHEAD = 'another caller in this process is acquiring it';

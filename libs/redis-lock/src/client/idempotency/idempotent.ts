@@ -3,7 +3,7 @@ import type { ResultSettings } from '../options/idempotent-options.js';
 import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
-import { HEALTHY_MS } from '../../engine/busy-and-timeout-errors.js';
+import { HEALTHY_MS } from '../../engine/commands/command-timeout.js';
 import { isRetryable } from '../../engine/commands/retries.js';
 import type { LockSettings } from '../../engine/model/settings.js';
 import { elapsedSince, now } from '../../shared/clock.js';
@@ -47,10 +47,7 @@ export async function runIdempotent<T>(
   return storedMeanwhile.value as T;
 }
 
-/**
- * Looks for a stored result without the lock. If there is none, returns the settings with what is left of the wait. A
- * caller that waits sits out a brief outage in the queue, so only one that doesn't wait resends the command.
- */
+/** Looks for a stored result without the lock. If there is none, returns the settings with what is left of the wait. */
 async function lookFirst(
   results: StoredResults,
   key: LockKey,
@@ -61,7 +58,7 @@ async function lookFirst(
   let unwatch: (() => void) | undefined;
   const aborted = new Promise<undefined>((resolve) => (unwatch = signal && onAbort(signal, () => resolve(undefined))));
   try {
-    const stored = await Promise.race([results.find(key, waitMs > 0), aborted]);
+    const stored = await Promise.race([results.find(key, waitMs || Infinity), aborted]);
     if (stored) return stored;
   } catch (error) {
     if (!isRetryable(error)) throw error;

@@ -15,7 +15,8 @@ import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { findScope, findScopeToEnter } from '../../engine/holding/scope-context.js';
 import type { LockEngine } from '../../engine/lock-engine.js';
 import { TOO_LARGE } from '../../shared/bounded-json.js';
-import { retry, type RetrySchedule } from '../../engine/commands/retries.js';
+import { elapsedSince, now } from '../../shared/clock.js';
+import { retry, withRetries, type RetrySchedule } from '../../engine/commands/retries.js';
 
 export interface StoredResultsDeps {
   readonly store: LockStore;
@@ -66,11 +67,15 @@ export class StoredResults {
   /**
    * Returns the stored result for a key, or undefined if there is none. The result is wrapped, because it may itself be
    * undefined.
-   * @param once never resends the command.
+   * @param withinMs a failed command is resent only if it would time out by then.
    * @throws LockUnavailableError, LockAnswerNotKeptError
    */
-  async find({ text }: LockKey, once = false): Promise<{ readonly value: unknown } | undefined> {
-    const storedText = this.findUncommitted(text) ?? (await this.send(text, (answers) => answers.read(text), once));
+  async find({ text }: LockKey, withinMs = Infinity): Promise<{ readonly value: unknown } | undefined> {
+    const { commandTimeoutMs } = this.deps.settings;
+    const started = now();
+    const read = (): Promise<string | undefined> => this.send(text, (answers) => answers.read(text), true);
+    const hasTime = (): boolean => elapsedSince(started) + commandTimeoutMs <= withinMs;
+    const storedText = this.findUncommitted(text) ?? (await withRetries(commandTimeoutMs, read, hasTime));
     return storedText === undefined ? undefined : { value: fromStoredText(storedText, text) };
   }
 

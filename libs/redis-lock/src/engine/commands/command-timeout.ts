@@ -20,3 +20,6 @@ export function commandTimeoutError(key: string, limitMs: number): LockUnavailab
  * The store counts as unreachable when a command has had no reply for more than this fraction of the command timeout.
  */
 export const UNREACHABLE_FRACTION = 0.5;
+
+/** A healthy Redis can take this long to receive a command, in ms. */
+export const HEALTHY_MS = 250;

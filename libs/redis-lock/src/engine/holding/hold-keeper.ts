@@ -223,11 +223,11 @@ export class HoldKeeper implements HoldOwner {
    */
   private async handOff(hold: Hold, onOutcome: OutcomeHandler, at: Moment): Promise<ReleaseOutcome> {
     const isKept = await this.commands.handOff(hold);
-    // If the hand-off has failed, the lock expires with its lease.
-    if (isKept !== false) return onOutcome(isKept ? 'kept' : 'unknown');
-    if (joinedCooldownMs(hold) === 0 || hold.remainingMs === 0) return this.sendRelease(hold, onOutcome, at);
-    this.releaseInBackground(hold);
-    return onOutcome('kept');
+    const isOver = joinedCooldownMs(hold) === 0 || hold.remainingMs === 0;
+    if (isKept === false && isOver) return this.sendRelease(hold, onOutcome, at);
+    // If a hand-off with `keep` has failed, the lock stays until its lease ends.
+    if (isKept === false || (!isKept && hold.keepMs === 0)) this.releaseInBackground(hold);
+    return onOutcome(isKept === undefined ? 'unknown' : 'kept');
   }
 
   /** Ends a hold without a command, because other callers in this process still share its lease. */

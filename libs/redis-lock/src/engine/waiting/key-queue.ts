@@ -6,6 +6,7 @@ import type { LockHolder } from '../../shared/holder-messages.js';
 import type { HeldReply, Share } from '../../store/lock-store.js';
 import { canHandOver, fitsNextCaller } from '../holding/hand-over.js';
 import { type Hold, type Lease, type Successors } from '../holding/hold.js';
+import { HEALTHY_MS } from '../commands/command-timeout.js';
 import type { QueuedSuccessor } from '../commands/releases.js';
 import { isQueuing } from '../model/settings.js';
 import { isReader } from '../model/shares.js';
@@ -200,11 +201,12 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     }
   }
 
-  /** Sheds the callers beyond `maxWaiters` that were let in until the store would reply, newest first. */
+  /** Sheds the undecided callers beyond `maxWaiters`, newest first, once the outage is more than a reconnect. */
   onUnreachable(contender: Contender, error: LockUnavailableError): void {
     if (!this.undecided) return;
     for (const request of requestsOf(contender, () => this.representedRequests().toReversed())) {
-      if (!request.waitsFor && this.waiterCount > request.settings.maxWaiters) request.stop(error);
+      const isSurplus = !request.waitsFor && this.waiterCount > request.settings.maxWaiters;
+      if (isSurplus && request.elapsedMs > HEALTHY_MS) request.stop(error);
     }
   }
 
