@@ -125,7 +125,9 @@ describeWithRedisServer('Replies that are lost or late', () => {
 
   test('a hundred callers are all served one at a time while replies keep getting lost, and leave nothing behind', async () => {
     const { first, other, proxy, client } = await scene();
-    const turns = takeTurns([client, other], 50, () => proxy.dropAnswer(), 150);
+    // Without a limit, a client that takes longer than the interval to reconnect would never get a reply again.
+    let drops = 0;
+    const turns = takeTurns([client, other], 50, () => drops++ < 20 && proxy.dropAnswer(), 150);
     await first.release();
     const { failures, overlaps } = await turns;
     expect(failures).toEqual([]);

@@ -34,7 +34,6 @@ describeWithRedisServer("A waiter whose inbox is on a replica, where the master'
     const log = await fixture.commandLog();
     await first.release();
     const lock = await mine;
-    await lock.extend();
     // The grant arrived as a message, not through a poll.
     expect((await log.scripts()).filter((name) => name !== 'acquire')).toEqual(['release', 'renew']);
     expect((await queueOf(fixture, 'order')).length).toBe(1);
