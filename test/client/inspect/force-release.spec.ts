@@ -1,9 +1,10 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { StoreFixture } from '../../store/redis/store-fixture.js';
-import { withFrozenClock } from '../../support/frozen-clock.js';
+import { expectBetween } from '../../support/bounds.js';
 import { aborted, recordEvents, rejection } from '../../support/outcomes.js';
 import { inboxOf, openInboxes, queueOf, untilListening, untilQueued } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';
+import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 import { waitFor } from '../../support/wait-for.js';
 
 describeWithRedisServer('forceRelease', () => {
@@ -54,29 +55,6 @@ describeWithRedisServer('forceRelease', () => {
       return 'done';
     });
     expect(await rejection(running)).toMatchObject({ reason: 'forced', by: 'ann', result: 'done' });
-    await fixture.expectNothingLeft();
-  });
-
-  test('notifies a holder that never waited only once it has held a lock for more than a second', async () => {
-    const [holder, admin] = [fixture.client(), fixture.client()];
-    for (let n = 0; n < 20; n++) await holder.run('short', () => undefined);
-    const { lock, early } = await withFrozenClock(async () => {
-      const lock = await holder.acquire('order', { ttl: '1m' });
-      return { lock, early: await admin.forceRelease('order') };
-    });
-    expect(early.released).toMatchObject([{ told: false }]);
-    const noticesWithinMs = early.released[0]?.noticesWithinMs;
-    expect(noticesWithinMs).toBeGreaterThan(30_000);
-    expect(noticesWithinMs).toBeLessThanOrEqual(60_000);
-    const [, seconds] =
-      /could not be notified and may keep working for up to (\d+) s\.$/.exec(fixture.warnings.at(-1) ?? '') ?? [];
-    expect(Number(seconds)).toBe(Math.ceil(Number(noticesWithinMs) / 1_000));
-    expect(await lock.release()).toBe('lost');
-
-    const second = await holder.acquire('order', { ttl: '1m' });
-    await waitFor(async () => (await fixture.redis.pubsub('CHANNELS', `${fixture.prefix}:inbox:*`)).length === 1);
-    expect((await admin.forceRelease('order')).released).toMatchObject([{ told: true }]);
-    await aborted(second);
     await fixture.expectNothingLeft();
   });
 
@@ -204,5 +182,30 @@ describeWithRedisServer('forceRelease', () => {
       code: 'LOCK_ARGUMENT',
       message: expect.stringMatching(message),
     });
+  });
+});
+
+describe('The time until forceRelease can notify', () => {
+  const fixture = VirtualFixture.use();
+
+  test('notifies a holder that never waited only once it has held a lock for more than a second', async () => {
+    const [holder, admin] = [fixture.client(), fixture.client()];
+    for (let n = 0; n < 20; n++) await holder.run('short', () => undefined);
+    const lock = await holder.acquire('order', { ttl: '1m' });
+    await fixture.sleep(990);
+    const early = await admin.forceRelease('order');
+    expect(early.released).toMatchObject([{ told: false }]);
+    const noticesWithinMs = early.released[0]?.noticesWithinMs;
+    expectBetween(noticesWithinMs, 59_007, 59_010);
+    const [, seconds] =
+      /could not be notified and may keep working for up to (\d+) s\.$/.exec(fixture.warnings.at(-1) ?? '') ?? [];
+    expect(Number(seconds)).toBe(Math.ceil(Number(noticesWithinMs) / 1_000));
+    expect(await lock.release()).toBe('lost');
+
+    const second = await holder.acquire('order', { ttl: '1m' });
+    await waitFor(async () => (await fixture.redis.pubsub('CHANNELS', `${fixture.prefix}:inbox:*`)).length === 1);
+    expect((await admin.forceRelease('order')).released).toMatchObject([{ told: true }]);
+    await aborted(second);
+    await fixture.expectNothingLeft();
   });
 });
