@@ -297,7 +297,7 @@ describe('Over a slow link,', () => {
     const [client, holder] = [fixture.client(), fixture.client()];
     const options = { permits: 2, maxWaiters: 2 };
     const [first] = await Promise.all([holder.acquire('pool', options), holder.acquire('pool', options)]);
-    for (const _ of [1, 2]) void codeOf(client.acquire('pool', options));
+    void Promise.all([1, 2].map(async () => codeOf(client.acquire('pool', options))));
     await fixture.sleep(100);
     fixture.latency = 20;
     void first.release();
