@@ -16,7 +16,7 @@ concurrency:
 
 jobs:
   all:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 75
     strategy:
       fail-fast: false
@@ -31,15 +31,15 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       # The set-up installs other versions of Redis and Valkey with it.
-      - run: |
-          "$CONDA/bin/conda" create -qy -p "$RUNNER_TEMP/micromamba" --override-channels -c conda-forge micromamba
-          sudo ln -s "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
       # As root, it installs the programs of Redis and MariaDB, and those that only tests need.
       # The set-up goes on without a program that it can't get, so --no-skips fails the tests that need it.
       - run: sudo --preserve-env=CI env "PATH=$PATH" .ci/run --no-skips
 
   matrix:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
@@ -51,7 +51,7 @@ jobs:
 
   # The image of the example app, and the servers and nodes of the compose file.
   compose:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v4

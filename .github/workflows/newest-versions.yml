@@ -12,7 +12,7 @@ permissions:
 jobs:
   # The newest Nest of each major version, and the newest compatible tracers and Bun.
   matrix:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
@@ -22,7 +22,7 @@ jobs:
       - run: sudo env "PATH=$PATH" npm run matrix -- --latest --only newcomer-nest10,newcomer-nest11,newcomer-nest12,tracing,bun
 
   specs:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4

@@ -11,7 +11,7 @@ permissions:
 
 jobs:
   all:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 75
     steps:
       - uses: actions/checkout@v4
@@ -21,5 +21,9 @@ jobs:
         with:
           node-version: 24
           cache: npm
+      # The set-up installs other versions of Redis and Valkey with it.
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
       - run: echo "PROPERTY_SEED=$SRANDOM" | tee -a "$GITHUB_ENV"
       - run: sudo --preserve-env=CI,PROPERTY_SEED env "PATH=$PATH" .ci/run

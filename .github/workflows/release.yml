@@ -1,4 +1,5 @@
 # Publishes what a tag `v<version>` names. npm trusts this workflow (trusted publishing): there is no token to keep.
+# That needs a package that exists: see "Before the first release" in CONTRIBUTING.md.
 name: release
 
 on:
@@ -10,7 +11,7 @@ permissions:
 
 jobs:
   version:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     steps:
       - uses: actions/checkout@v4
@@ -27,7 +28,7 @@ jobs:
   # It stays in this file, because npm trusts a workflow by its name.
   publish:
     needs: ci
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: npm
     permissions:
