@@ -3,8 +3,13 @@
 groups:
   - name: nestjs-redis-lock
     rules:
+      # A template's series appear when it is first used, and increase() misses what they count before their first scrape. So a new series
+      # counts in full, also if its node is gone by now. After a gap in the scrapes, that reports earlier losses once more.
       - alert: LockLost
-        expr: sum by (client, template, reason) (increase(nestjs_redis_lock_lost_total[5m])) > 0
+        expr: >-
+          sum by (client, template, reason) (
+          (max_over_time(nestjs_redis_lock_lost_total[5m]) unless nestjs_redis_lock_lost_total offset 5m)
+          or increase(nestjs_redis_lock_lost_total[5m])) > 0
         labels: { severity: critical }
         annotations:
           summary: 'Lock {{ $labels.template }} was lost ({{ $labels.reason }}): another caller may have run at the same time.'
@@ -83,7 +88,7 @@ groups:
       - alert: TaskTickLost
         expr: >-
           sum by (client, template, reason) (
-          (nestjs_redis_lock_task_problems_total{reason!="abandoned"} unless nestjs_redis_lock_task_problems_total offset 15m)
+          (max_over_time(nestjs_redis_lock_task_problems_total{reason!="abandoned"}[15m]) unless nestjs_redis_lock_task_problems_total offset 15m)
           or increase(nestjs_redis_lock_task_problems_total{reason!="abandoned"}[15m])) > 0
         labels: { severity: critical }
         annotations:

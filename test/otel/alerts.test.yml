@@ -85,6 +85,52 @@ tests:
           - { labels: '{alertname="LockWaitLong"}', value: 1 }
           - { labels: '{alertname="LockRenewalOverdue"}', value: 1 }
 
+  - name: a loss fires for 5 minutes, also if it happened before the first scrape or its node is gone
+    interval: 1m
+    input_series:
+      - series: nestjs_redis_lock_lost_total{client="default",template="first",reason="expired"}
+        values: _x57 1x13
+      - series: nestjs_redis_lock_lost_total{client="default",template="later",reason="expired"}
+        values: 2x57 3x12
+      - series: nestjs_redis_lock_lost_total{client="default",template="gone",reason="shutdown"}
+        values: _x57 1 stale
+      - series: nestjs_redis_lock_lost_total{client="default",template="restarted",reason="expired"}
+        values: 1x20 stale _x35 1x13
+      - series: nestjs_redis_lock_lost_total{client="default",template="new",reason="expired"}
+        values: _x57 0x13
+      - series: nestjs_redis_lock_lost_total{client="default",template="old",reason="expired"}
+        values: _x30 1x40
+      - series: nestjs_redis_lock_lost_total{client="default",template="old and gone",reason="expired"}
+        values: 1x57 stale
+    promql_expr_test:
+      - expr: count by (alertname, template) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{alertname="LockLost", template="first"}', value: 1 }
+          - { labels: '{alertname="LockLost", template="later"}', value: 1 }
+          - { labels: '{alertname="LockLost", template="gone"}', value: 1 }
+          - { labels: '{alertname="LockLost", template="restarted"}', value: 1 }
+      - expr: ALERTS
+        eval_time: 64m
+
+  - name: those on lasting trouble fire although their series start above 0
+    interval: 1m
+    input_series:
+      - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="order:<>",le="5"}
+        values: _x10 1+1x10
+      - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="order:<>",le="+Inf"}
+        values: _x10 1+1x10
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="report",outcome="run"}
+        values: _x10 0x10
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="report",outcome="failed"}
+        values: _x10 1+1x10
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="LockWaitLong"}', value: 1 }
+          - { labels: '{alertname="TaskNotRun"}', value: 3 }
+
   - name: a rare task that is due once isn't missed yet
     interval: 1m
     input_series:
@@ -103,6 +149,8 @@ tests:
         values: 0x55 1x5
       - series: nestjs_redis_lock_task_problems_total{client="default",template="deployed",reason="missed"}
         values: _x55 1x5
+      - series: nestjs_redis_lock_task_problems_total{client="default",template="gone",reason="missed"}
+        values: _x55 1 stale
       - series: nestjs_redis_lock_task_problems_total{client="default",template="new",reason="missed"}
         values: _x55 0x5
       - series: nestjs_redis_lock_task_problems_total{client="default",template="old",reason="missed"}
@@ -115,6 +163,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="TaskTickLost", template="failing"}', value: 1 }
           - { labels: '{alertname="TaskTickLost", template="deployed"}', value: 1 }
+          - { labels: '{alertname="TaskTickLost", template="gone"}', value: 1 }
 
   - name: a success is overdue if no node knows of a recent one, unless the task was removed
     interval: 1h
