@@ -83,6 +83,16 @@ describe('A held lock', () => {
     expect(lock.held).toBe(true);
   });
 
+  test.each([
+    [true, 'is renewed for as long as its work runs'],
+    ['10s', 'is renewed for as long as its work runs'],
+    [false, "lasts until its lease ends, which isn't renewed"],
+  ] as const)('with renew: %j, is reported as a long hold that %s', async (renew, lease) => {
+    await fixture.client().client.acquire(key, { ttl: '5m', renew });
+    await fixture.pass(61_000);
+    expect(fixture.warnings).toEqual([expect.stringContaining(`has been held for 60 s and ${lease}.`)]);
+  });
+
   test('emits heldLong for each lock, but logs only one line for similar locks', async () => {
     const { client } = fixture.client();
     const events = eventsOf(client);

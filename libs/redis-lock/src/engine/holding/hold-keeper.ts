@@ -161,7 +161,7 @@ export class HoldKeeper implements HoldOwner {
 
   onHeldLong(hold: Hold): void {
     const { heldMs } = hold;
-    this.deps.monitor.onHeldLong(hold.key, heldMs);
+    this.deps.monitor.onHeldLong(hold.key, hold.settings, heldMs);
     this.emit('heldLong', hold, { heldMs });
   }
 

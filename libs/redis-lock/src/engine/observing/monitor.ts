@@ -142,8 +142,8 @@ export class Monitor {
     this.counts.of(labelOf(key)).lost++;
   }
 
-  onHeldLong(key: KeyName, heldMs: number): void {
-    logLongHold(this.longHolds, key, heldMs);
+  onHeldLong(key: KeyName, settings: LockSettings, heldMs: number): void {
+    logLongHold(this.longHolds, key, heldMs, settings.renew !== false);
   }
 
   onRenewal(key: KeyName, settings: LockSettings, report: HoldReport | undefined, error?: unknown): void {
