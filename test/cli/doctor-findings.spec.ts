@@ -32,6 +32,15 @@ describeWithRedisServer('The doctor reports', () => {
     return { code, findings: withoutLatencyWarnings(findings) };
   }
 
+  test('the default user for a URL that has only a password', async () => {
+    const server = await fixture.ownRedis(...PERSISTENT);
+    const admin = newRedis(server.url);
+    fixture.closeLater(() => admin.disconnect());
+    await admin.config('SET', 'requirepass', 'secret');
+    const { all } = await runDoctor(['--url', server.url.replace('//', '//:secret@')]);
+    expect(all).toContainEqual(expect.stringMatching(/^PASS permissions: User default may run all/));
+  });
+
   test('a policy that evicts locks', async () => {
     const findings = await findingsOf(['--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru']);
     expect(findings).toEqual(['FAIL eviction: maxmemory-policy allkeys-lru: locks are evicted when memory is full']);

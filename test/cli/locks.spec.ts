@@ -88,7 +88,7 @@ describeWithRedisServer('On the command line', () => {
     const args = ['release', 'order:7', '--yes', '--by', 'ops: incident 12', ...flags()];
     const { code, stdout } = await cli(args);
     expect(stdout).toMatch(
-      /^Taken from \S+:\d+, which was sent a notice\. If it misses the notice, it may keep working for up to \d[\w ]+\.\nNow held by \S+:\d+\.\n$/,
+      /^Taken from \S+:\d+, which was sent a notice\. Its work may still be running\.\nNow held by \S+:\d+\.\n$/,
     );
     expect(code).toBe(0);
     await expect(lost).resolves.toMatchObject({
@@ -96,6 +96,40 @@ describeWithRedisServer('On the command line', () => {
       message: expect.stringContaining('ops: incident 12'),
     });
     expect((await Promise.all(waiters))[0]?.held).toBe(true);
+  });
+
+  test("release promises no end to the work of a holder that it couldn't notify", async () => {
+    const key = fixture.redisKey('order:7');
+    const hold = `web-2-411-${'0'.repeat(32)}#1/${Date.now() * 1_000}`;
+    await fixture.redis.multi().hset(key, hold, '').pexpire(key, 600_000).exec();
+    expect((await cli(['release', 'order:7', '--yes', ...flags()])).stdout).toMatch(
+      /^Taken from web-2:411, which couldn't be notified and may not find out for 9m \d+s\. Its work may still be running\.\n$/,
+    );
+  });
+
+  test('release says that it ended a cooldown', async () => {
+    await fixture.client().run('order:7', () => undefined, { minHold: '10m' });
+    const { code, stdout } = await cli(['release', 'order:7', '--yes', ...flags()]);
+    expect([code, stdout]).toEqual([0, 'Ended the minHold cooldown of order:7.\n']);
+    expect(await fixture.isFree('order:7')).toBe(true);
+  });
+
+  test.each([
+    [['release', 'account:*', '--yes'], 'account:* is not the exact key of a lock under'],
+    [['inspect', 'account:?'], 'account:? is not the exact key of a lock under'],
+    [['list', 'order:*'], 'Nothing that matches order:* is locked under'],
+    [['stats', 'order:*'], 'Nothing that matches order:* is locked under'],
+  ])('%j says nothing about keys that it has not looked at', async (command, start) => {
+    await fixture.client().acquire('account:2');
+    const { code, stdout } = await cli([...command, ...flags()]);
+    expect([code, stdout.slice(0, start.length)]).toEqual([1, start]);
+    expect(await fixture.isFree('account:2')).toBe(false);
+  });
+
+  test('release takes a key that only looks like a pattern', async () => {
+    for (const key of ['account:*', 'account:2']) await fixture.client().acquire(key);
+    expect((await cli(['release', 'account:*', '--yes', ...flags()])).code).toBe(0);
+    expect([await fixture.isFree('account:*'), await fixture.isFree('account:2')]).toEqual([true, false]);
   });
 
   test('release removes a single member from the queue', async () => {

@@ -31,7 +31,7 @@ describeWithTerminal('In a terminal', () => {
     const terminal = run(['watch', '--interval', '100ms', '--timeout', '2s']);
     await terminal.shows(/order:7/);
     fixture.server.pause();
-    await terminal.shows(/no response|timed out|unreachable|did not respond/i);
+    await terminal.shows(/Locks unknown[^]*(no response|timed out|unreachable|did not respond)/i);
     fixture.server.resume();
     const { length } = terminal.shown;
     await terminal.shows(/1 locked, by waiting/, length);
@@ -66,8 +66,19 @@ describeWithTerminal('In a terminal', () => {
     const second = await fixture.client().acquire('order:7');
     terminal.type('y\n');
     expect(await terminal.exit()).toBe(1);
-    expect(terminal.shown).toContain('The holder of order:7 has already released it.');
+    expect(terminal.shown).toContain('Nothing was released: order:7 has changed in the meantime.');
     expect(await fixture.holds('order:7')).toEqual([expect.stringContaining(String(second.fencingToken))]);
+  });
+
+  test('release leaves the lock to a caller that acquired it when a cooldown ended during the prompt', async () => {
+    await fixture.client().run('order:7', () => undefined, { minHold: '10m' });
+    const terminal = run(['release', 'order:7']);
+    await terminal.shows(/Take order:7 away\? /);
+    await fixture.redis.del(fixture.redisKey('order:7'));
+    const next = await fixture.client().acquire('order:7');
+    terminal.type('y\n');
+    expect(await terminal.exit()).toBe(1);
+    expect(await fixture.holds('order:7')).toEqual([expect.stringContaining(String(next.fencingToken))]);
   });
 
   test('inspect never shortens a member, which release --member needs', async () => {

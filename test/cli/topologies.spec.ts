@@ -5,7 +5,7 @@ import { freePort } from '../../scripts/lib/servers.mjs';
 import { startCluster, startNodes, startSentinelGroup } from '../../scripts/lib/topologies/index.mjs';
 import { makeUser } from '../support/acl.js';
 import { ClientFixture } from '../support/client-fixture.js';
-import { describeWithRedisServer, LONG_COMMAND_TIMEOUT } from '../support/redis.js';
+import { describeWithRedisServer, LONG_COMMAND_TIMEOUT, newRedis } from '../support/redis.js';
 import { Certificate, describeWithTls } from '../store/redis/topologies/certificate.js';
 import { cli, cliJson } from './support/cli.js';
 
@@ -41,6 +41,20 @@ describeWithRedisServer('The command line finds and force-releases a lock', () =
     const connection = { port: server.port, db: 3, username: 'ops', password: 'secret' };
     const flags = ['--url', server.url, '--user', 'ops', '--db', '3'];
     expect(await findAndRelease({ connection }, flags, { REDIS_PASSWORD: 'secret' })).toEqual(TAKEN);
+  });
+
+  test('but does not call it held if only a minority of Redlock servers has it', async () => {
+    const servers = await Promise.all([1, 2, 3].map(async () => fixture.ownRedis()));
+    const nodes = servers.map(({ url }) => url);
+    await fixture.client({ nodes, nodeTimeout: '2s' }).acquire('order:7', { wait: '10s', renew: false });
+    const inspect = async (): Promise<string> =>
+      (await cli(['inspect', 'order:7', '--node', nodes.join(','), '--prefix', fixture.prefix])).stdout;
+    for (const [index, state] of ['is held', 'was found on only 1 of 3 servers'].entries()) {
+      const redis = newRedis(nodes[index]);
+      fixture.closeLater(() => redis.disconnect());
+      await redis.flushall();
+      expect(await inspect()).toContain(`order:7 ${state} (lock)`);
+    }
   });
 
   test('through Sentinels', async () => {

@@ -17,7 +17,7 @@ export function addInspect(program: Command): void {
     },
     async ({ args: [key = ''], target, output }) => {
       const lock = await withClient(target, async (client) => client.inspect(key));
-      output.write(lock, () => detailsText(lock, output, target.prefix));
+      output.write(lock, () => detailsText(lock, output, target));
       return isLocked(lock) ? EXIT.ok : EXIT.finding;
     },
   );

@@ -25,9 +25,9 @@ export function addList(program: Command): void {
       const limit = parsePositiveInteger(flags.limit, '--limit', 100);
       const { locks, more } = await withClient(target, async (client) => findLocks(client, pattern, limit));
       output.write({ locks, more }, () => {
-        if (locks.length === 0) return noLocksText(target.prefix);
+        if (locks.length === 0) return noLocksText(target.prefix, pattern);
         const rows = locks.toSorted((a, b) => (a.key < b.key ? -1 : 1));
-        const rest = more ? '\nMore locks exist: raise --limit, or pass a pattern.' : '';
+        const rest = more ? '\nThere may be more: raise --limit, or pass a pattern.' : '';
         return tableText(rows, LOCK_COLUMNS, output.colors, output.width) + rest;
       });
       return locks.length > 0 ? EXIT.ok : EXIT.finding;

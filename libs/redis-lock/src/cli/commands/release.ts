@@ -1,13 +1,11 @@
 import type { Command } from 'commander';
 import type { ForcedHolder, ForcedRelease } from '../../client/inspecting/forced-release.js';
-import type { LockDetails } from '../../client/inspecting/lock-details.js';
-import type { LockClient } from '../../client/lock-client.js';
 import { TASK_PREFIX } from '../../client/tasks/task-keys.js';
 import { withClient } from '../connection/client.js';
-import { EXIT } from '../errors.js';
+import { EXIT, type ExitCode } from '../errors.js';
 import { detailsText, isLocked } from '../locks/details-text.js';
 import { holderText, processText } from '../locks/lock-columns.js';
-import { underPrefix } from '../locks/prefix-text.js';
+import { freeText } from '../locks/prefix-text.js';
 import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
 import { printable } from '../output/printable.js';
@@ -42,65 +40,53 @@ export function addRelease(program: Command): void {
       if (!yes) requireTerminal();
       return withClient(target, async (client) => {
         const lock = await client.inspect(key);
-        const hasMember = ({ holders, waiters }: LockDetails): boolean =>
-          [...holders, ...waiters].some((each) => each.member === member);
-        if (member === undefined ? !isLocked(lock) : !hasMember(lock)) {
-          const what =
-            member === undefined
-              ? `${printable(key)} is free ${underPrefix(target.prefix)}.`
-              : `${printable(member)} is not a holder or waiter.`;
-          output.write({ released: [], removed: [] }, () => what);
+        const unchanged = (why: string): ExitCode => {
+          output.write({ released: [], removed: [] }, () => why);
           return EXIT.finding;
-        }
+        };
+        if (member === undefined && !isLocked(lock))
+          return unchanged(`${printable(key)} ${freeText(key, target.prefix)}.`);
+        if (member !== undefined && ![...lock.holders, ...lock.waiters].some((each) => each.member === member))
+          return unchanged(`${printable(member)} is not among the holders and the first 100 waiters.`);
         if (!yes) {
           const ofTask = key.startsWith(TASK_PREFIX) && lock.holders.length > 0 ? `${OF_TASK}\n\n` : '';
-          process.stderr.write(`${detailsText(lock, output, target.prefix)}\n\n${CONSEQUENCES}\n\n${ofTask}`);
+          process.stderr.write(`${detailsText(lock, output, target)}\n\n${CONSEQUENCES}\n\n${ofTask}`);
           const whom = member === undefined ? '' : ` from ${printable(member)}`;
-          if (!(await confirm(`Take ${printable(key)} away${whom}?`))) {
-            output.write({ released: [], removed: [] }, () => 'Nothing was changed.');
-            return EXIT.finding;
-          }
+          if (!(await confirm(`Take ${printable(key)} away${whom}?`))) return unchanged('Nothing was changed.');
         }
         // Another caller may have acquired the lock during the prompt. Only the holders that the user saw lose it.
-        const confirmedHolders = yes ? [] : lock.holders.map((holder) => holder.member);
-        const forced = await forceRelease(client, key, member === undefined ? confirmedHolders : [member], by);
+        // Without a member, all holders lose it, and a cooldown or hand-off ends too.
+        const seen = lock.holders.map((holder) => holder.member);
+        const isHeld = async (): Promise<boolean> => seen.length > 0 || (await client.inspect(key)).holders.length > 0;
+        const members = !yes && member === undefined && (await isHeld()) ? seen : [member];
+        // Only the event tells that a cooldown or a hand-off was ended.
+        let isChanged = false;
+        client.events.on('forced', () => (isChanged = true));
+        const all: ForcedRelease[] = [];
+        for (const each of members) all.push(await client.forceRelease(key, { by, member: each }));
+        if (!isChanged) return unchanged(`Nothing was released: ${printable(key)} has changed in the meantime.`);
+        const forced = { released: all.flatMap((one) => one.released), removed: all.flatMap((one) => one.removed) };
         // The release has succeeded, even if the next holder can't be looked up.
         const now = output.isJson ? undefined : await client.inspect(key).catch(() => undefined);
-        output.write(
-          forced,
-          () => forcedText(key, forced) + (now?.holders.length ? `\nNow held by ${holderText(now)}.` : ''),
-        );
-        const isDone = forced.released.length > 0 || forced.removed.length > 0 || lock.holders.length === 0;
-        return isDone ? EXIT.ok : EXIT.finding;
+        const next = now?.holders.length ? `\nNow held by ${holderText(now)}.` : '';
+        const ended = `Ended the ${lock.handedOff ? 'hand-off' : 'minHold cooldown'} of ${printable(key)}.`;
+        output.write(forced, () => (forcedText(forced) || ended) + next);
+        return EXIT.ok;
       });
     },
   );
 }
 
-/** @param members who loses the lock. If empty, all holders lose it, and a cooldown or hand-off ends too. */
-async function forceRelease(
-  client: LockClient,
-  key: string,
-  members: readonly string[],
-  by: string,
-): Promise<ForcedRelease> {
-  if (members.length === 0) return client.forceRelease(key, { by });
-  const all: ForcedRelease[] = [];
-  for (const member of members) all.push(await client.forceRelease(key, { by, member }));
-  return { released: all.flatMap(({ released }) => released), removed: all.flatMap(({ removed }) => removed) };
-}
-
-function forcedText(key: string, { released, removed }: ForcedRelease): string {
-  const lines = [
-    ...released.map((holder) => `Taken from ${processText(holder)}, ${noticeText(holder)}.`),
+function forcedText({ released, removed }: ForcedRelease): string {
+  return [
+    ...released.map(
+      (holder) => `Taken from ${processText(holder)}, ${noticeText(holder)}. Its work may still be running.`,
+    ),
     ...removed.map((member) => `Removed from the queue: ${printable(member)}.`),
-  ];
-  return lines.length > 0 ? lines.join('\n') : `The holder of ${printable(key)} has already released it.`;
+  ].join('\n');
 }
 
 function noticeText({ told, remainingMs }: ForcedHolder): string {
-  const risk = `may keep working for up to ${durationText(Math.max(1_000, remainingMs))}`;
-  return told
-    ? `which was sent a notice. If it misses the notice, it ${risk}`
-    : `which couldn't be notified and ${risk}`;
+  if (told) return 'which was sent a notice';
+  return `which couldn't be notified and may not find out for ${durationText(Math.max(1_000, remainingMs))}`;
 }

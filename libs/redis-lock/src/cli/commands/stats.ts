@@ -29,7 +29,7 @@ export function addStats(program: Command): void {
       await withClient(target, async (client) => eachLock(client, pattern, (lock) => tally.add(lock)));
       const statistics = tally.result();
       output.write(statistics, () =>
-        statistics.locks > 0 ? statisticsText(statistics, output) : noLocksText(target.prefix),
+        statistics.locks > 0 ? statisticsText(statistics, output) : noLocksText(target.prefix, pattern),
       );
       return statistics.locks > 0 ? EXIT.ok : EXIT.finding;
     },

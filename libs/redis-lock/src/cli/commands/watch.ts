@@ -41,40 +41,43 @@ export function addWatch(program: Command): void {
         throw new UsageError('A live table needs a terminal', 'Pass --json, or use list.');
       }
       await withClient(target, async (client) => {
-        const load = async (): Promise<FoundLocks> => findLocks(client, pattern, MAX_LOCKS);
+        const find = async (): Promise<FoundLocks> => findLocks(client, pattern, MAX_LOCKS);
         // If the first load fails, the command fails. Later failures are only displayed, since Redis may come back.
-        const first = await load();
+        const first = await find();
+        const load: LoadLocks = async () => find().catch((error: unknown) => ({ error: describeFailure(error) }));
         return output.isJson
           ? writeLines(first, load, everyMs, output)
-          : drawTable(first, load, everyMs, output, noLocksText(target.prefix));
+          : drawTable(first, load, everyMs, output, noLocksText(target.prefix, pattern));
       });
       return EXIT.ok;
     },
   );
 }
 
-type LoadLocks = () => ReturnType<typeof findLocks>;
+type LoadLocks = () => Promise<Refresh>;
 
-async function writeLines(first: FoundLocks, load: LoadLocks, everyMs: number, output: Output): Promise<void> {
+/** The locks, or why they couldn't be loaded. */
+type Refresh = FoundLocks | { readonly error: string };
+
+type Order = (typeof ORDERS)[keyof typeof ORDERS];
+
+async function writeLines(first: Refresh, load: LoadLocks, everyMs: number, output: Output): Promise<void> {
   const stopped = waitForExitSignal();
-  output.write({ at: new Date().toISOString(), ...first }, () => '');
-  while (!(await waitForStop(stopped, everyMs))) {
-    const found = await load().catch((error: unknown) => ({ error: describeFailure(error) }));
-    output.write({ at: new Date().toISOString(), ...found }, () => '');
-  }
+  const write = (refresh: Refresh): void => output.write({ at: new Date().toISOString(), ...refresh }, () => '');
+  write(first);
+  while (!(await waitForStop(stopped, everyMs))) write(await load());
 }
 
 async function drawTable(
-  first: FoundLocks,
+  first: Refresh,
   load: LoadLocks,
   everyMs: number,
   output: Output,
-  emptyText: string,
+  empty: string,
 ): Promise<void> {
-  let order: (typeof ORDERS)[keyof typeof ORDERS] = ORDERS.w;
+  let order: Order = ORDERS.w;
   let latest = first;
-  let failure = '';
-  const draw = (): void => screen.draw(frameText(latest, order, failure, output, emptyText));
+  const draw = (): void => screen.draw(frameText(latest, order, output, empty));
   using screen = new Screen((key) => {
     if (Object.hasOwn(ORDERS, key)) order = ORDERS[key as keyof typeof ORDERS];
     draw();
@@ -82,30 +85,21 @@ async function drawTable(
   process.stdout.on('resize', draw);
   draw();
   while (!(await waitForStop(screen.closed, everyMs))) {
-    try {
-      [latest, failure] = [await load(), ''];
-    } catch (error) {
-      failure = describeFailure(error);
-    }
+    latest = await load();
     draw();
   }
   process.stdout.off('resize', draw);
 }
 
-function frameText(
-  { locks, more }: FoundLocks,
-  order: (typeof ORDERS)[keyof typeof ORDERS],
-  failure: string,
-  { colors, width = 80 }: Output,
-  emptyText: string,
-): string {
+function frameText(latest: Refresh, order: Order, { colors, width = 80 }: Output, empty: string): string {
   const time = new Date().toTimeString().slice(0, 8);
+  if ('error' in latest) return `${time}  Locks unknown\n${colors.red(printable(latest.error).slice(0, width))}`;
+  const { locks, more } = latest;
   const head = `${time}  ${locks.length}${more ? '+' : ''} locked, by ${order.name}`;
   const help = '  w waiting  a age  q quit';
-  const state = failure === '' ? '' : colors.red(printable(failure).slice(0, width));
   const title = head + (head.length + help.length <= width ? colors.dim(help) : '');
-  const table = locks.length > 0 ? tableText(locks.toSorted(order.compare), LOCK_COLUMNS, colors, width) : emptyText;
-  return `${title}\n${state}\n${table}`;
+  const table = locks.length > 0 ? tableText(locks.toSorted(order.compare), LOCK_COLUMNS, colors, width) : empty;
+  return `${title}\n\n${table}`;
 }
 
 /** Waits for `end`, at most `ms`. Returns whether it resolved in that time. */

@@ -75,7 +75,7 @@ export class Server {
 
   /** The user of the connection. */
   get user(): string {
-    return this.options.username ?? 'default';
+    return this.options.username || 'default';
   }
 
   /** Sends a command. Rejects on an error reply or a timeout. */

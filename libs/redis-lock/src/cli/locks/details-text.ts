@@ -1,12 +1,13 @@
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
 import type { LockHolding, LockWaiter } from '../../shared/lock-members.js';
+import type { Target } from '../connection/target.js';
 import { clockText } from '../output/clock-text.js';
 import { durationText } from '../output/duration-text.js';
 import type { Output } from '../output/output.js';
 import { printable } from '../output/printable.js';
 import { tableWithFullLastColumn, type Column } from '../output/table.js';
 import { kindText, processText } from './lock-columns.js';
-import { underPrefix } from './prefix-text.js';
+import { freeText } from './prefix-text.js';
 
 const agoText = (time: number): string => durationText(Date.now() - time);
 
@@ -40,21 +41,24 @@ const WAITERS: readonly [...Column<LockWaiter>[], Column<LockWaiter>] = [
 const TAKEN = { read: 'is read-locked', write: 'is write-locked', lock: 'is held', semaphore: 'is held' } as const;
 
 /** Describes who holds a lock and who waits for it. */
-export function detailsText(lock: LockDetails, { colors, width }: Output, prefix: string): string {
+export function detailsText(lock: LockDetails, { colors, width }: Output, target: Target): string {
   const { key, holders, waiters, waiting, permits } = lock;
   const kind = permits === undefined ? kindText(lock) : `semaphore of ${permits}`;
-  const parts = [`${colors.bold(printable(key))} ${stateText(lock, prefix)}${kind === '' ? '' : ` (${kind})`}`];
+  const parts = [`${colors.bold(printable(key))} ${stateText(lock, target)}${kind === '' ? '' : ` (${kind})`}`];
   if (holders.length > 0) parts.push(tableWithFullLastColumn(holders, HOLDERS, colors, width));
   if (waiters.length > 0) parts.push(tableWithFullLastColumn(waiters, WAITERS, colors, width));
   if (waiting > waiters.length) parts.push(`${waiting - waiters.length} more waiting.`);
   return parts.join('\n\n');
 }
 
-function stateText({ holders: [first], restMs, handedOff, waiting }: LockDetails, prefix: string): string {
+function stateText({ key, holders, restMs, handedOff, waiting }: LockDetails, { prefix, servers }: Target): string {
+  const [first] = holders;
+  const nodes = Math.max(...holders.map((holder) => holder.nodes ?? Infinity));
+  if (first && nodes <= servers.length / 2) return `was found on only ${nodes} of ${servers.length} servers`;
   if (first) return TAKEN[first.mode];
   if (restMs !== undefined) return `is in its minHold cooldown for another ${durationText(restMs)}`;
   if (handedOff) return 'was handed off, and nobody has joined it yet';
-  return waiting > 0 ? 'is free, and about to go to the next waiter' : `is free ${underPrefix(prefix)}`;
+  return waiting > 0 ? 'is free, but has waiters' : freeText(key, prefix);
 }
 
 /** Whether a holder, a cooldown or a hand-off keeps other callers out. */

@@ -1,6 +1,7 @@
 import type { LockDetails } from '../../client/inspecting/lock-details.js';
-import { ageOf, processText } from './lock-columns.js';
+import { processText } from './lock-columns.js';
 import { stripKeyValues } from '../../shared/key-label.js';
+import type { LockMember } from '../../shared/lock-members.js';
 
 /** The longest hold or wait: its lock, its member and its duration in ms. */
 export interface Longest {
@@ -35,26 +36,20 @@ export class Tally {
   private longestHeld: Longest | undefined;
   private longestWaiting: Longest | undefined;
   private hottest: { key: string; waiting: number }[] = [];
-  private readonly templates = new Map<string, { held: number; waiting: number }>();
-  private readonly processes = new Map<string, { held: number; waiting: number }>();
+  private readonly templates = new Map<string, Sum>();
+  private readonly processes = new Map<string, Sum>();
 
   /** @param top how many entries each ranking has */
   constructor(private readonly top: number) {}
 
-  add(lock: LockDetails): void {
-    const { key, holders, waiters, waiting } = lock;
+  add({ key, holders, waiters, waiting }: LockDetails): void {
     this.locks++;
     this.waiting += waiting;
     count(this.templates, stripKeyValues(key), 1, waiting);
     for (const holder of holders) count(this.processes, processText(holder), 1, 0);
     for (const waiter of waiters) count(this.processes, processText(waiter), 0, 1);
-    const [holder] = [...holders].sort((a, b) => a.since - b.since);
-    if (holder) this.longestHeld = longer(this.longestHeld, { key, member: holder.member, ms: ageOf(lock) });
-    const [waiter] = [...waiters].sort((a, b) => a.since - b.since);
-    if (waiter) {
-      const ms = Math.max(0, Date.now() - waiter.since);
-      this.longestWaiting = longer(this.longestWaiting, { key, member: waiter.member, ms });
-    }
+    for (const holder of holders) this.longestHeld = longer(this.longestHeld, key, holder);
+    for (const waiter of waiters) this.longestWaiting = longer(this.longestWaiting, key, waiter);
     if (waiting > 0) {
       this.hottest.push({ key, waiting });
       this.hottest.sort((a, b) => b.waiting - a.waiting).splice(this.top);
@@ -68,20 +63,18 @@ export class Tally {
   }
 }
 
-function count(sums: Map<string, { held: number; waiting: number }>, name: string, held: number, waiting: number) {
-  const sum = sums.get(name) ?? { held: 0, waiting: 0 };
-  sum.held += held;
-  sum.waiting += waiting;
-  sums.set(name, sum);
+function count(sums: Map<string, Sum>, name: string, held: number, waiting: number): void {
+  const sum = sums.get(name);
+  sums.set(name, { name, held: (sum?.held ?? 0) + held, waiting: (sum?.waiting ?? 0) + waiting });
 }
 
-function longer(a: Longest | undefined, b: Longest): Longest {
-  return a && a.ms >= b.ms ? a : b;
+function longer(longest: Longest | undefined, key: string, { member, since }: LockMember): Longest {
+  const ms = Math.max(0, Date.now() - since);
+  return longest && longest.ms >= ms ? longest : { key, member, ms };
 }
 
-function largest(sums: ReadonlyMap<string, { held: number; waiting: number }>, top: number): readonly Sum[] {
-  return [...sums]
-    .map(([name, sum]) => ({ name, ...sum }))
+function largest(sums: ReadonlyMap<string, Sum>, top: number): readonly Sum[] {
+  return [...sums.values()]
     .sort((a, b) => b.waiting - a.waiting || b.held - a.held || a.name.localeCompare(b.name))
     .slice(0, top);
 }

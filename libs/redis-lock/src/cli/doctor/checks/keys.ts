@@ -30,7 +30,7 @@ const endless: Check = {
   name: 'endless locks',
   perServer: async (server, { prefix }) => {
     const scan = await getKeyScan(server, prefix);
-    if (scan.endless.length === 0) return pass('Every lock has an expiry');
+    if (scan.endless.length === 0) return pass(`None among ${scannedText(scan)}`);
     return fail(
       `No expiry, so they can never be acquired: ${keyList(scan.endless)}`,
       'DEL them, and find out who runs PERSIST.',
@@ -70,7 +70,7 @@ const queues: Check = {
       const still = await findUnsubscribedClients(scan.queues, server, servers, prefix);
       unsubscribed = unsubscribed.filter((client) => still.includes(client));
     }
-    if (unsubscribed.length === 0) return pass(`All waiters in ${count(scan.queues.length, 'queue')} are subscribed`);
+    if (unsubscribed.length === 0) return pass(`No unsubscribed waiter found in ${count(scan.queues.length, 'queue')}`);
     return warn(
       `Waiting but not subscribed, so they are skipped: ${keyList(unsubscribed)}`,
       'These processes have died or lost their pub/sub connection. Check their logs.',

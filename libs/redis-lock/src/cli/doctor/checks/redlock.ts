@@ -46,7 +46,7 @@ const independence: Check = {
     for (const server of setup.servers.filter(({ failure }) => !failure)) {
       await Promise.all([server.requiredInfo('server', 'run_id'), server.requiredInfo('replication', 'role')]);
     }
-    return pass('Each node is a separate server');
+    return pass('Each node that was reached is a separate server');
   },
 };
 

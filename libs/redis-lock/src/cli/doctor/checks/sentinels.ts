@@ -61,7 +61,7 @@ const agreement: Check = {
     if (masters[0] === 'no master') {
       return fail(`No Sentinel knows ${setup.masterName}`, 'Correct --master-name: SENTINEL MASTERS lists them.');
     }
-    return pass(`All report ${masters[0]}`);
+    return pass(`All that were reached report ${masters[0]}`);
   },
 };
 
