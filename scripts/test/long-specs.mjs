@@ -43,7 +43,7 @@ const LONG = [
   'nest/idempotent/responses',
   'nest/locked/default-values',
   // Chromium, Prometheus, Valkey, Lua, PostgreSQL
-  'dashboard/(accessibility|connection|lock|locks|mount-paths|task-actions|views|support)',
+  'dashboard/(accessibility|connection|lock|locks|mount-paths|outage|task-actions|views|support)',
   'flash-sale/page',
   'otel/(prometheus|queries)',
   'store/contract/(valkey|versions)',

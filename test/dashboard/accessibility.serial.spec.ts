@@ -119,6 +119,16 @@ describeWithRedis('The accessibility of the dashboard', () => {
       }
     });
 
+    test("shows all of a lock's history on a phone", async () => {
+      const { url, locks } = await fixture.server({ imports: [dashboard()] });
+      const page = await openLocks(browser, `${url}/locks#/lock/order%3A7`, { viewport: PHONE });
+      await locks.run('order:7', () => undefined);
+      await page.locator('.timeline li', { hasText: 'fencing token' }).first().waitFor();
+      const overflowing = `[...document.querySelectorAll('html, .timeline, .timeline *')]
+        .filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.tagName)`;
+      expect(await page.evaluate(overflowing)).toEqual([]);
+    });
+
     test('keeps its width however long the name of a host is', async () => {
       const page = await openLocks(browser, await start({ host: 'w'.repeat(1_000) }), { viewport: PHONE });
       for await (const view of eachView(page)) {

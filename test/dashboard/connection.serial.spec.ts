@@ -63,7 +63,7 @@ describeWithRedis('The connection of the dashboard page', () => {
       const { ms } = await timed(async () => first.app.close());
       expect(ms).toBeLessThan(5_000);
       await Promise.all(pages.map(async (page) => lossOn(page).waitFor()));
-      for (const page of pages) expect(await page.locator('main.stale').count()).toBe(1);
+      for (const page of pages) expect(await textOf(page.locator('main.stale h1'))).toBe('Locks unknown');
       const port = Number(new URL(first.url).port);
       await fixture.server({ imports: [dashboard()], port });
       await lockOnHost(fixture, 'order:7');

@@ -25,7 +25,8 @@ function draw(): void {
   redrawTimer = undefined;
   const focused = document.activeElement;
   // Ages stop advancing while the data may be stale.
-  if (connection.isLive) now = Math.floor(state.now / 1_000) * 1_000;
+  const isStale = !connection.isLive || (route.view === 'locks' && state.listing === 'failed');
+  if (!isStale || now === 0) now = Math.floor(state.now / 1_000) * 1_000;
   const ui = { state, connection, route, now, filterBy, redraw: draw };
   render(app(ui), document.body);
   document.title = title(ui);

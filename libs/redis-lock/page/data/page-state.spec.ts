@@ -38,6 +38,14 @@ describe('PageState', () => {
     expect([...state.locks.keys()]).toEqual(['d']);
   });
 
+  test('knows all locks only once the server says so, or a server of an earlier release has sent a list', () => {
+    const state = new PageState();
+    const locks = { all: true, changed: [], gone: [], more: false };
+    const frames = [{}, { locks, listing: 'partial' }, { listing: 'failed' }, {}, { locks }] as const;
+    const listings = frames.map((frame) => (state.apply({ now: 1, ...frame }), state.listing));
+    expect(listings).toEqual(['partial', 'partial', 'failed', 'failed', 'complete']);
+  });
+
   test('applies changes task by task, and treats the list of an earlier release as complete', () => {
     const task = (key: string) => ({ key, runs: [], skipped: [] }) as unknown as TaskRow;
     const state = new PageState();

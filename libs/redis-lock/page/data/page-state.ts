@@ -1,6 +1,7 @@
 import type {
   Activity,
   Frame,
+  Listing,
   LockChanges,
   LockRow,
   OpenLock,
@@ -16,6 +17,7 @@ import type {
 export class PageState {
   setup: Setup | undefined;
   readonly locks = new Map<string, LockRow>();
+  listing: Listing = 'partial';
   /** Whether there are more locks than the server sends. */
   more = false;
   activity: Activity | undefined;
@@ -42,6 +44,8 @@ export class PageState {
     this.open = frame.open ?? this.open;
     this.problems = frame.problems ?? this.problems;
     this.deaf = frame.deaf ?? this.deaf;
+    // A server of an earlier release sends no `listing`.
+    this.listing = frame.listing ?? (frame.locks?.all ? 'complete' : this.listing);
     if (frame.locks) this.#change(frame.locks);
     if (frame.tasks) this.#changeTasks(frame.tasks, frame.taskList);
     if (frame.activity) this.activity = this.#extend(frame.activity);

@@ -32,6 +32,11 @@ export const en = {
 
   summary: (held: number, waiting: number, more: boolean) =>
     `${more ? 'More than ' : ''}${many(held, 'lock', 'locks')} held · ${many(waiting, 'caller', 'callers')} waiting`,
+  findingLocks: 'Looking for locks…',
+  unknown: 'Unknown',
+  unknownLocks: 'Locks unknown',
+  unknownLocksLong: 'The page can’t read the locks right now. Any that it lists may be out of date.',
+  unknownLock: 'The page can’t read this lock right now, so its holders and waiters are unknown.',
   calm: 'No long waits.',
   /** These two texts follow the name of the lock. */
   stuck: (ms: number, holder: string, waiting: number) =>
@@ -140,7 +145,8 @@ export const en = {
     nothing: (holder: string) => `Nothing has changed: ${holder} had already left.`,
   },
 
-  noReports: 'No process is reporting activity. Import LockDashboardModule in each one.',
+  noReports: 'No report has arrived. A process reports if it imports LockDashboardModule and can reach Redis.',
+  noActivity: 'No activity was reported in the last 5 minutes.',
   template: 'Template',
   allTemplates: 'All templates',
   templates: 'By template',
@@ -169,7 +175,7 @@ export const en = {
   upSince: 'Up since',
   holds: 'Holds',
   waitsFor: 'Waits for',
-  noProcesses: 'No process has a lock client.',
+  noProcesses: 'No process reports to this page, holds a lock or waits for one.',
   silent: 'not reporting',
 
   scheduledTasks: 'Scheduled tasks',

@@ -28,6 +28,11 @@ export const zh: Texts = {
 
   summary: (held, waiting, more) =>
     `${more ? '超过 ' : ''}${count(held)} 把锁被持有 · ${count(waiting)} 个调用者在等待`,
+  findingLocks: '正在查找锁……',
+  unknown: '未知',
+  unknownLocks: '锁的状态未知',
+  unknownLocksLong: '本页现在读不到锁的状态，列出的锁可能已经过时。',
+  unknownLock: '本页现在读不到这把锁，因此不知道它的持有者和等待者。',
   calm: '没有锁让调用者等待过久。',
   stuck: (ms, holder, waiting) => ` 已被 ${holder} 持有 ${roughly(ms)}，有 ${count(waiting)} 个调用者在等待它。`,
   crowded: (ms, waiting) => `：有 ${count(waiting)} 个调用者在等待它，第一个已等待 ${roughly(ms)}。`,
@@ -126,7 +131,8 @@ export const zh: Texts = {
     nothing: (holder) => `没有任何变化：${holder} 已经离开。`,
   },
 
-  noReports: '没有进程报告自己的活动。导入 LockDashboardModule 的进程才会报告。',
+  noReports: '尚未收到报告。导入了 LockDashboardModule 且能连上 Redis 的进程才会报告。',
+  noActivity: '最近 5 分钟没有进程报告活动。',
   template: '模板',
   allTemplates: '所有模板',
   templates: '按模板',
@@ -155,7 +161,7 @@ export const zh: Texts = {
   upSince: '启动于',
   holds: '持有',
   waitsFor: '等待',
-  noProcesses: '没有进程使用锁客户端。',
+  noProcesses: '没有进程向本页报告，也没有进程持有或等待锁。',
   silent: '不报告',
 
   scheduledTasks: '定时任务',

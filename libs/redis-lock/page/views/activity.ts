@@ -13,10 +13,11 @@ import type { Ui } from './ui.js';
 let template = '';
 
 /** The lock activity of the last minutes. */
-export function activityView({ state: { activity }, redraw }: Ui): TemplateResult {
+export function activityView({ state: { activity, processes }, redraw }: Ui): TemplateResult {
   const heading = html`<h1>${text.views.activity}</h1>`;
   if (!activity) return html`${heading}${placeholder(text.loading)}`;
-  if (isEmpty(activity)) return html`${heading}${placeholder(text.noReports)}`;
+  const hasReports = processes.some(({ since }) => since !== undefined);
+  if (isEmpty(activity)) return html`${heading}${placeholder(hasReports ? text.noActivity : text.noReports)}`;
   const names = activity.templates.map((row) => row.template);
   // The selected template stays in the list while it has no activity.
   if (template !== '' && !names.includes(template)) names.push(template);

@@ -31,13 +31,17 @@ export function app(ui: Ui): TemplateResult {
       <nav aria-label=${text.navigation}>${(Object.keys(VIEWS) as View[]).map((view) => link(view, route.view))}</nav>
       ${preferences(redraw)}
     </header>
+    ${state.listing === 'failed' ? html`<div role="alert" class="failure">${problems(state)}</div>` : nothing}
     <main tabindex="-1" class=${stale ? 'stale' : ''}>
       ${route.view === 'lock' ? lockView(ui, route.key ?? '') : VIEWS[route.view](ui)}
     </main>
     <footer class="muted">
       ${state.setup && text.about(state.setup.instance, state.setup.prefix, state.setup.version)}
     </footer>
-    <div class="banners">${connectionBanner(connection)} ${problems(state)}</div>
+    <div class="banners">
+      ${connectionBanner(connection)}
+      <div role="status">${state.listing === 'failed' ? nothing : problems(state)}</div>
+    </div>
     ${dialogView(now, redraw)}
   `;
 }
@@ -86,15 +90,10 @@ function connectionBanner({ lostSince }: Connection): TemplateResult {
   </div>`;
 }
 
-function problems({ problems: all, deaf }: PageState): TemplateResult {
-  return html`<div role="status">
-    ${
-      all.length === 0 && !deaf
-        ? nothing
-        : html`<div class="banner">
-            <strong>${text.problems}</strong>
-            ${all.map((problem) => html`<p lang="en">${problem}</p>`)} ${deaf ? html`<p>${text.noPubSub}</p>` : nothing}
-          </div>`
-    }
+function problems({ problems: all, deaf }: PageState): TemplateResult | typeof nothing {
+  if (all.length === 0 && !deaf) return nothing;
+  return html`<div class="banner">
+    <strong>${text.problems}</strong>
+    ${all.map((problem) => html`<p lang="en">${problem}</p>`)} ${deaf ? html`<p>${text.noPubSub}</p>` : nothing}
   </div>`;
 }

@@ -17,6 +17,6 @@ export function filterBox(ui: Ui, label: string, found: number, all: number): Te
       .value=${live(ui.route.filter)}
       @input=${({ target }: Event) => ui.filterBy((target as HTMLInputElement).value)}
     />
-    <span class="muted">${text.showing(found, all)}</span>
+    <span class="muted">${all > 0 ? text.showing(found, all) : undefined}</span>
   </div>`;
 }

@@ -14,22 +14,24 @@ import type { Ui } from './ui.js';
 
 /** The details of one lock. The view stays when the lock becomes free, since the user may be waiting for that. */
 export function lockView(ui: Ui, key: string): TemplateResult {
-  const { state, now } = ui;
+  const { state, connection, now } = ui;
   const open = state.open?.key === key ? state.open : undefined;
   // The list's row serves until the details arrive.
-  const row: LockRow | undefined = open ?? state.locks.get(key);
+  const last: LockRow | undefined = open ?? state.locks.get(key);
+  const isUnknown = !connection.isLive || (open ? open.isStale : state.listing === 'failed');
+  const row = isUnknown ? undefined : last;
   return html`
     <h1 class="key">${untrusted(key)}</h1>
     <p class="muted">${row ? about(row) : undefined}</p>
     <p class="verdict ${row && hasLongWaits(row, now) ? 'trouble' : ''}">
-      ${row ? statusText(row, now) : text.loading}
+      ${row ? statusText(row, now) : isUnknown ? text.unknownLock : text.loading}
     </p>
     <p class="outcome" role="status">${outcomeFor('lock', key)}</p>
     ${row && row.holders.length > 0 ? holders(ui, row) : nothing}
     ${
       open
         ? html`<div class="columns">
-            <section aria-labelledby="queue">${queue(ui, open)}</section>
+            ${isUnknown ? nothing : html`<section aria-labelledby="queue">${queue(ui, open)}</section>`}
             <section aria-labelledby="timeline">
               <h2 id="timeline">${text.timeline}</h2>
               ${timeline(open.events)}

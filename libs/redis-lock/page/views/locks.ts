@@ -9,7 +9,7 @@ import { lockRow } from './lock-row.js';
 import { placeholder } from './labels-and-links.js';
 import { summary } from './summary.js';
 import { taskAlerts } from './task-alerts.js';
-import type { Ui } from './ui.js';
+import { knowsLocks, type Ui } from './ui.js';
 
 /** Limits the rows, so that the browser stays fast however many locks there are. */
 const PAGE_SIZE = 100;
@@ -30,8 +30,12 @@ export function locksView(ui: Ui): TemplateResult {
   if (rows.length < Math.min(rowLimit, found.length)) requestAnimationFrame(ui.redraw);
   order = rows.map(({ key }) => key);
   return html`
-    ${summary(state, now)} ${taskAlerts(state)} ${filterBox(ui, text.filter, found.length, state.locks.size)}
-    <table class="locks" role="table" @pointermove=${() => (pointedAt = performance.now())}>
+    ${summary(ui)} ${taskAlerts(state)} ${filterBox(ui, text.filter, found.length, state.locks.size)}
+    <table
+      class="locks ${state.listing === 'failed' ? 'stale' : ''}"
+      role="table"
+      @pointermove=${() => (pointedAt = performance.now())}
+    >
       <thead role="rowgroup">
         <tr role="row">
           <th scope="col" role="columnheader">${text.columns.lock}</th>
@@ -50,7 +54,7 @@ export function locksView(ui: Ui): TemplateResult {
         )}
       </tbody>
     </table>
-    ${state.setup && found.length === 0 ? placeholder(state.locks.size === 0 ? text.noLocks : text.noMatch) : nothing}
+    ${knowsLocks(ui) && found.length === 0 ? placeholder(state.locks.size === 0 ? text.noLocks : text.noMatch) : nothing}
     ${found.length > rowLimit ? html`<button type="button" @click=${() => showMore(ui)}>${text.showMore}</button>` : nothing}
     ${state.more ? html`<p class="muted">${text.moreLocks}</p>` : nothing}
   `;

@@ -5,23 +5,27 @@ import { age, count, time } from '../texts/format.js';
 import { text } from '../texts/index.js';
 import { keyLinks, placeholder, processName } from './labels-and-links.js';
 import { table, type Column } from './table.js';
-import type { Ui } from './ui.js';
+import { knowsLocks, type Ui } from './ui.js';
 
 /** The processes with a lock client, and the locks that each holds or waits for. */
-export function processesView({ state, now }: Ui): TemplateResult {
+export function processesView(ui: Ui): TemplateResult {
+  const { state, now } = ui;
+  const isKnown = knowsLocks(ui);
   const heading = html`<h1 id="processes">${text.views.processes}</h1>`;
   if (!state.setup) return html`${heading}${placeholder(text.loading)}`;
-  if (state.processes.length === 0) return html`${heading}${placeholder(text.noProcesses)}`;
+  if (state.processes.length === 0) return html`${heading}${placeholder(isKnown ? text.noProcesses : text.unknown)}`;
   const columns: Column[] = [[text.columns.process], [text.upSince, 'wide'], [text.holds], [text.waitsFor]];
   const rows = repeat(
     state.processes,
     ({ id }) => id,
-    (row) => processRow(row, now),
+    (row) => processRow(row, now, isKnown),
   );
   return html`${heading}${table('processes', 'processes', columns, rows)}`;
 }
 
-function processRow(row: ProcessRow, now: number): TemplateResult {
+function processRow(row: ProcessRow, now: number, isKnown: boolean): TemplateResult {
+  const locks = (all: number, keys: readonly string[]): TemplateResult =>
+    isKnown ? html`${count(all)} ${keyLinks(keys, all)}` : html`<span class="muted">${text.unknown}</span>`;
   return html`<tr>
     <th scope="row">
       <bdi>${processName({ ...row, member: row.id })}</bdi
@@ -34,7 +38,7 @@ function processRow(row: ProcessRow, now: number): TemplateResult {
           : html`${time(row.since)}<span class="second">${text.forTime(age(now - row.since))}</span>`
       }
     </td>
-    <td>${count(row.holds)} ${keyLinks(row.holding, row.holds)}</td>
-    <td>${count(row.waits)} ${keyLinks(row.waitingFor, row.waits)}</td>
+    <td>${locks(row.holds, row.holding)}</td>
+    <td>${locks(row.waits, row.waitingFor)}</td>
   </tr>`;
 }

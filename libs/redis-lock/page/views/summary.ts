@@ -1,16 +1,17 @@
 import { html, type TemplateResult } from 'lit-html';
 import type { LockRow } from '../../src/dashboard/frames.js';
-import type { PageState } from '../data/page-state.js';
 import { findLongWaits, heldFor, waitedFor } from '../data/long-waits.js';
 import { isFailing } from '../data/tasks.js';
 import { text } from '../texts/index.js';
 import { keyLink, processName } from './labels-and-links.js';
+import type { Ui } from './ui.js';
 
 /** The headline of the front page: the totals, the lock with the worst waits, and how many tasks are in trouble. */
-export function summary({ setup, locks, more, tasks }: PageState, now: number): TemplateResult {
-  if (!setup)
-    return html`<h1>${text.loading}</h1>
-      <p class="verdict"></p>`;
+export function summary({ state, connection, now }: Ui): TemplateResult {
+  const { setup, listing, locks, more, tasks } = state;
+  if (!setup || !connection.isLive || listing === 'failed')
+    return html`<h1>${setup ? text.unknownLocks : text.loading}</h1>
+      <p class="verdict">${setup ? text.unknownLocksLong : undefined}</p>`;
   let held = 0;
   let waiting = 0;
   for (const row of locks.values()) {
@@ -19,10 +20,11 @@ export function summary({ setup, locks, more, tasks }: PageState, now: number): 
   }
   const [worst, ...others] = findLongWaits(locks.values(), now);
   const failing = [...tasks.values()].filter(isFailing).length;
+  const isComplete = listing === 'complete';
   return html`
-    <h1>${text.summary(held, waiting, more)}</h1>
+    <h1>${isComplete ? text.summary(held, waiting, more) : text.findingLocks}</h1>
     <p class="verdict ${worst || failing > 0 ? 'trouble' : ''}">
-      ${worst ? html`<span aria-hidden="true">⚠</span> ${keyLink(worst.key)}${reason(worst, now)}` : failing > 0 ? undefined : text.calm}
+      ${worst ? html`<span aria-hidden="true">⚠</span> ${keyLink(worst.key)}${reason(worst, now)}` : failing > 0 || !isComplete ? undefined : text.calm}
       ${others.length > 0 ? text.otherLongWaits(others.length) : undefined}
       ${failing > 0 ? `⚠ ${text.failingTasks(failing)}` : undefined}
     </p>

@@ -13,3 +13,8 @@ export interface Ui {
   /** Renders the page again after a user's input. */
   readonly redraw: () => void;
 }
+
+/** Whether the page has an up-to-date list of all locks, so that a lock that isn't in it is free. */
+export function knowsLocks({ state, connection }: Ui): boolean {
+  return connection.isLive && state.listing === 'complete';
+}

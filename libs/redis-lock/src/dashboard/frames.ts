@@ -11,6 +11,7 @@ export interface Frame {
   readonly now: number;
   readonly setup?: Setup;
   readonly locks?: LockChanges;
+  readonly listing?: Listing;
   readonly activity?: Activity;
   readonly processes?: readonly ProcessRow[];
   /** The tasks that have changed. */
@@ -37,6 +38,9 @@ export interface Setup {
   /** Whether the store keeps records of tasks. Without them, no task can be paused. */
   readonly keepsTaskRecords: boolean;
 }
+
+/** Whether the list of locks is still being read for the first time, is up to date, or can't be refreshed. */
+export type Listing = 'partial' | 'complete' | 'failed';
 
 /** The locks that have changed. */
 export interface LockChanges {
@@ -94,6 +98,8 @@ export interface OpenLock extends LockRow {
   readonly waiters: readonly Waiter[];
   /** Its recent events, the oldest first. */
   readonly events: readonly LockEvent[];
+  /** Whether the last attempt to read it has failed, so that only its events are up to date. */
+  readonly isStale?: boolean;
 }
 
 /** What happened to a lock in some process. */

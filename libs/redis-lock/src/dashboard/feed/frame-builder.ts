@@ -16,8 +16,7 @@ export interface DashboardState {
   /** By key. */
   readonly tasks: ReadonlyMap<string, TaskRow>;
   readonly areTasksLoading: boolean;
-  readonly problems: readonly string[];
-  readonly deaf: boolean;
+  readonly status: Required<Pick<Frame, 'listing' | 'problems' | 'deaf'>>;
 }
 
 /** Remembers the state that the pages have received, and builds full frames for new pages and diffs for the others. */
@@ -29,23 +28,21 @@ export class FrameBuilder {
 
   /** The whole state, for a page that has just connected. */
   fullFrame(): Omit<Frame, 'now'> {
-    const { state } = this;
-    if (!state) return {};
-    const { rows, more, points, summary, processes, tasks, areTasksLoading, problems, deaf } = state;
+    if (!this.state) return {};
+    const { rows, more, points, summary, processes, tasks, areTasksLoading, status } = this.state;
     return {
       ...(rows && { locks: { all: true, changed: [...rows.values()], gone: [], more } }),
       activity: { ...TIMING, all: true, points, ...summary },
       processes,
       tasks: [...tasks.values()],
       taskList: { all: true, gone: [], isLoading: areTasksLoading },
-      problems,
-      deaf,
+      ...status,
     };
   }
 
   /** Stores a new state, and returns what has changed since the previous one. */
   update(state: DashboardState): Omit<Frame, 'now'> {
-    const { rows, more, summary, processes, problems, deaf, revision } = state;
+    const { rows, more, summary, processes, status, revision } = state;
     const hadMore = this.state?.more ?? false;
     const all = this.state?.revision !== revision;
     const taskChanges = this.taskChanges(state);
@@ -59,8 +56,7 @@ export class FrameBuilder {
       ...(hasActivity && { activity: { ...TIMING, all, points, ...summary } }),
       ...(this.hasChanged('processes', processes) && { processes }),
       ...taskChanges,
-      ...(this.hasChanged('problems', problems) && { problems }),
-      ...(this.hasChanged('deaf', deaf) && { deaf }),
+      ...(this.hasChanged('status', status) && status),
     };
   }
 

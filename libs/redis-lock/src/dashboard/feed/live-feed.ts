@@ -125,7 +125,6 @@ export class LiveFeed {
   }
 
   private tick(): void {
-    // The lock poller reports it if Redis is unreachable.
     this.openLocks.refreshNext().catch(() => undefined);
     void this.tasks.refresh();
     try {
@@ -167,14 +166,13 @@ export class LiveFeed {
       processes: toProcessRows(lockPoller.rows.values(), reports),
       tasks: mergeTaskRows(tasks.rows, reports),
       areTasksLoading: tasks.isLoading,
-      deaf: collector.isPubSubRefused,
-      problems: this.problems(),
+      status: { listing: lockPoller.listing, deaf: collector.isPubSubRefused, problems: this.problems() },
     };
   }
 
   private problems(): string[] {
     const { lockPoller, tasks, client } = this;
-    if (lockPoller.error) return [`Could not list the locks in Redis: ${lockPoller.error}`];
+    if (lockPoller.listing === 'failed') return [`Could not list the locks in Redis: ${lockPoller.error}`];
     const problems = client.engine.health.problems().map(({ message }) => message);
     return tasks.error ? [...problems, `Could not read the tasks in Redis: ${tasks.error}`] : problems;
   }

@@ -6,7 +6,7 @@ import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-de
 import { isTaskBookkeeping } from '../../client/tasks/task-keys.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ListReply } from '../../store/lock-store.js';
-import type { LockRow } from '../frames.js';
+import type { Listing, LockRow } from '../frames.js';
 
 /** The most locks that a page gets. */
 export const MAX_LOCKS = 1_000;
@@ -38,9 +38,10 @@ export class LockPoller {
   readonly rows = new Map<string, LockRow>();
   /** Whether the first page has been loaded. */
   hasScanned = false;
+  listing: Listing = 'partial';
   /** Whether there are more than {@link MAX_LOCKS}. */
   more = false;
-  /** The error of the last scan, if it failed. */
+  /** Why the listing has failed. */
   error: string | undefined;
   private stopping: AbortController | undefined;
 
@@ -56,6 +57,7 @@ export class LockPoller {
     this.stopping?.abort();
     this.stopping = undefined;
     this.hasScanned = false;
+    this.listing = 'partial';
     this.rows.clear();
   }
 
@@ -64,8 +66,9 @@ export class LockPoller {
       const began = performance.now();
       try {
         await this.scan(signal);
-        this.error = undefined;
       } catch (error) {
+        if (signal.aborted) return;
+        this.listing = 'failed';
         this.error = error instanceof LockUnavailableError ? error.what : String(error);
       }
       await sleep(Math.max(MIN_SCAN_INTERVAL_MS - (performance.now() - began), 0), signal);
@@ -87,10 +90,15 @@ export class LockPoller {
       ({ cursor } = page);
       this.hasScanned = true;
       const commands = (page.commands ?? 1) + (cursor === undefined ? 0 : await this.inspectUrgent(found));
+      if (signal.aborted) return;
+      if (cursor === undefined || found.size >= MAX_LOCKS) this.endScan(found, cursor !== undefined);
       await sleep((commands * 1_000 * this.deps.servers()) / COMMANDS_PER_SECOND, signal);
     } while (cursor !== undefined && found.size < MAX_LOCKS && !signal.aborted);
-    if (signal.aborted) return;
-    this.more = cursor !== undefined;
+  }
+
+  private endScan(found: ReadonlySet<string>, more: boolean): void {
+    this.listing = 'complete';
+    this.more = more;
     for (const key of this.rows.keys()) if (!found.has(key)) this.rows.delete(key);
   }
 

@@ -49,8 +49,10 @@ export class OpenLocks {
     if (next === undefined || count === undefined) return;
     this.viewers.delete(next);
     this.viewers.set(next, count);
-    const lock = await this.deps.client.inspect(next);
-    if (this.viewers.has(next)) this.byKey.set(next, this.toOpenLock(lock, this.byKey.get(next)));
+    const lock = await this.deps.client.inspect(next).catch(() => undefined);
+    const before = this.byKey.get(next);
+    const open = lock ? this.toOpenLock(lock, before) : before && { ...before, isStale: true };
+    if (open && this.viewers.has(next)) this.byKey.set(next, open);
   }
 
   /** The members in the Redis queue, then the callers that wait behind a holder in their own process. */

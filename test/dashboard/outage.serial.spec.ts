@@ -1,0 +1,72 @@
+import { expect, test } from '@jest/globals';
+import type { Page } from 'playwright-core';
+import { NestFixture } from '../nest/support/nest-fixture.js';
+import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithBrowser } from './support/browser.js';
+import { dashboard } from './support/dashboard-app.js';
+import { openLocks, rowOf, textOf } from './support/locks-page.js';
+
+/** What the page can say only while it can read Redis. */
+const CLAIMS = /\d+ locks? held|No long waits|Nobody|0 of 0|Held by|The queue is empty/;
+
+describeWithRedisServer('While Redis is down, the dashboard page', () => {
+  const fixture = NestFixture.use();
+
+  describeWithBrowser('in a browser', (browser) => {
+    const untilHeadline = async (page: Page, name: string): Promise<void> =>
+      page.getByRole('heading', { level: 1, name }).waitFor();
+
+    async function start() {
+      const redis = await fixture.ownRedis();
+      const server = await fixture.server({
+        imports: [dashboard()],
+        lock: { connection: redis.url, commandTimeout: '1s' },
+      });
+      return { redis, locks: server.locks, url: `${server.url}/locks` };
+    }
+
+    test('calls the locks unknown from the start, with the error above the headline', async () => {
+      const { redis, url } = await start();
+      await redis.stop();
+      const page = await openLocks(browser, url);
+      expect(await textOf(page.locator('main'))).not.toMatch(CLAIMS);
+      await untilHeadline(page, 'Locks unknown');
+      const text = await textOf(page.locator('body'));
+      expect(text).toMatch(/Could not list the locks in Redis.*Locks unknown/);
+      expect(text).not.toMatch(CLAIMS);
+      await page.evaluate(`location.hash = '#/lock/order%3A7'`);
+      await page.getByText('its holders and waiters are unknown').waitFor();
+    });
+
+    test('stops stating what it last saw, in each view, until Redis is back', async () => {
+      const { redis, locks, url } = await start();
+      await locks.acquire('order:7', { ttl: '10m' });
+      const open = async (hash: string): Promise<Page> => openLocks(browser, url + hash);
+      const [list, lock, processes] = [await open(''), await open('#/lock/order%3A7'), await open('#/processes')];
+      const untilKnown = async (): Promise<void> => {
+        await untilHeadline(list, '1 lock held');
+        await lock.getByText('The queue is empty').waitFor();
+        await processes.getByRole('link', { name: 'order:7' }).waitFor();
+      };
+      await untilKnown();
+
+      redis.pause();
+      try {
+        await untilHeadline(list, 'Locks unknown');
+        await lock.getByText('its holders and waiters are unknown').waitFor();
+        await processes.getByText('Unknown').first().waitFor();
+        for (const page of [list, lock, processes]) expect(await textOf(page.locator('main'))).not.toMatch(CLAIMS);
+        expect(
+          await list
+            .locator('table.stale')
+            .filter({ has: rowOf(list, 'order:7') })
+            .count(),
+        ).toBe(1);
+      } finally {
+        redis.resume();
+      }
+      await untilKnown();
+      expect(await list.getByText('Could not list').count()).toBe(0);
+    });
+  });
+});
