@@ -43,18 +43,18 @@ describeWithRedisServer('The command line finds and force-releases a lock', () =
     expect(await findAndRelease({ connection }, flags, { REDIS_PASSWORD: 'secret' })).toEqual(TAKEN);
   });
 
-  test('but does not call it held if only a minority of Redlock servers has it', async () => {
-    const servers = await Promise.all([1, 2, 3].map(async () => fixture.ownRedis()));
-    const nodes = servers.map(({ url }) => url);
-    await fixture.client({ nodes, nodeTimeout: '2s' }).acquire('order:7', { wait: '10s', renew: false });
+  test('but does not call it held if only a minority of Redlock servers confirms it', async () => {
+    const [first, second, third] = await Promise.all([fixture.ownRedis(), fixture.ownRedis(), fixture.ownRedis()]);
+    const nodes = [first.url, second.url, third.url];
+    await third.stop();
+    await fixture.client({ nodes, nodeTimeout: '2s' }).acquire('order:7', { wait: '10s', ttl: '10m', renew: false });
     const inspect = async (): Promise<string> =>
       (await cli(['inspect', 'order:7', '--node', nodes.join(','), '--prefix', fixture.prefix])).stdout;
-    for (const [index, state] of ['is held', 'was found on only 1 of 3 servers'].entries()) {
-      const redis = newRedis(nodes[index]);
-      fixture.closeLater(() => redis.disconnect());
-      await redis.flushall();
-      expect(await inspect()).toContain(`order:7 ${state} (lock)`);
-    }
+    expect(await inspect()).toContain('order:7 is held (lock)');
+    const redis = newRedis(second.url);
+    fixture.closeLater(() => redis.disconnect());
+    await redis.flushall();
+    expect(await inspect()).toContain('order:7 may be held: 1 of 3 servers confirmed it (lock)');
   });
 
   test('through Sentinels', async () => {

@@ -54,7 +54,7 @@ export function detailsText(lock: LockDetails, { colors, width }: Output, target
 function stateText({ key, holders, restMs, handedOff, waiting }: LockDetails, { prefix, servers }: Target): string {
   const [first] = holders;
   const nodes = Math.max(...holders.map((holder) => holder.nodes ?? Infinity));
-  if (first && nodes <= servers.length / 2) return `was found on only ${nodes} of ${servers.length} servers`;
+  if (first && nodes <= servers.length / 2) return `may be held: ${nodes} of ${servers.length} servers confirmed it`;
   if (first) return TAKEN[first.mode];
   if (restMs !== undefined) return `is in its minHold cooldown for another ${durationText(restMs)}`;
   if (handedOff) return 'was handed off, and nobody has joined it yet';
