@@ -11,6 +11,13 @@ const ok = (tick: number): RecordedRun => ({ ...running(tick), ms: 1 });
 const failed = (tick: number): RecordedRun => ({ ...ok(tick), failed: true });
 const noTick = ({ tick: _, ...run }: RecordedRun): RecordedRun => ({ ...run, by: 'ann' });
 const missed = (tick: number) => ({ tick, count: 1 });
+const intervalRuns = Array.from({ length: 20 }, (_, age) => ({
+  at: 30 - age,
+  ms: 1,
+  failed: false,
+  host: 'a',
+  pid: 1,
+}));
 
 describe('The health of a task', () => {
   test.each<[string, Parameters<typeof assessTask>[0], string, number?]>([
@@ -24,6 +31,9 @@ describe('The health of a task', () => {
     ['a failed interval', { runs: [noTick(failed(3))] }, 'failed'],
     ['an interval that was a cron job', { schedule: 'every 5 ms', runs: [noTick(ok(3)), failed(2)] }, 'ok'],
     ['a pending retry', { runs: [failed(2)], retry: { tick: 2, attempt: 2, at: 3 } }, 'retrying'],
+    ['a failure beside a retry', { runs: [failed(3), failed(2)], retry: { tick: 2, attempt: 2, at: 3 } }, 'failed', 3],
+    ['a miss before the runs of an interval', { runs: intervalRuns, missed: missed(5), lastFailure: failed(4) }, 'ok'],
+    ['a miss after the runs of an interval', { runs: intervalRuns, missed: missed(40) }, 'missed', 40],
     ['a running retry', { runs: [{ ...running(2), attempt: 2 }, failed(2)] }, 'retrying'],
     ['a miss before a run without a tick', { runs: [noTick(ok(6))], missed: missed(5) }, 'missed', 5],
     ['a miss before a good tick', { runs: [ok(6)], missed: missed(5) }, 'ok'],

@@ -1,6 +1,6 @@
 import type { TaskHealth, TaskStatus } from '../../../shared/task-status.js';
 import { latestDeclared, type TaskState } from '../record/record-store.js';
-import { isRunning, isTime, type Declared } from '../record/task-record.js';
+import { isRunning, isTime, KEPT_RUNS, type Declared } from '../record/task-record.js';
 import { currentPause, isPausedTick } from '../record/task-settings.js';
 import { intervalOf, nextDueAt } from '../ticks/tick-timing.js';
 
@@ -16,8 +16,11 @@ export function assessTask(task: Outcomes, lateness: Lateness = {}): TaskHealth 
   const { runs, lastFailure, retry, pause } = task;
   const running = runs.find(isRunning);
   const ended = [...runs.filter((run) => !isRunning(run)), ...(lastFailure ? [lastFailure] : [])];
-  // An interval may still have the ticks of the cron schedule that it has replaced.
-  const ticks = intervalOf(task.schedule) ? [] : [...ended, task.missed].flatMap((each) => each?.tick ?? []);
+  // An interval may still have the ticks of the cron schedule that it has replaced. After a rollback, its runs may have
+  // pushed out those that made up for them.
+  const wasInterval = runs.length === KEPT_RUNS && runs.every(({ tick, by }) => tick === undefined && by === undefined);
+  const since = intervalOf(task.schedule) ? Infinity : wasInterval ? (runs.at(-1)?.at ?? 0) : -Infinity;
+  const ticks = [...ended, task.missed].flatMap((each) => each?.tick ?? []).filter((tick) => tick >= since);
   const undone = [...new Set(ticks)].filter((tick) => !ended.some((run) => run.tick === tick && !run.failed));
   const isOpen = (tick: number | undefined): boolean => tick === Math.max(...ticks) && undone.includes(tick);
   // A run by hand without a tick says nothing about the ticks, whether it succeeds or fails.
@@ -34,7 +37,7 @@ export function assessTask(task: Outcomes, lateness: Lateness = {}): TaskHealth 
   const isRetrying = retry !== undefined || (running?.attempt ?? 1) > 1;
   const state =
     (overdueSince && 'overdue') ||
-    (failure && !isRetrying && 'failed') ||
+    (failure && !(isRetrying && failure.tick === (retry ?? running)?.tick) && 'failed') ||
     (missed && 'missed') ||
     (overrunSince && 'overrunning') ||
     (isRetrying && 'retrying') ||
