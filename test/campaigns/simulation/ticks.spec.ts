@@ -39,11 +39,12 @@ describe('The simulation of a scheduled task', () => {
   test('fails if nodes check too rarely', async () => {
     const patch = { find: 'initialMs: 500, maxMs: 5_000', put: 'initialMs: 50_000, maxMs: 50_000' };
     // Few plans leave a tick to a later check, because a call outlasts most faults. This one does.
-    expect(await simulateWith(patch, 374)).toEqual([1, [expect.stringMatching(/could have begun/)]]);
+    expect(await simulateWith(patch, 884)).toEqual([1, [expect.stringMatching(/could have begun/)]]);
   }, 600_000);
 
-  test.each([
-    ['nothing is caught up', 'ageMs < catchUpMs', 'false', /: catch-up: /],
+  // A seed is given where few plans can show the fault.
+  test.each<[what: string, find: string, put: string, violation: RegExp, seed?: number]>([
+    ['nothing is caught up', 'ageMs < catchUpMs', 'false', /: catch-up: /, 127],
     ['missed ticks are not reported', "missed.map((range) => ({ kind: 'missed', ...range }))", '[]', /: silent: /],
     [
       'pauses are ignored',
@@ -65,14 +66,14 @@ describe('The simulation of a scheduled task', () => {
       /: vetoed: /,
     ],
     ['an old cooldown stays', '!found || !isTooLong(found)', 'true', /: cooldown: /],
-    ['an old cooldown is ended outright', 'token: 0, minHoldMs }', 'token: 0, minHoldMs: 0 }', /: twice: /],
+    ['an old cooldown is ended outright', 'token: 0, minHoldMs }', 'token: 0, minHoldMs: 0 }', /: twice: /, 2037],
     ['nodes ignore other schedules', 'Math.min(...this.expected.values())', 'Infinity', /: false alarm: /],
     ['nothing is ever overdue', 'due && !isTaken ? due : undefined', 'undefined', /: no alarm: /],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
   ])(
     'fails if %s',
-    async (_, find, put, violation) => {
-      expect(await simulateWith({ find, put })).toEqual([1, [expect.stringMatching(violation)]]);
+    async (...[, find, put, violation, seed]) => {
+      expect(await simulateWith({ find, put }, seed)).toEqual([1, [expect.stringMatching(violation)]]);
     },
     600_000,
   );
