@@ -52,7 +52,7 @@ describeWithRedisServer('Shared holds', () => {
       ttl: 2_000,
     });
     await worker.waitForEvent('ready');
-    const lock = await mine.acquire('order', { ttl: '2s' });
+    const lock = await mine.acquire('order');
     worker.writeLine(lock.serialize());
     await worker.waitForEvent('joined');
     worker.kill('SIGKILL');
