@@ -198,7 +198,7 @@ describe('The time until forceRelease can notify', () => {
     const noticesWithinMs = early.released[0]?.noticesWithinMs;
     expectBetween(noticesWithinMs, 59_007, 59_010);
     const [, seconds] =
-      /could not be notified and may keep working for up to (\d+) s\.$/.exec(fixture.warnings.at(-1) ?? '') ?? [];
+      /could not be notified and may not find out for (\d+) s\.$/.exec(fixture.warnings.at(-1) ?? '') ?? [];
     expect(Number(seconds)).toBe(Math.ceil(Number(noticesWithinMs) / 1_000));
     expect(await lock.release()).toBe('lost');
 

@@ -17,7 +17,7 @@ export interface ForcedRelease {
 export interface ForcedHolder extends LockHolding {
   /**
    * Whether the holder's process was listening and was sent a notification. The notification isn't acknowledged: a
-   * process that is paused, or whose version of the library has no `forceRelease`, may keep working for up to
+   * process that is paused, or whose version of the library has no `forceRelease`, may not find out for
    * `remainingMs`.
    */
   readonly told: boolean;
@@ -59,7 +59,7 @@ function formatWarning(key: string, by: string, { released, removed }: ForcedRel
   const caveat =
     unnotified.length === 0
       ? ''
-      : ` ${listFirst(unnotified.map(({ member }) => member))} could not be notified and may keep working for up to ` +
+      : ` ${listFirst(unnotified.map(({ member }) => member))} could not be notified and may not find out for ` +
         `${Math.ceil(longestDelayMs / 1000)} s.`;
   if (removed.length > 0) return `${by} removed ${listFirst(removed)} from the queue of lock "${key}".${caveat}`;
   const holders =
