@@ -159,6 +159,8 @@ export class DeploymentWorld extends World {
     const schedule = kind === 'cron' ? { job: () => (app.isDeleted ? undefined : job) } : { every: period };
     const work = async () => this.#work(station, app.version);
     const guarded = (app.guarded = station.client.guard(NAME, work, { ...options, ...schedule }));
+    // A tick can fall between an old node whose clock is behind and a new one whose clock is ahead.
+    if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.fired(after(wallNow()) - period);
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
       while (wallNow() < next && isActive()) await this.#pass(Math.min(next - wallNow(), 30_000));
       if (!isActive()) return;
