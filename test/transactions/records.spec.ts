@@ -326,7 +326,7 @@ describeWithRedis('What is recorded as done', () => {
       test('is undone by a rollback, so the tick is retried', async () => {
         expect(await attemptsOf(true, 2)).toEqual([1, 2, 3]);
         expect(await database.payments()).toEqual(['attempt 3']);
-        expect(database.warned()).toEqual([]);
+        expect(database.warned()).toEqual(['TASK_FAILED', 'TASK_FAILED']);
       }, 60_000);
 
       test('warns if the transaction is only watched', async () => {

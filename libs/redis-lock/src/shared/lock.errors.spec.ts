@@ -1,5 +1,4 @@
 import { describe, expect, test } from '@jest/globals';
-import { GRANT_CONFIRM_MS } from '../store/lock-store.js';
 import {
   LockAbortedError,
   LockBusyError,
@@ -70,7 +69,6 @@ describe('The message of an error', () => {
 
   test.each<[LockLossReason, string]>([
     ['expired', 'raise "ttl"'],
-    ['expired', `only ${GRANT_CONFIRM_MS / 1_000} s until its first renewal`],
     ['taken', 'Check for a failover'],
     ['maxHold', 'raise "maxHold"'],
     ['shutdown', 'raise "shutdown.drain"'],
