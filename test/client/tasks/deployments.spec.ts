@@ -95,6 +95,17 @@ describe('the cooldown of an earlier schedule', () => {
     expect(await nodes.store.inspect('scheduler:export')).toMatchObject({ remainingMs: 21.6 * HOUR });
   });
 
+  test('keeps old intervals apart while a new node only notes its schedule', async () => {
+    const starts: number[] = [];
+    interval(10 * MINUTE, starts);
+    await nodes.until(MINUTE);
+    interval(10 * MINUTE, starts);
+    await nodes.until(10 * MINUTE);
+    nodes.start({ attempts: 2 });
+    await nodes.until(20 * MINUTE);
+    expect([starts, ran()]).toEqual([[9, 19], []]);
+  });
+
   test('is not confused with the long lease of a run', async () => {
     const gate = deferred();
     const run = nodes.client().guard('export', async () => gate.promise.then(() => 'done'), { every: '24h' })();
@@ -164,6 +175,32 @@ describe('a rolling deployment to a rarer schedule', () => {
     await nodes.until(30 * MINUTE);
     expect(say).toHaveBeenCalledTimes(2);
     expect(link.before).not.toHaveBeenCalled();
+  });
+
+  test.each<GuardOptions>([{}, { attempts: 2 }])(
+    'ends without further reads for single dates with %j',
+    async (options) => {
+      const all = [1, 3].map((minutes) => nodes.start({ cronTime: new Date(TICK + minutes * MINUTE), ...options }));
+      await nodes.until(10 * MINUTE);
+      const before = jest.fn<() => void>();
+      for (const { link } of all) link.before = before;
+      await nodes.until(20 * MINUTE);
+      expect(before).toHaveBeenCalledTimes(0);
+    },
+  );
+
+  test('reads every few seconds, and no more often, while an old node has a long run', async () => {
+    const gate = deferred();
+    nodes.start({ work: async () => gate.promise });
+    await nodes.until(MINUTE);
+    const { link } = nodes.start(RARE);
+    await nodes.until(2 * MINUTE);
+    let reads = 0;
+    link.before = (command): void => void (reads += Number(command === 'read'));
+    await nodes.until(3 * MINUTE);
+    gate.resolve();
+    // Of the record and the settings, after pauses with jitter.
+    expect(reads).toBeLessThanOrEqual(2 * 25);
   });
 
   test('still ends in an alarm if all nodes are down', async () => {

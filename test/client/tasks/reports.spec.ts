@@ -47,6 +47,22 @@ describe('a call that arrives after its tick was reported as missed', () => {
   });
 });
 
+test.each(['a direct call', 'runTask'])(
+  '%s does not take a starting run with a short ttl for a report',
+  async (how) => {
+    const all = [nodes.start({ ttl: '3s' }), nodes.start({ ttl: '3s' })];
+    await nodes.until(5 * MINUTE);
+    const keep = nodes.store.answers.keep.bind(nodes.store.answers);
+    nodes.store.answers.keep = async (command) => sleep(5).then(async () => keep(command));
+    const both = Promise.all(
+      all.map(async ({ locks, guarded }) => (how === 'runTask' ? locks.runTask('export') : guarded())),
+    );
+    await nodes.until(6 * MINUTE);
+    await both;
+    expect(ran()).toStrictEqual([TICK, undefined]);
+  },
+);
+
 describe('runTask in a listener', () => {
   test.each<[string, GuardOptions, number, number[]]>([
     ['on its own', {}, 2 * MINUTE, [TICK]],
@@ -67,6 +83,35 @@ describe('runTask in a listener', () => {
     expect(await locks.runTask('export')).toEqual({ ran: false, reason: 'busy' });
     await nodes.until(restartAt + 3 * MINUTE);
     expect([ran(), results]).toEqual([ticks, [{ ran: true }]]);
+  });
+
+  test.each([1, 2, 3])('does an abandoned tick once with %i attempts', async (attempts) => {
+    const dying = nodes.start({ attempts, work: async () => deferred().promise });
+    await nodes.until(1_000);
+    dying.link.isDown = true;
+    await dying.job.stop();
+    let successes = 0;
+    // With three attempts, another retry is still to come when the listener gets the lock.
+    const work = async (): Promise<unknown> => (attempts === 3 && nodes.runs.length === 2 ? broken() : successes++);
+    const { locks } = nodes.start({ attempts, work });
+    const results: unknown[] = [];
+    locks.events.on('abandoned', ({ tick }) => void locks.runTask('export', { tick }).then((r) => results.push(r)));
+    await nodes.until(5 * MINUTE);
+    expect([successes, results]).toMatchObject([1, [attempts === 2 ? { ran: false, reason: 'busy' } : { ran: true }]]);
+  });
+
+  test('does not wait for a run that the listener has started by a call', async () => {
+    const first = nodes.start({});
+    await nodes.until(-1_000);
+    await first.stop();
+    await nodes.until(2 * MINUTE);
+    let result: unknown;
+    const { locks, guarded } = nodes.start({
+      work: async (): Promise<unknown> => (result = await locks.runTask('export')),
+    });
+    locks.events.on('missed', () => void sleep(100).then(async () => guarded()));
+    await nodes.until(5 * MINUTE);
+    expect(result).toEqual({ ran: false, reason: 'busy' });
   });
 
   test('redoes an exhausted tick, and its work does not wait for itself', async () => {

@@ -95,7 +95,9 @@ export class TaskLocks {
     const nextDelayMs = async (error: unknown, retries: number): Promise<number | undefined> => {
       if (!(error instanceof LockBusyError) || retries * BUSY_RETRY_MS > BRIEF_LOCK.ttlMs) return undefined;
       if (due.isFromSchedule && (await this.trimCooldown(error.holder, due))) return 0;
-      return due.attempt === undefined && (await this.isBookkeeping(error.holder)) ? BUSY_RETRY_MS : undefined;
+      // Only a tick's lock or a cooldown keeps the call from repeating a run that had yet to reach the record.
+      const mayWait = isScheduled(due) && due.attempt === undefined;
+      return mayWait && (await this.isBookkeeping(error.holder)) ? BUSY_RETRY_MS : undefined;
     };
     const attempt = async (): Promise<ScopeHandle> =>
       isInterval ? retryOnSplitVote(locks, task.key, acquire) : acquire();

@@ -152,14 +152,11 @@ export class TaskRunner {
     wait?: number,
   ): Promise<{ readonly ended: Promise<unknown> }> {
     // A problem is reported under the task's lock, often just before a run, so a listener would always find it busy.
-    if (reportedTask.getStore() === this.task.key.text) {
-      return reportedTask.run(undefined, async () =>
-        runOutsideContext(async () => this.startByHand(tick, by, Infinity)),
-      );
-    }
+    if (!wait && reportedTask.getStore() === this.task.key.text)
+      return runOutsideContext(async () => this.startByHand(tick, by, Infinity));
     if (tick !== undefined) await this.assertKnownTick(tick);
     const started = await this.start({ tick, by, wait }, undefined);
-    if (!('lock' in started)) throw new LockShutdownError(this.task.key.text);
+    if (!('lock' in started)) throw new LockBusyError(this.task.key.text, 'its tick has just run', undefined);
     return { ended: this.runToEnd(started, this.source.work) };
   }
 
@@ -290,7 +287,8 @@ export class TaskRunner {
       let result: T;
       try {
         lock.assertHeld();
-        result = await work();
+        // The work of a run that a listener has started must not wait for itself.
+        result = await reportedTask.run(undefined, work);
         onWorkReturned(lock.scope);
       } catch (cause) {
         await end({ cause });

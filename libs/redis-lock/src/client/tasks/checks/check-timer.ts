@@ -65,13 +65,14 @@ export class CheckTimer {
     // `checkSoon` has set a timer in the meantime.
     if (this.timer) return;
     const isSettled = this.dueAt > 0;
-    const otherDueAt = task.otherDueAt() + AFTER_TICK_MS;
+    const otherDueAt = task.otherDueAt();
     if (isSettled && task.isInterval && otherDueAt === Infinity) return;
     if (isSettled && this.view) this.rounds = 0;
     const pauseMs = isSettled && this.view ? CHECK_BACKOFF.maxMs : backoffDelay(this.rounds++, CHECK_BACKOFF);
     // A settled task wakes too, without sending a command: the job may have been stopped or given another schedule.
     const now = time.wallNow();
-    const times = [this.dueAt, otherDueAt, task.job.view?.next ?? 0].filter((at) => at > this.wokeAt);
+    const otherAt = otherDueAt > now ? otherDueAt + AFTER_TICK_MS : 0;
+    const times = [this.dueAt, otherAt, task.job.view?.next ?? 0].filter((at) => at > this.wokeAt);
     this.sleep(Math.min(pauseMs, ...times.map((at) => at - now)));
   }
 

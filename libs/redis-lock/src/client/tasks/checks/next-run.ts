@@ -74,12 +74,15 @@ export function planTask(
 
 /** Chooses the run that a call starts once it holds the task's lock, or the reason to skip the call. */
 export function chooseRun(
-  { tick, by, attempt = 1 }: DueRun,
+  { tick, by, wait, attempt = 1 }: DueRun,
   { record, settings }: TaskState,
   { run }: Plan,
   { recovery, hasRecord, now }: { recovery: Recovery | undefined; hasRecord: boolean; now: number },
 ): NewRun | Skipped {
-  if (by) return { tick, by, attempt: 1 };
+  // While a listener's run waited, a retry or a late call may have done its tick.
+  const isDone =
+    tick !== undefined && record.runs.some((each) => each.tick === tick && !each.failed && !isRunning(each));
+  if (by) return wait && isDone ? { takenTick: tick } : { tick, by, attempt: 1 };
   if (currentPause(settings, now)) return { isPaused: true };
   if (tick === undefined) return { attempt: 1 };
   // A retry comes first. Any other tick needs its own lock.

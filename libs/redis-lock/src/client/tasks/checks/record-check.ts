@@ -4,6 +4,7 @@ import type { RecordedRun } from '../../../shared/task-status.js';
 import { time } from '../../../shared/time.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import { TICK_WINDOW_MS } from '../ticks/schedule.js';
+import { intervalOf } from '../ticks/tick-timing.js';
 import type { ScheduleView } from '../ticks/job-tracker.js';
 import { BRIEF_LOCK, type TaskState } from '../record/record-store.js';
 import type { TaskDefinition } from '../task-definition.js';
@@ -46,7 +47,9 @@ export class RecordCheck {
     // Requesting a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
     // the arguments, and waits for the result or the error.
     const due = run && { ...run, periodMs: view?.schedule.periodAfter(run.tick), wait: 0 };
-    if (!(await deps.taskLocks.isFreeFor(due ?? {})) || deps.hasPendingCall()) return false;
+    // Without a run, an interval keeps its cooldown: its nodes may still be up, and nothing else keeps them apart.
+    const timing = due ?? { periodMs: intervalOf(state.record.declared?.schedule) };
+    if (!(await deps.taskLocks.isFreeFor(timing)) || deps.hasPendingCall()) return false;
     if (this.locks.engine.isShuttingDown) throw new LockShutdownError(task.key.text);
     await (due ? deps.startRun(due, view) : this.report(view));
     return false;

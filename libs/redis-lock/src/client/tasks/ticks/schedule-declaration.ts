@@ -66,7 +66,8 @@ export class ScheduleDeclaration {
     if (!own) this.expected.clear();
     // A node whose job is stopped says so once the stored tick has passed.
     const isOwed = own !== undefined || (this.job.hasBeenActive && (latest?.nextTick ?? 0) > (settings.stoppedAt ?? 0));
-    if (isOwed && latest?.schedule) this.expected.set(latest.schedule, Math.max(now, nextDueAt(latest) ?? 0));
+    const dueAt = latest && nextDueAt(latest);
+    if (isOwed && latest?.schedule && dueAt) this.expected.set(latest.schedule, Math.max(now, dueAt));
     // A run declares its node's schedule again when it ends, which can be at any moment.
     if (own && record.declared?.schedule && record.runs.some(isRunning))
       this.expected.set(record.declared.schedule, now);
