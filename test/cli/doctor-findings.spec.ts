@@ -60,9 +60,7 @@ describeWithRedisServer('The doctor reports', () => {
   test('how to turn on persistence permanently', async () => {
     const server = await fixture.ownRedis('--appendonly', 'no');
     const { stdout } = await cli(['doctor', '--url', server.url]);
-    expect(stdout).toMatch(
-      /→ Run redis-cli config set appendonly yes, then redis-cli config rewrite \(or .*redis\.conf/,
-    );
+    expect(stdout).toMatch(/→ On this server, run CONFIG SET appendonly yes, then CONFIG REWRITE \(or .*redis\.conf/);
   });
 
   test('that a restart loses the latest locks', async () => {

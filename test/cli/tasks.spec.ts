@@ -137,6 +137,12 @@ describe('The tasks command', () => {
     expect((await status())?.runs[0]?.by).toBe(userInfo().username);
   });
 
+  test('the hint for a mistyped name repeats the prefix', async () => {
+    await node();
+    const { stderr } = await tasks('run', 'reprot', '--yes');
+    expect(stderr).toContain(`See all tasks with: tasks --prefix ${fixture.prefix} --url`);
+  });
+
   test('--check finds an overdue task while no node is up', async () => {
     const settings = { pauses: [], declared: { at: 1, schedule: '0 2 * * * UTC', nextTick: Date.now() - 60_000 } };
     await fixture.redis.set(

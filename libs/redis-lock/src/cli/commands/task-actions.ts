@@ -12,6 +12,7 @@ import { confirm, requireTerminal } from '../output/confirm.js';
 import { durationText } from '../output/duration-text.js';
 import { printable } from '../output/printable.js';
 import { wrap } from '../output/wrap.js';
+import { listCommand } from '../tasks/task-command.js';
 import { nodeText, pauseText, rerunText, summaryText, tickText } from '../tasks/task-text.js';
 import { addCommand, type Invocation } from './command.js';
 import { userName } from './user-name.js';
@@ -70,7 +71,10 @@ export function addRun(tasks: Command): void {
         }
         const began = performance.now();
         process.stderr.write(`Started on ${nodeText(run)}. Ctrl-C stops waiting, but not the run.\n`);
-        const error = await run.ended.then(() => undefined, describeRunError);
+        const error = await run.ended.then(
+          () => undefined,
+          (cause: unknown) => describeRunError(cause, call.flags),
+        );
         const ms = Math.round(performance.now() - began);
         output.write({ ran: true, host: run.host, pid: run.pid, ms, failed: error !== undefined, error }, () =>
           error === undefined
@@ -86,11 +90,11 @@ export function addRun(tasks: Command): void {
 /**
  * The task's own error arrives as a plain error. A lock error means that the outcome is unknown, so the command fails.
  */
-function describeRunError(error: unknown): string {
+function describeRunError(error: unknown, flags: object): string {
   if (!isLockError(error)) return String(error);
   throw new UsageError(
     'Lost contact with the node, so the outcome of the run is unknown',
-    'See: nestjs-redis-lock tasks',
+    `See: ${listCommand(flags)}`,
   );
 }
 
@@ -192,7 +196,7 @@ async function confirmAndRun(
     const [task] = await client.taskControl.describe([name]);
     if (!task) {
       const message = `There is no task "${name}" ${underPrefix(target.prefix)}`;
-      throw new UsageError(message, 'See all tasks with: nestjs-redis-lock tasks');
+      throw new UsageError(message, `See all tasks with: ${listCommand(flags)}`);
     }
     if (!yes) {
       const lines = wrap(consequences, output.width ?? 80);

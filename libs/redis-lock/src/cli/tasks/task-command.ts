@@ -1,12 +1,20 @@
 import { CONNECTION_FLAGS } from '../connection/flags.js';
 import { printable } from '../output/printable.js';
 
-/**
- * A command for one task, quoted for a shell. It repeats the connection flags that were given, because without them it
- * could reach a task of the same name in another application.
- */
+/** A command for one task, quoted for a shell. */
 export function taskCommand(action: string, name: string, given: object, ...args: string[]): string {
-  const flags = CONNECTION_FLAGS.toReversed().flatMap(([usage]) => {
+  const flags = connectionFlags(given);
+  const words = name.startsWith('-') ? [...args, ...flags, '--', quote(name)] : [quote(name), ...args, ...flags];
+  return ['tasks', action, ...words].join(' ');
+}
+
+export function listCommand(given: object): string {
+  return ['tasks', ...connectionFlags(given)].join(' ');
+}
+
+/** Repeats the connection flags that were given: without them, a command could reach another application's tasks. */
+function connectionFlags(given: object): string[] {
+  return CONNECTION_FLAGS.toReversed().flatMap(([usage]) => {
     const [flag = '', placeholder = ''] = usage.split(' ');
     const value: unknown = Reflect.get(
       given,
@@ -16,8 +24,6 @@ export function taskCommand(action: string, name: string, given: object, ...args
     // Such a URL may contain a password.
     return [flag, placeholder.startsWith('<url') && /[@?]/.test(value) ? '<url>' : quote(value)];
   });
-  const words = name.startsWith('-') ? [...args, ...flags, '--', quote(name)] : [quote(name), ...args, ...flags];
-  return ['tasks', action, ...words].join(' ');
 }
 
 function quote(word: string): string {

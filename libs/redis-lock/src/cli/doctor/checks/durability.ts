@@ -7,8 +7,8 @@ const MAX_LAG_S = 10;
 
 /** Tells how to change settings permanently: CONFIG SET alone doesn't survive a restart. */
 function configRemedy(...settings: readonly string[]): string {
-  const commands = settings.map((each) => `redis-cli config set ${each}`).join(' and ');
-  return `Run ${commands}, then redis-cli config rewrite (or edit redis.conf) so that the change survives a restart.`;
+  const commands = settings.map((each) => `CONFIG SET ${each}`).join(' and ');
+  return `On this server, run ${commands}, then CONFIG REWRITE (or edit redis.conf) so that the change survives a restart.`;
 }
 
 interface Replica {
