@@ -28,7 +28,7 @@ describeWithRedisServer('A setup that follows the documentation', () => {
     stop = group.stop;
     expect(
       await runDoctor(['--sentinel', addresses(group.sentinels), '--master-name', group.connection.name]),
-    ).toMatchObject({ ...HEALTHY, checks: 18 });
+    ).toMatchObject({ ...HEALTHY, checks: 19 });
   });
 
   test('passes every check as a Cluster', async () => {

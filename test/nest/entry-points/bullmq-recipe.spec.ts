@@ -11,8 +11,8 @@ import { OrdersProcessor } from './bullmq-recipe.js';
 import { redisOptions } from './microservice.js';
 
 @Processor('orders')
-class Waiting extends OrdersProcessor {
-  @Locked('order:<id>', { wait: '20ms' })
+class NotWaiting extends OrdersProcessor {
+  @Locked('order:<id>', { wait: 0 })
   override async settle(id: number): Promise<string> {
     return `order ${id} is settled`;
   }
@@ -64,8 +64,8 @@ describeWithRedis('The BullMQ recipe, with a job that has one attempt', () => {
   });
 
   test.each([
-    ['is busy', OrdersProcessor],
-    ['stays busy for the whole wait', Waiting],
+    ['is busy', NotWaiting],
+    ['stays busy for the whole wait', OrdersProcessor],
   ])('delays the job if the lock %s', async (_, processor) => {
     const { add, job } = await start(processor);
     const elsewhere = await fixture.lockElsewhere('order:7');

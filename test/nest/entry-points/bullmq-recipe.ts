@@ -16,7 +16,7 @@ export class OrdersProcessor extends WorkerHost {
     }
   }
 
-  @Locked('order:<id>', { wait: 0 })
+  @Locked('order:<id>', { wait: '1s' }) // several times as long as the work
   async settle(id: number): Promise<string> {
     return `order ${id} is settled`;
   }
