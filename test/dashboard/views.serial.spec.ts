@@ -68,7 +68,8 @@ describeWithRedis('The dashboard', () => {
       const waiting = locks.run('order:7', () => 'done', { wait: '1m' });
       const page = await openLocks(browser, `${url}/locks`);
       await open(page, 'Processes');
-      expect(await textOf(rowOf(page, 'web-2 (pid 411)'))).toBe('web-2 (pid 411) not reporting 1 order:7 0');
+      const other = rowOf(page, 'web-2 (pid 411)').filter({ hasText: 'order:7' });
+      expect(await textOf(other)).toBe('web-2 (pid 411) not reporting 1 order:7 0');
       const here = rowOf(page, HERE).filter({ hasText: 'report' }).filter({ hasText: 'order:7' });
       expect(await textOf(here)).toMatch(/ for \d+s 1 report 1 order:7$/);
       expect(await textOf(here.getByRole('rowheader'))).toMatch(/\) ?\d+\.\d+\.\d+/);
