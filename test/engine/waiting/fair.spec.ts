@@ -1,9 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockOptions } from 'nestjs-redis-lock';
 import { GRANT_CONFIRM_MS, POLL_CAP_MS } from 'nestjs-redis-lock/store';
+import { expectBetween } from '../../support/bounds.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { MemoryFixture, outcomeOf } from '../../support/memory-fixture.js';
-import { rejection } from '../../support/outcomes.js';
+import { rejection, timed } from '../../support/outcomes.js';
 import { callsOf, openInboxes, queueOf, untilQueued } from '../../support/queue.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
@@ -153,4 +154,26 @@ describeWithRedisServer('A single attempt at a permit in Redis', () => {
     expect(await other.tryAcquire('pool', { permits: 2 })).toBeNull();
     expect((await waiting).held).toBe(true);
   });
+});
+
+describe('A frozen node with many fair waiters', () => {
+  const fixture = VirtualFixture.use();
+
+  test.each<LockOptions>([{}, { mode: 'write' }, { permits: 2, take: 2 }])(
+    'delays the others once: %j',
+    async (kind) => {
+      const options: LockOptions = { ...kind, fair: true, wait: '2m' };
+      const [client, frozen] = [fixture.client(), fixture.client()];
+      fixture.latency = 2;
+      const first = await client.acquire('order', options);
+      const waiting = Array.from({ length: 12 }, async () => frozen.run('order', () => undefined, options));
+      await fixture.sleep(1_000);
+      void fixture.block(frozen, 60_000);
+      const next = client.run('order', () => undefined, options);
+      await first.release();
+      expectBetween((await timed(async () => next)).ms, GRANT_CONFIRM_MS, GRANT_CONFIRM_MS + 20);
+      await Promise.all(waiting);
+      await fixture.expectNothingLeft();
+    },
+  );
 });

@@ -36,7 +36,7 @@ end
  *   members leave the queue too. Call it first: it sets `used`, the number of taken permits.
  * - `add(name, lease, unconfirmed)`, `remove(name)`: add or remove a holder.
  * - `store(...)`: saves `used` and any further fields to the members hash, and lets the keys expire with the longest
- *   lease. Call it last.
+ *   lease, but not before the queue: `settle` must still find a grant that wasn't confirmed. Call it last.
  * - `serve(member, lease)`: grants permits to the queue, in order, while there are enough. Returns the member's token
  *   if its turn came.
  * - `answer(…)`: builds the 'held' reply for a member that holds nothing.
@@ -95,9 +95,10 @@ local function store(...)
   local isQueued = redis.call('EXISTS', KEYS[queue]) == 1
   if not last and not isQueued then return redis.call('DEL', KEYS[members]) end
   local left = last and math.ceil(last - now / 1000) or 0
+  if isQueued then left = math.max(left, ${QUEUE_MS}) end
   if last then redis.call('PEXPIRE', KEYS[lock], left) end
   redis.call('HSET', KEYS[members], '${USED_FIELD}', used, ...)
-  redis.call('PEXPIRE', KEYS[members], isQueued and math.max(left, ${QUEUE_MS}) or left)
+  redis.call('PEXPIRE', KEYS[members], left)
 end
 local function own(member, permits, lease)
   local token = count(${RESERVED_SHARE_TOKENS}, member)
