@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { LockClient, LockKeys, LockOptions } from 'nestjs-redis-lock';
+import { expectBetween } from '../../support/bounds.js';
 import { rejection, timed } from '../../support/outcomes.js';
 import { RecordedTelemetry } from '../../support/recorded-telemetry.js';
 import { VirtualFixture, type Backend } from '../../support/virtual/virtual-fixture.js';
@@ -156,7 +157,9 @@ describe.each<Backend>(['redis', 'redlock'])('On %s, a lock on several keys', (b
     fixture.latency = 10;
     void fixture.sleep(1_000 - early).then(async () => first.release());
     const { result, ms } = await timed(async () => codeOf(client.acquire(['a', 'b'], { wait: '1s' })));
-    expect([result, Math.round(ms / 10)]).toEqual(['LOCK_TIMEOUT', 100]);
+    expect(result).toBe('LOCK_TIMEOUT');
+    // A caller whose turn has come confirms that key and tries the other, which takes two round trips.
+    expectBetween(ms, 1_000, 1_022);
   });
 
   test('is unavailable if Redis stops replying after a key was busy', async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { LockBusyError, LockTimeoutError } from 'nestjs-redis-lock';
+import { LockBusyError, LockTimeoutError, type LockOptions } from 'nestjs-redis-lock';
+import { expectBetween } from '../../support/bounds.js';
 import { rejection, timed } from '../../support/outcomes.js';
 import { VirtualFixture } from '../../support/virtual/virtual-fixture.js';
 
@@ -77,6 +78,56 @@ describe('Acquiring: how long a caller waits, and the lease that it gets', () =>
     expect(lock.remaining).toBeGreaterThan(1_480);
     expect(await fixture.lease('order')).toBeGreaterThanOrEqual(1_499);
     expect(await lock.release()).toBe('released');
+    await fixture.expectNothingLeft();
+  });
+});
+
+describe.each<[string | string[], LockOptions]>([
+  ['order', {}],
+  ['order', { fair: true }],
+  ['order', { mode: 'write' }],
+  ['order', { permits: 1, fair: true }],
+  [['order', 'user'], { fair: true }],
+])('A caller for %j with %j whose turn comes 10 ms before its deadline', (key, options) => {
+  const fixture = VirtualFixture.use();
+
+  /** Returns just after the deadline. Each round trip takes 40 ms. */
+  async function grantLate(signal?: AbortSignal) {
+    const [holder, client] = [fixture.client(), fixture.client()];
+    const first = await holder.acquire('order', options);
+    fixture.latency = 40;
+    const call = timed(async () =>
+      client.run(key, () => 'served', { ...options, wait: 2_000, signal }).catch((error: unknown) => error),
+    );
+    await fixture.sleep(1_950);
+    void first.release();
+    await fixture.sleep(55);
+    return { client, call };
+  }
+
+  test('gets the lock', async () => {
+    const { call } = await grantLate();
+    expect((await call).result).toBe('served');
+    await fixture.expectNothingLeft();
+  });
+
+  test('waits 250 ms more at most', async () => {
+    const { client, call } = await grantLate();
+    const deliver = fixture.holdReplies(client);
+    const { result, ms } = await call;
+    expect(result).toBeInstanceOf(LockTimeoutError);
+    expectBetween(ms, 2_250, 2_253);
+    deliver();
+    await fixture.expectNothingLeft();
+  });
+
+  test('leaves at once when its signal aborts', async () => {
+    const stop = new AbortController();
+    const { call } = await grantLate(stop.signal);
+    stop.abort();
+    const { result, ms } = await call;
+    expect(result).toMatchObject({ code: 'LOCK_ABORTED' });
+    expect(ms).toBeCloseTo(2_005);
     await fixture.expectNothingLeft();
   });
 });

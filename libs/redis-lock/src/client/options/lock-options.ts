@@ -10,7 +10,8 @@ export interface LockOptions {
    */
   ttl?: Duration;
   /**
-   * How long to wait in the queue. `0` makes one attempt, `Infinity` waits forever.
+   * How long to wait in the queue. `0` makes one attempt, `Infinity` waits forever. A caller whose turn has come gets up
+   * to 250 ms more to confirm its lock.
    * @default '5s'; 0 for `tryAcquire`, `tryRun`, `guard`, `@CronLocked` and `@IdempotentHandler`
    */
   wait?: Duration;
@@ -43,7 +44,8 @@ export interface LockOptions {
   maxWaiters?: number;
   /**
    * Serves callers strictly in order of arrival, across all processes. This costs three commands and a message
-   * per caller. Without it, a process hands the lock over to its own callers first, for up to 50 ms.
+   * per caller. Without it, a process hands the lock over to its own callers first, for up to 50 ms. Set
+   * `maxWaiters` too, so that an overload doesn't slow the queue down.
    * @default false
    */
   fair?: boolean;

@@ -14,6 +14,7 @@ import type { LockHolder, TimeoutCause } from '../../shared/holder-messages.js';
 import { MultiLockHandle } from './multi-lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import { isRetryable } from '../../engine/commands/retries.js';
+import { GRACE_MS } from '../../engine/waiting/request.js';
 
 /** How many times a caller releases all its keys because another key is busy. */
 const MAX_FULL_RELEASES = 3;
@@ -78,10 +79,12 @@ export class SeveralKeys {
     const { waitMs } = this.settings;
     // A caller that waits waits out a failure in the queue, where it doesn't hold the other keys.
     const retryMs = waitMs ? 0 : undefined;
+    // A caller whose turn for one key has come may still try the others.
+    const graceMs = this.hasWaited ? GRACE_MS : 0;
     const attemptSettings = {
       ...this.settings,
       firstRequestedAt: this.startedAt,
-      waitMs: waitMs && Math.max(1, this.remainingMs),
+      waitMs: waitMs && Math.max(1, this.remainingMs + graceMs),
       maxWaiters: 0,
       retryMs,
     };

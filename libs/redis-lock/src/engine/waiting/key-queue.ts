@@ -212,10 +212,20 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
 
   /** The queued requests that depend on the outcome of an attempt. Those whose lease is being confirmed don't. */
   private representedRequests(): readonly LockRequest[] {
-    const { contenders, requests, undecided } = this;
+    const { requests, undecided } = this;
     if (!undecided) return requests.firstOf(1);
-    const entering = requests.firstOf([...contenders].filter(({ isWaiting }) => !isWaiting).length);
+    const entering = this.enteringRequests();
     return [...undecided].filter((request) => !request.contender && !entering.includes(request));
+  }
+
+  /** The queued requests that will get the leases that are being confirmed. */
+  private enteringRequests(): readonly LockRequest[] {
+    return this.requests.firstOf([...this.contenders].filter(({ isWaiting }) => !isWaiting).length);
+  }
+
+  /** Whether a caller's lease is being confirmed. */
+  isConfirmingFor(request: LockRequest): boolean {
+    return request.contender ? !request.contender.isWaiting : this.enteringRequests().includes(request);
   }
 
   onRefused(contender: Contender, reason: HeldReply | LockUnavailableError | LockBusyError): void {

@@ -16,12 +16,20 @@ import type { KeyName } from '../model/key-name.js';
 import type { LockSettings } from '../model/settings.js';
 import type { Contender } from './contender.js';
 
+/**
+ * How much longer than its `wait` a caller may take once its turn has come, in ms. Under overload, the first in a queue
+ * is always about to time out. Without this, nearly every grant would go to a caller that leaves before it can use it.
+ */
+export const GRACE_MS = 250;
+
 /** The step that a request is waiting for right now. */
 export interface Waiting {
   /** The deadline has passed, the signal has aborted, or the client is shutting down. */
   onStop(error: LockError): void;
   /** Creates the error for a caller whose deadline has passed. The error depends on what the caller is waiting for. */
   createTimeoutError(waitedMs: number): LockError;
+  /** Whether the store has granted the lock for this caller, and only the confirmation is missing. */
+  hasItsTurn?(): boolean;
 }
 
 /** The callbacks through which a key queue settles a request. */
@@ -66,7 +74,7 @@ export class LockRequest {
    */
   readonly limitMs: number;
   readonly started = now();
-  private readonly deadline: Deadline | undefined;
+  private deadline: Deadline | undefined;
   private readonly removeAbortListener: (() => void) | undefined;
 
   /**
@@ -77,7 +85,7 @@ export class LockRequest {
   constructor(
     readonly key: KeyName,
     readonly settings: LockSettings,
-    deadlines: Deadlines,
+    private readonly deadlines: Deadlines,
     readonly enclosingHolds?: () => readonly Hold[],
     readonly quiet = false,
   ) {
@@ -153,6 +161,12 @@ export class LockRequest {
   }
 
   private onDeadline(): void {
+    if (!this.waitsFor || !this.waiting?.hasItsTurn?.()) return this.timeOut();
+    this.deadline = this.deadlines.schedule(GRACE_MS, () => this.timeOut());
+    this.deadline.keepAlive();
+  }
+
+  private timeOut(): void {
     if (this.waiting) this.stop(this.waiting.createTimeoutError(this.elapsedMs));
   }
 }
