@@ -146,6 +146,21 @@ describeWithRedis('The dashboard over HTTP', () => {
     expect([slow?.closed, errors]).toEqual([false, []]);
   });
 
+  test('drops a stream that has to end while its page has stopped reading', async () => {
+    let stalled!: ServerResponse;
+    const configure: ServerSetup['configure'] = (app) =>
+      void app.use((_: unknown, response: ServerResponse, next: () => void) => {
+        stalled = response;
+        next();
+      });
+    const server = await fixture.server({ imports: [dashboard()], configure });
+    const page = await stream(server, '/locks?stream');
+    Object.assign(stalled.socket ?? {}, { _write: () => {}, _writev: () => {} });
+    stalled.write(`:${'x'.repeat(100_000)}\n\n`);
+    await Promise.all([expect(page.ended).rejects.toThrow('terminated'), server.app.close()]);
+    expect([stalled.destroyed, stalled.writableEnded]).toEqual([true, false]);
+  });
+
   test('records who force-released a lock', async () => {
     const by = ({ headers }: { headers: Record<string, string> }): string => headers['x-user'] ?? 'nobody';
     const server = await fixture.server({ imports: [dashboard({ actions: true, by })] });

@@ -1,11 +1,13 @@
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
 import { CronLocked, Locked } from 'nestjs-redis-lock';
+import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
 import { untilQueued } from '../support/queue.js';
 import { describeWithRedisServer, describeWithRedis } from '../support/redis.js';
+import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 import { waitFor } from '../support/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
 
@@ -90,6 +92,18 @@ class Orders {
   @CronLocked('report')
   async report(): Promise<void> {}
 }
+
+describe('A span that is not recorded', () => {
+  const fixture = VirtualFixture.use();
+
+  test("costs no read of the holder's trace", async () => {
+    await fixture.client().acquire('order');
+    const log = await fixture.commandLog();
+    await rejection(fixture.client({ telemetry: openTelemetry() }).acquire('order', { wait: 200 }));
+    await fixture.sleep(10);
+    expect(await log.ofKey(`${fixture.redisKey('order')}:trace`)).toEqual([]);
+  });
+});
 
 describeWithRedis('An application with OpenTelemetry', () => {
   const fixture = NestFixture.use();

@@ -1,8 +1,7 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { describe, expect, jest, test } from '@jest/globals';
 import { CronJob } from 'cron';
 import type { GuardOptions, LockClient } from 'nestjs-redis-lock';
+import { collectGarbage } from '../../support/collect-garbage.js';
 import { advanceUntilSettled } from '../../support/no-time.js';
 import { deferred } from '../../support/wait-for.js';
 import { CronNodes, HOUR, MINUTE, TICK } from './cron-nodes.js';
@@ -244,13 +243,6 @@ describe('a job that the application deletes', () => {
     await nodes.until(-50_000);
     await job.stop();
     return new WeakRef(work);
-  }
-
-  async function collectGarbage(): Promise<void> {
-    setFlagsFromString('--expose-gc');
-    // A weak reference that has just been used is kept until the event loop turns.
-    await jest.advanceTimersByTimeAsync(0);
-    (runInNewContext('gc') as () => void)();
   }
 
   test('counts as stopped, and is collected once it has said so', async () => {

@@ -35,20 +35,22 @@ export class AcquireSpan {
   }
 
   /** @returns undefined if no SDK is registered. */
-  onAcquired({ path, behind, fencingToken }: Acquired): HoldSpan | undefined {
+  onAcquired(event: Acquired): HoldSpan | undefined {
+    const { path, fencingToken } = event;
     this.span.setAttribute('path', path);
     // Without a parent, the two are the first spans of two traces, and only a link brings them together.
     const links = trace.getSpan(this.parent) ? [] : [{ context: this.span.spanContext() }];
     const hold = startSpan('hold', this.source, this.lock, this.parent, links);
     hold.setAttribute('fencing_token', fencingToken);
-    this.end(behind);
+    this.end(event);
     return hold.spanContext().traceId === INVALID_TRACEID ? undefined : new HoldSpan(hold);
   }
 
-  onRefused({ error: { code }, isExpected, behind }: Refused): void {
-    if (isExpected) this.span.setAttribute('code', code);
+  onRefused(event: Refused): void {
+    const { code } = event.error;
+    if (event.isExpected) this.span.setAttribute('code', code);
     else fail(this.span, code);
-    this.end(behind);
+    this.end(event);
   }
 
   onDropped(): void {
@@ -57,9 +59,11 @@ export class AcquireSpan {
   }
 
   /** Adds a link to the holder that the caller waited for, which may take a round trip to find out. */
-  private end(behind: Promise<string | undefined> | undefined): void {
+  private end(event: Acquired | Refused): void {
     const { span } = this;
-    if (!behind || !span.isRecording()) return span.end();
+    // Reading `behind` sends the command.
+    const behind = span.isRecording() && event.behind;
+    if (!behind) return span.end();
     const endedAt = time.now();
     void behind.then((traceparent) => {
       const holder = spanContextOf(traceparent);

@@ -10,6 +10,7 @@ import {
   type LockHandle,
   type RunOptions,
 } from 'nestjs-redis-lock';
+import { collectGarbage } from '../../../../../test/support/collect-garbage.js';
 import { MemoryFixture, outcomeOf } from '../../../../../test/support/memory-fixture.js';
 import { advanceUntilSettled } from '../../../../../test/support/no-time.js';
 import { recordEvents, rejection } from '../../../../../test/support/outcomes.js';
@@ -39,6 +40,25 @@ describe('coalesce', () => {
   const fixture = MemoryFixture.use();
 
   describe("'running'", () => {
+    test('keeps nothing of a caller that has left a run that hangs', async () => {
+      const { client } = fixture.client();
+      const end = deferred();
+      const leading = client.run('order', async () => end.promise, RUNNING);
+      await fixture.pass(10);
+      const followAndLeave = async (): Promise<WeakRef<object>> => {
+        const stop = new AbortController();
+        const following = rejection(client.run('order', () => undefined, { ...RUNNING, signal: stop.signal }));
+        await fixture.pass(10);
+        stop.abort();
+        return new WeakRef((await following) as object);
+      };
+      const error = await followAndLeave();
+      await collectGarbage();
+      expect(error.deref()).toBeUndefined();
+      end.resolve();
+      await leading;
+    });
+
     test.each<RunOptions>([{}, { fair: true }, { mode: 'write' }, { wait: 0 }, { maxWaiters: 0 }, { maxWaiters: 1 }])(
       'joins the call that is acquiring or running, and a later call runs again, with %j',
       async (own) => {

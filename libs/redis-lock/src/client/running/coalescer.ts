@@ -118,7 +118,7 @@ export class Coalescer {
     let unwatchSignal: (() => void) | undefined;
     let unwatchLock: (() => void) | undefined;
     const outcome = new Promise<T>((resolve, reject) => {
-      run.outcomeFor<T>(settings).then(resolve, reject);
+      caller.onRunEnded = (): void => void run.outcomeFor<T>(settings).then(resolve, reject);
       unwatchSignal = watchSignal(key, settings, reject);
       if (settings.onLost !== 'warn') unwatchLock = run.onLost(reject);
     }).finally(() => {

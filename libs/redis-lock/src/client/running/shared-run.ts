@@ -66,6 +66,7 @@ export class SharedRun {
       // Anything that the work left running keeps its scope alive, and must not keep the result alive too.
       if (this.lock) runsByScope.delete(this.lock.scope);
       this.settle(outcome);
+      for (const caller of this.callers) caller.onRunEnded?.();
     };
     outcome.then(end, end);
   }
@@ -102,6 +103,8 @@ export class SharedRun {
 export class RunCaller {
   /** Resolves when its pending run starts: to the lock if this caller's work is the one that runs. */
   readonly started: Promise<ScopeHandle | undefined>;
+  /** Set for a follower. Unlike a handler of the run's promise, it isn't kept once its caller has left. */
+  onRunEnded: (() => void) | undefined;
   private resolve!: (lock: ScopeHandle | undefined) => void;
   private reject!: (error: unknown) => void;
   private readonly request = new AbortController();

@@ -108,7 +108,7 @@ export class PageServer {
   /** Ends all streams, which would keep the HTTP server from closing. */
   close(): void {
     this.isClosing = true;
-    for (const response of this.streams) response.end();
+    for (const response of this.streams) endStream(response);
   }
 
   private toErrorResponse(error: unknown): { readonly status: number; readonly message: string } {
@@ -177,7 +177,7 @@ export class PageServer {
     };
     sendFrame(JSON.stringify({ now: Date.now(), setup: this.setup } satisfies Frame));
     const unsubscribe = this.feed.add({ key, send: sendFrame });
-    const limit = setTimeout(() => response.end(), STREAM_MS).unref();
+    const limit = setTimeout(() => endStream(response), STREAM_MS).unref();
     this.streams.add(response);
     // A page that has disconnected needs no response.
     response.on('error', () => response.destroy());
@@ -187,6 +187,12 @@ export class PageServer {
       unsubscribe();
     });
   }
+}
+
+/** A stream whose page has stopped reading would never finish ending. */
+function endStream(response: ServerResponse): void {
+  if (response.writableNeedDrain) response.destroy();
+  else response.end();
 }
 
 function send(response: ServerResponse, status: number, text: string, type: string, headers: object = {}): void {
