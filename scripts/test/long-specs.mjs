@@ -18,6 +18,7 @@ const LONG = [
   'client/several-keys/(contention|stores)',
   'engine/holding/(blocked|releasing-processes|unreachable)',
   'engine/waiting/many-callers(-leases|-shutdown)?',
+  'engine/waiting/recovery',
   'nest/schedule/(recovery-)?processes',
   'store/redis/(connection|faults|foreign-keys)',
   'store/redis/topologies/(cluster|cluster-moves|missing-commands|replicas|sentinel|sentinel-processes|sentinel-race)',

@@ -31,6 +31,8 @@ function digestOf(lua) {
 /** A Redis server that runs the library's own scripts. */
 export class RedisServer {
   isUp = true;
+  /** How long each connection needs for one argument of a command, in ms, so that callers can overload it. */
+  argumentMs = 0;
   data = new RedisData(this);
   /** @type {Set<string>} */
   scripts = new Set();

@@ -118,6 +118,7 @@ export class Line {
 
   /** @param {string} name @param {readonly import('../redis/server.mjs').Arg[]} args @param {(answer: unknown) => void} answered */
   ask(name, args, answered) {
+    this.#up += args.length * this.server.argumentMs;
     this.#toServer(() => {
       const { server } = this;
       // A server that is down says nothing; whoever waits for it hears that its connections are broken.

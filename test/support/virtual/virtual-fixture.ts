@@ -94,6 +94,11 @@ export class VirtualFixture extends RedisFixture {
     return this.partition(client, (line, to) => to === line.machine);
   }
 
+  /** Stops the servers' processes for `ms`. Then they run what they have received. */
+  stallServers(ms: number): void {
+    for (const { machine } of this.servers) machine.stoppedUntil = this.now + ms;
+  }
+
   /** Makes the servers break their connections and refuse new ones. Returns what starts them again, with their data. */
   stopServers(): () => void {
     const { servers } = this;

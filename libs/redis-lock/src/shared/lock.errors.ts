@@ -154,7 +154,7 @@ export class LockUnavailableError extends LockError {
   /** Whether the store is available, but received the command too late to run it. */
   readonly late: boolean;
   /**
-   * Whether the store refused because of a restart or a failover, which usually takes only a moment.
+   * Whether the store refused because of a restart, a failover or a backlog, which usually takes only a moment.
    * @internal
    */
   readonly recovering: boolean;

@@ -6,6 +6,12 @@ export function notWantedError(key: string): LockUnavailableError {
   return new LockUnavailableError(key, 'the caller is no longer waiting', { mayHaveRun: false });
 }
 
+/** The error for new work that isn't sent, because it would time out behind the commands before it. */
+export function overloadedError(key: string): LockUnavailableError {
+  const what = 'Redis is overloaded: it answers more slowly than commands arrive';
+  return new LockUnavailableError(key, what, { mayHaveRun: false, recovering: true });
+}
+
 /** The key belongs to a lock of another kind, such as a plain lock instead of a semaphore. */
 export const OTHER_KIND =
   'a lock of another kind (plain, semaphore or read/write) is stored under its name; choose another key for one of them';

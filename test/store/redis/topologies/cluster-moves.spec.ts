@@ -3,9 +3,12 @@ import { Cluster, Redis } from 'ioredis';
 import type { LockHandle } from 'nestjs-redis-lock';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/connection/cluster-connection.js';
 import { physicalKey } from '../../../../libs/redis-lock/src/store/redis/physical-key.js';
+import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { renewScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';
 import { startRedis } from '../../../../scripts/lib/servers.mjs';
+import { ask } from '../../../../scripts/lib/topologies/ask.mjs';
 import { startCluster } from '../../../../scripts/lib/topologies/index.mjs';
+import { rejection } from '../../../support/outcomes.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { ClusterFixture } from '../../../support/cluster-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
@@ -147,6 +150,47 @@ describeWithRedisServer('A Cluster whose slots and masters change', () => {
     expect(await fixture.cluster.masterOf(slot)).toBe(replica);
     expect(crowd.errors.filter(({ code }) => code !== 'LOCK_UNAVAILABLE')).toEqual([]);
     expect([crowd.overlaps, crowd.outOfOrder]).toEqual([0, 0]);
+  });
+
+  test.each([0, '30s'] as const)(
+    'with replicas and wait: %p, goes on to the new master if the old one is demoted during WAIT',
+    async (wait) => {
+      // Masters vote on a failover only now and then, so this needs a Cluster that hasn't had one.
+      const cluster = await startCluster({ masters: 1 });
+      fixture.closeLater(async () => cluster.stop());
+      const master = await cluster.masterOf(0);
+      const client = fixture.client({ connection: { cluster: cluster.seeds } });
+      // There is only one replica, so the call can only end with too few.
+      const refused = rejection(client.acquire('order', { wait, replicas: { ack: 2, timeout: '4s' } }));
+      await waitFor(async () => String(await ask(master, 'INFO', 'clients')).includes('blocked_clients:1'));
+      await cluster.failover(await cluster.replicaOf(master));
+      expect(await refused).toMatchObject({ acknowledged: expect.any(Number) });
+      expect(fixture.warnings.join()).not.toContain('COMMAND_REFUSED');
+    },
+  );
+
+  test.each(['MOVED', 'ASK'])('with replicas, follows %s to confirm a lock', async (kind) => {
+    const [slot, lock] = [fixture.slotOf('order'), physicalKey(fixture.prefix, 'order')];
+    const from = await fixture.cluster.masterOf(slot);
+    const masters = await Promise.all([0, 8_000, 16_000].map(async (any) => fixture.cluster.masterOf(any)));
+    const to = masters.find((node) => node !== from)!;
+    const store = new RedisLockStore({
+      connection: { cluster: fixture.cluster.seeds },
+      prefix: fixture.prefix,
+      commandTimeoutMs: 10_000,
+      warnings: { warn: () => {} },
+    });
+    fixture.closeLater(async () => store.close());
+    const lease = { key: 'order', member: 'web#1', leaseMs: 60_000 };
+    const { token } = await store.acquire({ ...lease, withinMs: 10_000 });
+    await fixture.cluster.beginMove(slot, to);
+    if (kind === 'MOVED') await fixture.cluster.finishMove(slot, to);
+    else {
+      fixture.closeLater(async () => fixture.cluster.finishMove(slot, to));
+      await ask(from, 'MIGRATE', '127.0.0.1', to.port, lock, 0, 10_000);
+    }
+    const [reply] = store.renew([{ ...lease, token, replicas: { ack: 1, timeoutMs: 20_000 } }]);
+    expect(await reply).toMatchObject({ status: 'renewed' });
   });
 
   test('keeps serving all processes with growing tokens when a master is killed under contention', async () => {

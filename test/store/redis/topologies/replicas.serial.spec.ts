@@ -1,11 +1,14 @@
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { Redis } from 'ioredis';
 import { LockArgumentError, LockUnavailableError, type LockClientOptions } from 'nestjs-redis-lock';
+import { RedisConnection } from '../../../../libs/redis-lock/src/store/redis/connection/redis-connection.js';
+import { Network } from '../../../../scripts/lib/network.mjs';
 import { startRedis, type RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { CommandLog } from '../../../support/command-log.js';
 import { connected } from '../../../support/connected.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { documentedPermissions, makeUser, refusals } from '../../../support/acl.js';
+import { Traffic } from '../../../support/traffic.js';
 import { waitFor } from '../../../support/wait-for.js';
 import { ClientFixture } from '../../../support/client-fixture.js';
 
@@ -33,6 +36,16 @@ describeWithRedisServer('Acknowledgement by replicas', () => {
 
   async function replicasAreOnline(count: number): Promise<void> {
     await waitFor(async () => (await redis.info('replication')).match(/state=online/g)?.length === count);
+  }
+
+  async function blockedClients(): Promise<number> {
+    return Number(/^blocked_clients:(\d+)/m.exec(await redis.info('clients'))?.[1]);
+  }
+
+  async function proxy(): Promise<Network> {
+    const network = await Network.to(master.port);
+    fixture.closeLater(() => network.close());
+    return network;
   }
 
   const refusal = async (promise: Promise<unknown>): Promise<LockUnavailableError> => {
@@ -120,12 +133,71 @@ describeWithRedisServer('Acknowledgement by replicas', () => {
     const slow = Array.from({ length: 20 }, async (_, n) =>
       client.acquire(`slow:${n}`, { wait: '50s', replicas: { ack: 1, timeout: '50s' } }),
     );
-    const eightWait = async (): Promise<boolean> => (await redis.info('clients')).includes('blocked_clients:8');
-    await waitFor(eightWait);
+    await waitFor(blockedClients);
     for (let n = 0; n < 10; n++) await client.run(`quick:${n}`, () => undefined);
-    expect(await eightWait()).toBe(true);
+    expect(await blockedClients()).toBeGreaterThan(0);
     replicas.forEach((replica) => replica.resume());
     expect((await Promise.all(slow)).every(({ held }) => held)).toBe(true);
+  });
+
+  test('serves locks that need one replica while many others wait for a second', async () => {
+    const client = fixture.client({ wait: '50s' });
+    replicas[0]?.pause();
+    const strict: Promise<unknown>[] = [];
+    for (let n = 0; n < 12; n++) {
+      strict.push(client.run(`strict:${n}`, () => n, { replicas: { ack: 2, timeout: '50s' } }));
+      await client.run(`lenient:${n}`, () => undefined, { wait: '10s', replicas: { ack: 1, timeout: '50s' } });
+    }
+    replicas[0]?.resume();
+    expect(await Promise.all(strict)).toEqual([...strict.keys()]);
+  });
+
+  test.each([{}, { fair: true }, { permits: 2 }])(
+    'serves calls that keep arriving again once stalled replicas are back, and leaves nothing: %j',
+    async (options) => {
+      const network = await proxy();
+      network.delay('commands', () => 30);
+      const client = fixture.client({ connection: network.url, replicas: { ack: 1, timeout: '1s' } });
+      const traffic = new Traffic(async (n) => client.run(`order:${n}`, () => undefined, options));
+      await traffic.offer(100, 500);
+      replicas.forEach((replica) => replica.pause());
+      const stalled = await traffic.offer(100, 6_000);
+      replicas.forEach((replica) => replica.resume());
+      await traffic.offer(100, 1_000);
+      const { errors } = await traffic.offer(100, 3_000);
+      expect(await errors).toEqual([]);
+      expect(await stalled.errors).toContainEqual(expect.objectContaining({ acknowledged: 0, key: 'order:200' }));
+      await waitFor(async () => (await redis.keys(`${fixture.prefix}:{*`)).length === 0, { timeoutMs: 10_000 });
+      expect(await client.health()).toMatchObject({ status: 'up' });
+    },
+  );
+
+  test('sends WAIT after a script that has to be resent', async () => {
+    const client = fixture.client({ replicas: { ack: 1, timeout: '5s' } });
+    await client.run('order', () => undefined);
+    await redis.script('FLUSH');
+    const log = await CommandLog.start(redis);
+    await client.acquire('order');
+    expect((await log.names()).filter((name) => name === 'eval' || name === 'wait')).toEqual(['eval', 'eval', 'wait']);
+    log.stop();
+  });
+
+  test("doesn't count a WAIT on a connection that was opened after the write", async () => {
+    const options = { source: master.url, commandTimeoutMs: 10_000, warnings: { warn: () => {} }, scripts: [] };
+    const server = new RedisConnection(options);
+    fixture.closeLater(async () => server.close());
+    replicas.forEach((replica) => replica.pause());
+    const replicated = server.replicaPool.replicate('order', { ack: 1, timeoutMs: 100 }, async (connection) => {
+      await connection.call('order', ['SET', fixture.prefix, 'written'], '');
+      await redis.client('KILL', 'ID', String(await connection.call('order', ['CLIENT', 'ID'], '')));
+      await waitFor(() => connection.generation > 0);
+      return { status: 'renewed', remainingMs: 1_000 };
+    });
+    expect(await refusal(replicated)).toMatchObject({
+      key: 'order',
+      what: 'the connection was lost before the replicas acknowledged it',
+      retryable: true,
+    });
   });
 
   test.each<[unknown]>([

@@ -58,7 +58,7 @@ async function lookFirst(
   let unwatch: (() => void) | undefined;
   const aborted = new Promise<undefined>((resolve) => (unwatch = signal && onAbort(signal, () => resolve(undefined))));
   try {
-    const stored = await Promise.race([results.find(key, waitMs || Infinity), aborted]);
+    const stored = await Promise.race([results.find(key, waitMs || Infinity, signal), aborted]);
     if (stored) return stored;
   } catch (error) {
     if (!isRetryable(error)) throw error;

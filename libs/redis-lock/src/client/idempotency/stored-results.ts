@@ -67,14 +67,18 @@ export class StoredResults {
   /**
    * Returns the stored result for a key, or undefined if there is none. The result is wrapped, because it may itself be
    * undefined.
-   * @param withinMs a failed command is resent only if it would time out by then.
+   * @param withinMs a failed command is resent only if it would time out by then, and `signal` hasn't aborted.
    * @throws LockUnavailableError, LockAnswerNotKeptError
    */
-  async find({ text }: LockKey, withinMs = Infinity): Promise<{ readonly value: unknown } | undefined> {
+  async find(
+    { text }: LockKey,
+    withinMs = Infinity,
+    signal?: AbortSignal,
+  ): Promise<{ readonly value: unknown } | undefined> {
     const { commandTimeoutMs } = this.deps.settings;
     const started = now();
     const read = (): Promise<string | undefined> => this.send(text, (answers) => answers.read(text), true);
-    const hasTime = (): boolean => elapsedSince(started) + commandTimeoutMs <= withinMs;
+    const hasTime = (): boolean => !signal?.aborted && elapsedSince(started) + commandTimeoutMs <= withinMs;
     const storedText = this.findUncommitted(text) ?? (await withRetries(commandTimeoutMs, read, hasTime));
     return storedText === undefined ? undefined : { value: fromStoredText(storedText, text) };
   }
@@ -140,11 +144,14 @@ export class StoredResults {
    */
   write({ key, hold }: ScopeHandle, storedText: string, keepMs: number): Promise<void> {
     const { member, token } = hold.lease;
+    let isKept: boolean | undefined;
+    // A reply counts even after its timeout, or a slow Redis would get the same result again and again.
+    const keep = async (answers: LockAnswers): Promise<void> => {
+      const reply = await answers.keep({ key, member, token, answer: storedText, keepMs });
+      isKept ||= reply;
+    };
     return retry(async () => {
-      if (hold.checkLoss()) return;
-      const isKept = await this.send(key, (answers) =>
-        answers.keep({ key, member, token, answer: storedText, keepMs }),
-      );
+      if (isKept === undefined && !hold.checkLoss()) await this.send(key, keep, true);
       if (isKept === false) hold.lose('taken');
     }, WRITE_RETRIES);
   }

@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { waitFor } from '../../../../../test/support/wait-for.js';
 import { Deadlines } from '../../shared/deadlines.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
@@ -47,4 +47,18 @@ test('stop() during an attempt prevents the next backoff', async () => {
   releases.releaseInBackground({ key: 'order', member: 'a#1', minHoldMs: 0, leaseMs: HOUR });
   await releases.stop();
   expect(attempts()).toBe(1);
+});
+
+test('resends only 32 of many failing releases at a time, until their leases have ended', async () => {
+  jest.useFakeTimers();
+  try {
+    const { releases, attempts } = unreachableStore(100);
+    for (let n = 0; n < 1_000; n++)
+      releases.releaseInBackground({ key: 'order', member: `a#${n}`, minHoldMs: 0, leaseMs: HOUR / 4 });
+    await jest.advanceTimersByTimeAsync(2 * HOUR);
+    expect(attempts()).toBe(1_000 + 32);
+    expect(jest.getTimerCount()).toBe(0);
+  } finally {
+    jest.useRealTimers();
+  }
 });

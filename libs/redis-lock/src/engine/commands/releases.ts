@@ -12,8 +12,15 @@ import type {
 } from '../../store/lock-store.js';
 import type { ReleaseOutcome } from '../model/lock-handle.js';
 import type { WithCommandTimeout } from './command-timeout.js';
+import { ConcurrencyLimit } from './concurrency-limit.js';
 import type { ClientSettings } from '../model/settings.js';
 import { time } from '../../shared/time.js';
+
+/**
+ * How many releases that keep failing are resent, or pause after that, at once. If each retried by itself, those that
+ * pile up during an overload would be enough to keep it going.
+ */
+const MAX_RESENDING = 32;
 
 /** A lease that its holder is releasing. */
 interface HeldLease {
@@ -53,6 +60,7 @@ interface FailedRelease {
 export class Releases {
   private readonly pendingRetries = new Set<Promise<ReleaseOutcome>>();
   private readonly pauses = new Set<() => void>();
+  private readonly resending = new ConcurrencyLimit(MAX_RESENDING);
   private stopped = false;
 
   constructor(
@@ -137,26 +145,29 @@ export class Releases {
   ): Promise<ReleaseOutcome> {
     const { store, settings, withCommandTimeout } = this.deps;
     const since = first?.sentAt ?? now();
-    let failure = first?.error;
     let mayHaveReleased = false;
-    for (let attempt = 0; elapsedSince(since) < leaseMs + settings.commandTimeoutMs; attempt++) {
-      if (failure !== undefined) {
-        if (failure instanceof LockUnavailableError && !failure.retryable) return 'unknown';
-        mayHaveReleased ||= !(failure instanceof LockUnavailableError) || failure.mayHaveRun;
-        // The holder waits for the outcome until `commandTimeout` has passed, so retry before then.
-        const leftMs = settings.commandTimeoutMs - elapsedSince(since);
-        const pauseMs = backoffDelay(attempt, settings.backoff);
-        await this.pause(leftMs > 0 ? Math.min(leftMs, pauseMs) : pauseMs);
-        if (this.stopped) return 'unknown';
-      }
+    let failures = 0;
+    const backOff = async (failure: unknown): Promise<'unknown' | undefined> => {
+      if (failure instanceof LockUnavailableError && !failure.retryable) return 'unknown';
+      mayHaveReleased ||= !(failure instanceof LockUnavailableError) || failure.mayHaveRun;
+      // The holder waits for the outcome until `commandTimeout` has passed, so retry before then.
+      const leftMs = settings.commandTimeoutMs - elapsedSince(since);
+      const pauseMs = backoffDelay(failures++, settings.backoff);
+      await this.pause(leftMs > 0 ? Math.min(leftMs, pauseMs) : pauseMs);
+      return undefined;
+    };
+    const send = async (): Promise<ReleaseOutcome | undefined> => {
+      if (this.stopped || elapsedSince(since) >= leaseMs + settings.commandTimeoutMs) return 'unknown';
       try {
         const { status } = await withCommandTimeout(command.key, store.release(command));
         return status === 'lost' && mayHaveReleased && first?.wasRunning ? 'released' : status;
       } catch (error) {
-        failure = error;
+        return backOff(error);
       }
-    }
-    return 'unknown';
+    };
+    let outcome = (first && (await backOff(first.error))) ?? (await send());
+    while (!outcome) outcome = await this.resending.run(send);
+    return outcome;
   }
 
   /** Waits for `ms`, or until {@link stop} is called. */

@@ -44,13 +44,13 @@ describe('Watchdog', () => {
     },
   );
 
-  test('resends a renewal that has no reply after a second, and reports the failure once', async () => {
+  test('resends a renewal that has no reply after 5 s, and reports the failure once', async () => {
     const store = new SlowStore(1_000_000);
     const client = createLockClient({ store });
     const failed = jest.fn();
     client.events.on('renewalFailed', failed);
     const lock = await client.acquire('order', { ttl: '1h', maxHold: '2h' });
-    await jest.advanceTimersByTimeAsync(1_200_000 + 5_500);
+    await jest.advanceTimersByTimeAsync(1_200_000 + 25_500);
     expect(store.renewals).toEqual([1, 1, 1, 1, 1, 1]);
     expect(failed).toHaveBeenCalledTimes(1);
     await lock.release();

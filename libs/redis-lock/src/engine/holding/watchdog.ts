@@ -1,6 +1,6 @@
 import type { LockStore } from '../../store/lock-store.js';
 import { LinkedList } from '../../shared/linked-list.js';
-import { now, type Moment } from '../../shared/clock.js';
+import { elapsedUntil, now, type Moment } from '../../shared/clock.js';
 import { LINGER_MS } from '../../shared/deadlines.js';
 import type { Hold, Lease, Watch } from './hold.js';
 import type { Standby } from './standby.js';
@@ -14,6 +14,12 @@ import { time } from '../../shared/time.js';
 
 /** The shortest and the longest delay before a failed renewal is retried, in ms. */
 const RETRY_MS = { min: 20, max: 1_000 };
+
+/**
+ * A renewal without a reply is resent after a quarter of its lease, or after this many ms. The copy queues behind it, so
+ * more copies would only slow the store down further.
+ */
+const MAX_RESEND_MS = 5_000;
 
 /** How many renewals are sent at once. The others follow when the event loop has had time for other work. */
 const MAX_BATCH = 1_000;
@@ -170,7 +176,8 @@ export class Watchdog {
     }
     if (!isRenewalDue(watch, at)) return false;
     this.retryLater(hold, watch, at.monotonic);
-    return true;
+    const resendMs = Math.min(MAX_RESEND_MS, hold.settings.ttlMs / 4);
+    return !watch.pendingSince || elapsedUntil(at, watch.pendingSince) >= resendMs;
   }
 
   private retryLater(hold: Hold, watch: Watch, at: number): void {

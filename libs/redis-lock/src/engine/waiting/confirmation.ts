@@ -28,7 +28,8 @@ export async function confirmLease(
   if (leaseMs <= driftOf(leaseMs)) throw new LockUnavailableError(key, tooShort);
   const sentAt = now();
   const [pendingReply] = store.renew([{ key, member, token, leaseMs, share, replicas }]);
-  const limitMs = settings.commandTimeoutMs + (replicas?.timeoutMs ?? 0);
+  // The renewal may first have to wait for a connection, on which earlier locks are waiting for the replicas.
+  const limitMs = settings.commandTimeoutMs + 2 * (replicas?.timeoutMs ?? 0);
   const reply = pendingReply && (await withCommandTimeout(key, pendingReply, limitMs));
   if (reply?.status !== 'renewed') return false;
   lease.onRenewed(sentAt, leaseMs, reply);

@@ -470,8 +470,9 @@ export class Contender implements GrantReceiver {
 
   /** Releases the member's lock, or removes the member from the queue, in the background. */
   private releaseMember(member: Member): void {
-    // The release is retried for `leaseMs`. A place in the queue doesn't expire while others are waiting.
-    const leaseMs = this.shouldQueue ? Infinity : member.leaseMs;
+    // The release is retried for `leaseMs`. A known place in the queue doesn't expire while others are waiting. One
+    // that the store never reported ends with its grant, so the callers of a long outage leave no endless retries.
+    const leaseMs = member.isQueued ? Infinity : member.longestRequestedMs;
     const { key, share } = this;
     this.deps.releases.releaseInBackground({ key, member: member.name, share, minHoldMs: 0, leaseMs });
   }

@@ -27,7 +27,7 @@ import type {
 import { formatHold, UNSEEN } from '../layout.js';
 import type { RationingStore } from '../token-rationing.js';
 import { ADMIN_SCRIPTS, RedisAdmin } from './admin.js';
-import { tooLateError } from '../store-errors.js';
+import { overloadedError, tooLateError } from '../store-errors.js';
 import { ClusterConnection } from './connection/cluster-connection.js';
 import { RedisGrantInbox } from './grant-inbox.js';
 import { RedisPeers } from './peers.js';
@@ -95,7 +95,7 @@ export class RedisLockStore
 {
   readonly rationsTokens = true;
   readonly answers: LockAnswers = {
-    read: (key) => this.run(readResultScript, key, []),
+    read: (key) => this.runOrShed(readResultScript, key, []),
     keep: (command) => this.run(storeResultScript, command.key, [formatHold(command), command.answer, command.keepMs]),
   };
   private readonly servers: Servers;
@@ -164,7 +164,7 @@ export class RedisLockStore
   };
 
   join({ key, member, token, leaseMs }: JoinCommand): Promise<RenewReply> {
-    return this.run(joinScript, key, [member, String(token), leaseMs]);
+    return this.runOrShed(joinScript, key, [member, String(token), leaseMs]);
   }
 
   handOff({ key, member, token, keepMs }: HandOffCommand): Promise<boolean> {
@@ -172,11 +172,11 @@ export class RedisLockStore
   }
 
   raiseFence({ key, token, keepMs }: FenceCommand): Promise<number> {
-    return this.run(fenceScript, key, [String(token), keepMs]);
+    return this.runOrShed(fenceScript, key, [String(token), keepMs]);
   }
 
   holders(key: string): Promise<Holders> {
-    return this.run(shareHoldersScript, key, []);
+    return this.runOrShed(shareHoldersScript, key, []);
   }
 
   reduce(command: ReduceCommand): Promise<boolean> {
@@ -184,15 +184,15 @@ export class RedisLockStore
   }
 
   inspect(key: string): Promise<LockState> {
-    return this.run(inspectScript, key, []);
+    return this.runOrShed(inspectScript, key, []);
   }
 
   keepTrace({ key, text, keepMs }: TraceCommand): Promise<void> {
-    return this.run(keepTraceScript, key, [text, keepMs]);
+    return this.runOrShed(keepTraceScript, key, [text, keepMs]);
   }
 
   readTrace(key: string): Promise<string | undefined> {
-    return this.run(readTraceScript, key, []);
+    return this.runOrShed(readTraceScript, key, []);
   }
 
   observe(observer: CommandObserver): void {
@@ -238,6 +238,7 @@ export class RedisLockStore
     if (!server?.isReady) {
       return this.servers.untilReady(key, left, lock).then(() => this.sendAcquire(command, calledAt, now(), wasLate));
     }
+    if (!server.backlog.admits()) return Promise.reject(overloadedError(key));
     // Round to whole ms, so that the calls of a batch can share their arguments.
     const notAfter = Math.ceil(server.clock.timeAfter(left, at) / 1_000) * 1_000;
     const place = queue ? toPlaceArgs(queue) : ([] as const);
@@ -256,6 +257,16 @@ export class RedisLockStore
       if (wasLate) throw tooLateError(command);
       return this.sendAcquire(command, calledAt, now(), true);
     });
+  }
+
+  /** Like {@link run}, for a script that no held lock depends on. An overloaded server doesn't get it. */
+  private runOrShed<Args extends readonly unknown[], Reply>(
+    script: Script<Args, Reply>,
+    key: string,
+    args: Args,
+  ): Promise<Reply> {
+    const server = this.servers.serverFor(physicalKey(this.options.prefix, key));
+    return server?.backlog.admits() === false ? Promise.reject(overloadedError(key)) : this.run(script, key, args);
   }
 
   /** Runs a script on a lock's keys. */

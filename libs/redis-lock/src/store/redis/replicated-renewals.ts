@@ -9,7 +9,6 @@ import { shareRenewScript } from './scripts/shares/renew.js';
 
 export interface ReplicatedRenewalsDeps {
   readonly prefix: string;
-  readonly commandTimeoutMs: number;
   readonly servers: Servers;
   /** Records how many replicas acknowledge each lock. */
   readonly replicas: ConnectedReplicas;
@@ -20,28 +19,26 @@ export interface ReplicatedRenewalsDeps {
 export class ReplicatedRenewals {
   constructor(private readonly deps: ReplicatedRenewalsDeps) {}
 
-  /** Waits for replicas on a dedicated connection, and releases the lock if too few acknowledge it. */
-  async renew(command: RenewCommand, { ack, timeoutMs }: ReplicaDemand): Promise<RenewReply> {
+  /** Waits for replicas on a pooled connection, and releases the lock if too few acknowledge it. */
+  async renew(command: RenewCommand, demand: ReplicaDemand): Promise<RenewReply> {
     const { key, member, token, share, leaseMs } = command;
-    const { prefix, commandTimeoutMs, servers, replicas, release } = this.deps;
-    const lock = physicalKey(prefix, key);
-    await servers.untilReady(key, commandTimeoutMs, lock);
-    const server = servers.serverFor(lock);
-    if (!server) throw new LockUnavailableError(key, 'the node for its slot is unknown', { mayHaveRun: false });
-    const pool = server.replicaPool;
-    replicas.addRequirement(ack);
-    return pool.use(async (connection) => {
-      const count = ack === 'quorum' ? await pool.quorum(connection, key) : ack;
-      const reply = share
-        ? await connection.run(shareRenewScript, key, [lock], [formatHold(command), share.permits, leaseMs, 'write'])
-        : await connection.run(renewScript, key, [lock], [formatHold(command), leaseMs, 'write']);
-      if (reply.status === 'gone') return reply;
-      const acknowledged = await connection.waitForReplicas(key, count, timeoutMs);
-      replicas.recordAcknowledged(server, acknowledged, count);
-      if (acknowledged >= count) return reply;
-      await release({ key, member, token, share, minHoldMs: 0 });
-      const what = `${acknowledged} of ${count} replicas acknowledged it within ${timeoutMs} ms, so it was released`;
-      throw new LockUnavailableError(key, what, { mayHaveRun: false, acknowledged });
+    const { prefix, servers, replicas, release } = this.deps;
+    const [lock, owner] = [physicalKey(prefix, key), formatHold(command)];
+    replicas.addRequirement(demand.ack);
+    const outcome = await servers.route(key, lock, async (server, asking) => {
+      const replicated = await server.replicaPool.replicate(key, demand, (connection) =>
+        share
+          ? connection.run(shareRenewScript, key, [lock], [owner, share.permits, leaseMs, 'write'], undefined, asking)
+          : connection.run(renewScript, key, [lock], [owner, leaseMs, 'write'], undefined, asking),
+      );
+      if (replicated) replicas.recordAcknowledged(server, replicated.acknowledged, replicated.wanted);
+      return replicated;
     });
+    if (!outcome) return { status: 'gone' };
+    const { reply, acknowledged, wanted } = outcome;
+    if (acknowledged >= wanted) return reply;
+    await release({ key, member, token, share, minHoldMs: 0 });
+    const what = `${acknowledged} of ${wanted} replicas acknowledged it within ${demand.timeoutMs} ms, so it was released`;
+    throw new LockUnavailableError(key, what, { mayHaveRun: false, acknowledged });
   }
 }

@@ -25,6 +25,7 @@ import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
 import { isCluster, type RedisConnectionSource, type RedisServerSource } from '../redis/ioredis/open-connection.js';
 import { ADMIN_SCRIPTS, RedlockAdmin } from './admin.js';
+import { overloadedError } from '../store-errors.js';
 import { Acquisition } from './acquisition.js';
 import { Release } from './release.js';
 import { Inspection } from './inspection.js';
@@ -128,7 +129,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
     const keys = this.keysOf(command.key);
     const calledAt = time.now();
     const start = (): Promise<AcquireReply> => new Acquisition(deps, command, keys, calledAt).start();
-    return this.whenReady(command.key, command.withinMs, start);
+    return this.startOrShed(command.key, command.withinMs, start);
   }
 
   release(command: ReleaseCommand): Promise<ReleaseReply> {
@@ -156,7 +157,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
     const { servers } = this.deps;
     const [lock, queue] = this.keysOf(key);
     const start = (): Promise<LockState> => new Inspection(servers, key).start([lock, queue]);
-    return this.whenReady(key, this.options.commandTimeoutMs, start);
+    return this.startOrShed(key, this.options.commandTimeoutMs, start);
   }
 
   /** One server is enough, as no lock depends on a trace. All clients use the first server that they can reach. */
@@ -207,6 +208,13 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
   private whenReady<T>(key: string, withinMs: number, start: () => Promise<T>): Promise<T> {
     const { servers } = this.deps;
     return servers.isMajorityReady ? start() : servers.untilReady(key, withinMs).then(start);
+  }
+
+  /** Like {@link whenReady}, for a vote that no held lock depends on. Overloaded servers don't get it. */
+  private startOrShed<T>(key: string, withinMs: number, start: () => Promise<T>): Promise<T> {
+    const { servers } = this.deps;
+    if (servers.isMajorityReady && !servers.admits()) return Promise.reject(overloadedError(key));
+    return this.whenReady(key, withinMs, start);
   }
 
   private keysOf(key: string): Keys {

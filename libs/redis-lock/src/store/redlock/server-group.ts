@@ -46,6 +46,7 @@ export class ServerGroup {
         const server: RedisConnection = new RedisConnection({
           ...shared,
           source,
+          replyTimeoutMs: timeoutMs,
           login: logins?.[index],
           warnings: named,
           common,
@@ -66,6 +67,17 @@ export class ServerGroup {
     return ready >= this.majority;
   }
 
+  /**
+   * Whether a majority keeps up with its commands, so that new work may be sent. The other servers get that work too, so
+   * their backlog would have no bound without a reconnect.
+   */
+  admits(): boolean {
+    const others = this.all.filter(({ isReady, backlog }) => !isReady || !backlog.admits());
+    if (this.all.length - others.length < this.majority) return false;
+    for (const server of others) server.disconnectIfLagging();
+    return true;
+  }
+
   get generation(): number {
     return this.all.reduce((sum, { generation }) => sum + generation, 0);
   }
@@ -81,10 +93,11 @@ export class ServerGroup {
    */
   async untilReady(name: string, withinMs: number): Promise<void> {
     const failures: unknown[] = [];
+    let ready = 0;
     await new Promise<void>((resolve, reject) => {
       for (const server of this.all) {
         server.untilReady(name, withinMs).then(
-          () => this.isMajorityReady && resolve(),
+          () => ++ready === this.majority && resolve(),
           (error: unknown) => {
             failures.push(error);
             if (failures.length === this.all.length - this.majority + 1)

@@ -9,6 +9,7 @@ import { partOf } from '../physical-key.js';
 import type { BatchScript } from '../scripts/define-batch.js';
 import type { Script } from '../scripts/script.js';
 import type { ServerLink } from '../server/server-link.js';
+import type { Backlog } from './backlog.js';
 import { SilenceWatch } from './silence-watch.js';
 import { socketOf, type RedisSocket } from './redis-socket.js';
 import { SocketCork } from './socket-cork.js';
@@ -43,6 +44,7 @@ export interface ScriptCall extends Command {
 
 export interface BatchingSenderDeps {
   readonly link: ServerLink;
+  readonly backlog: Backlog;
   readonly commandTimeoutMs: number;
   readonly batching: Batching | undefined;
   /** Retries a failed call, or turns its error into a reply or a lock error. */
@@ -61,8 +63,6 @@ export class BatchingSender {
   /** How often calls were resent, and so ran after later ones. */
   resent = 0;
   private pending: ScriptCall[] = [];
-  /** How many calls were sent and have no reply yet. */
-  private inFlight = 0;
   /** While the callers of a reply resume: how many calls were outstanding when it arrived. Otherwise 0. */
   private resuming = 0;
   private batching: Batching | undefined;
@@ -127,7 +127,7 @@ export class BatchingSender {
     // A batch is worth a packet of its own: Redis works on it while this process fills the next.
     if (calls.length === 1) this.cork.beforeWrite(this.socket(), this.silence.pending > 0);
     this.silence.onSent();
-    this.inFlight += calls.length;
+    this.deps.backlog.onSent(calls.length);
     // The user's client may come from another copy of ioredis, which would reject a Command object of our copy.
     redis.call(withSource ? 'eval' : 'evalsha', ...(words as string[])).then(
       (reply) => {
@@ -150,8 +150,8 @@ export class BatchingSender {
   };
 
   private onReply({ length }: readonly ScriptCall[]): void {
-    const outstanding = this.inFlight + this.pending.length;
-    this.inFlight -= length;
+    const outstanding = this.deps.backlog.size + this.pending.length;
+    this.deps.backlog.onAnswered(length);
     if (outstanding > Math.max(1, this.resuming)) {
       // A tick that is scheduled from a microtask runs after all other microtasks, so every caller has resumed by then.
       if (this.resuming === 0) process.nextTick(this.onResumed);

@@ -7,7 +7,7 @@ import { isOverdue, TIMEOUT_FRACTION, type ServerLinkOptions } from '../server/s
 import { closedWithoutReplyError, silentServerError } from '../errors/first-reply-timeout.js';
 import { scratchKey } from '../physical-key.js';
 import { parseRedirection, type Redirection } from './redirection.js';
-import { RedisConnection, type LockServer } from './redis-connection.js';
+import { RedisConnection, type LockServer, type SendTo } from './redis-connection.js';
 import { isDisconnectNoise, noClusterNodeError } from '../errors/redis-errors.js';
 import { closeCluster, openCluster, openRedis, type RedisClusterSource } from '../ioredis/open-connection.js';
 import type { Script } from '../scripts/script.js';
@@ -113,24 +113,28 @@ export class ClusterConnection implements Servers {
     }
   }
 
-  /** Follows a slot that moves, and waits for one that isn't served, until the command timeout. */
-  async run<Args extends readonly unknown[], Reply>(
+  run<Args extends readonly unknown[], Reply>(
     script: Script<Args, Reply>,
     name: string,
     keys: readonly [lock: string, ...others: string[]],
     args: Args,
     stillWanted?: () => boolean,
   ): Promise<Reply> {
+    return this.route(name, keys[0], (node, asking) => node.run(script, name, keys, args, stillWanted, asking));
+  }
+
+  /** Follows a slot that moves, and waits for one that isn't served, until the command timeout. */
+  async route<Reply>(name: string, lock: string, send: SendTo<Reply>): Promise<Reply> {
     const since = time.now();
     const { commandTimeoutMs } = this.options;
     let askTarget: RedisConnection | undefined;
     for (let attempt = 1; ; attempt++) {
-      if (!askTarget && !this.serverFor(keys[0])?.isReady) {
-        await this.untilReady(name, commandTimeoutMs - (time.now() - since), keys[0]);
+      if (!askTarget && !this.serverFor(lock)?.isReady) {
+        await this.untilReady(name, commandTimeoutMs - (time.now() - since), lock);
       }
-      const node = askTarget ?? this.serverFor(keys[0]);
+      const node = askTarget ?? this.serverFor(lock);
       try {
-        if (node) return await node.run(script, name, keys, args, stillWanted, askTarget !== undefined);
+        if (node) return await send(node, askTarget !== undefined);
       } catch (error) {
         askTarget = undefined;
         const redirection = parseRedirection(error);
@@ -141,7 +145,7 @@ export class ClusterConnection implements Servers {
           this.importing.add(this.applyNatMap(address));
           askTarget = this.connectionTo(this.applyNatMap(address));
         } else {
-          if (kind === 'MOVED' && address) this.moved.set(this.slotOf(keys[0]), this.applyNatMap(address));
+          if (kind === 'MOVED' && address) this.moved.set(this.slotOf(lock), this.applyNatMap(address));
           this.refresh();
         }
         if (!address || attempt >= PAUSE_FROM_ATTEMPT) await time.pause(RETRY_MS * (0.5 + time.random()));

@@ -1,6 +1,5 @@
 import type { Redis } from 'ioredis';
 import { LockUnavailableError } from '../../../shared/lock.errors.js';
-import { runInBackground } from '../../../shared/async-context.js';
 import { markLogged } from '../../../shared/logger.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { adaptKeys } from '../capabilities/adapt-script.js';
@@ -12,15 +11,23 @@ import { NO_INFO, NO_WAIT } from '../server/server-warnings.js';
 import { scratchKey } from '../physical-key.js';
 import { isCrossSlot, isRefusal, toUnavailable } from '../errors/redis-errors.js';
 import { openRedis } from '../ioredis/open-connection.js';
+import { socketOf } from './redis-socket.js';
 import { ReplicaPool } from './replica-pool.js';
 import type { Script } from '../scripts/script.js';
 import { lookScript } from '../scripts/key-contents.js';
 import type { ServerClock } from '../server/server-clock.js';
+import { Backlog } from './backlog.js';
 import { BatchingSender, type Batching, type ScriptCall } from './batching-sender.js';
 import { spansSlots } from '../capabilities/capabilities.js';
 
 /** Logs nothing, because the connection for commands reports the same problems. */
 const MUTE = { warn: (): void => undefined };
+
+interface RedisConnectionOptions extends ServerLinkOptions {
+  readonly batching?: Batching;
+  /** How long callers wait for this server's replies, in ms. @default `commandTimeoutMs` */
+  readonly replyTimeoutMs?: number;
+}
 
 /** A server that stores locks. */
 export interface LockServer {
@@ -31,19 +38,29 @@ export interface LockServer {
   readonly scratch: string;
 }
 
+/** Sends a lock's command to a server. For `asking`, see {@link RedisConnection.run}. */
+export type SendTo<Reply> = (server: RedisConnection, asking: boolean) => Promise<Reply>;
+
 /** Sends lock commands to one Redis. While the server isn't ready, callers wait for it, up to the command timeout. */
 export class RedisConnection {
   private readonly link: ServerLink;
   private readonly redis: Redis;
   private readonly sender: BatchingSender;
-  private pool: ReplicaPool<RedisConnection> | undefined;
+  readonly backlog: Backlog;
+  /** The connections on which this server's locks wait for its replicas. */
+  readonly replicaPool: ReplicaPool<RedisConnection>;
 
   /** @throws LockArgumentError if the source is invalid. */
-  constructor(private readonly options: ServerLinkOptions & { readonly batching?: Batching }) {
+  constructor(private readonly options: RedisConnectionOptions) {
     this.link = new ServerLink(options);
     this.redis = this.link.redis;
-    const { commandTimeoutMs, batching } = options;
-    this.sender = new BatchingSender({ link: this.link, commandTimeoutMs, batching, recover: this.recover });
+    const { commandTimeoutMs, replyTimeoutMs = commandTimeoutMs, batching } = options;
+    this.backlog = new Backlog(replyTimeoutMs);
+    this.redis.on('close', () => this.backlog.reset());
+    const { link, backlog, recover } = this;
+    this.sender = new BatchingSender({ link, backlog, commandTimeoutMs, batching, recover });
+    const { onBroken: _, ...pooled } = { ...options, warnings: MUTE, common: MUTE };
+    this.replicaPool = new ReplicaPool(() => new RedisConnection(pooled), commandTimeoutMs, options.common ?? MUTE);
   }
 
   /** See {@link BatchingSender.resent}. */
@@ -74,6 +91,10 @@ export class RedisConnection {
 
   serverFor(): this {
     return this;
+  }
+
+  route<Reply>(_name: string, _lock: string, send: SendTo<Reply>): Promise<Reply> {
+    return send(this, false);
   }
 
   lockServers(prefix: string): readonly LockServer[] {
@@ -122,6 +143,12 @@ export class RedisConnection {
     return new Promise((resolve) => {
       this.sender.add({ script, name, keys, args, stillWanted, asking, onSettled, resolve } as unknown as ScriptCall);
     });
+  }
+
+  /** Drops the connection and its backlog if replies take as long as a silent server is given. */
+  disconnectIfLagging(): void {
+    const limitMs = 2 * this.options.commandTimeoutMs;
+    if (this.backlog.lagMs > limitMs) socketOf(this.redis)?.destroy(new Error(`Replies take more than ${limitMs} ms`));
   }
 
   /** Sends the pending batch now. */
@@ -179,29 +206,19 @@ export class RedisConnection {
     return this.runCommand(name, run, this.options.commandTimeoutMs, { consequence, logged: false });
   }
 
-  /** The connections on which this server's locks wait for its replicas. */
-  get replicaPool(): ReplicaPool<RedisConnection> {
-    const { onBroken: _, ...options } = { ...this.options, warnings: MUTE, common: MUTE };
-    this.pool ??= new ReplicaPool(
-      () => runInBackground(() => new RedisConnection(options)),
-      this.options.common ?? MUTE,
-    );
-    return this.pool;
-  }
-
   openInbox(): Redis {
     return openRedis(this.options.source, this.options.commandTimeoutMs, true, this.options.login);
   }
 
   /** Closes the connection to a node that no longer has slots. Waiting callers can retry, and reach another node. */
   async retire(): Promise<void> {
-    await Promise.all([this.pool?.retire(), this.link.close(true)]);
+    await Promise.all([this.replicaPool.retire(), this.link.close(true)]);
   }
 
   /** Closes the connection, and rejects the callers that wait for it. */
   async close(): Promise<void> {
     this.flush();
-    await Promise.all([this.pool?.close(), this.link.close(false)]);
+    await Promise.all([this.replicaPool.close(), this.link.close(false)]);
   }
 
   private readonly recover = async (call: ScriptCall, error: unknown, used: Capabilities): Promise<unknown> => {

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import type { LockUnavailableError } from '../../../shared/lock.errors.js';
-import type { LockServer, RedisConnection } from './redis-connection.js';
+import type { LockServer, RedisConnection, SendTo } from './redis-connection.js';
 import type { Script } from '../scripts/script.js';
 
 /** Where a store's scripts run: one Redis, or the Cluster node that has the lock's slot. */
@@ -37,6 +37,9 @@ export interface Servers {
     args: Args,
     stillWanted?: () => boolean,
   ): Promise<Reply>;
+
+  /** Calls `send` with the lock's server, and again with another one if that redirects it. */
+  route<Reply>(name: string, lock: string, send: SendTo<Reply>): Promise<Reply>;
 
   /** Sends the pending batch now. A Cluster has no batches. */
   flush?(): void;

@@ -39,10 +39,14 @@ const CROSS_SLOT: KnownError = {
   mayHaveRun: false,
 };
 
+/** The replies to WAIT of a master that is demoted during the command, or just before. */
+const DEMOTED = /^(UNBLOCKED|ERR WAIT cannot be used with) /;
+
 const KNOWN_ERRORS: readonly KnownError[] = [
   transient(/^LOADING /, 'Redis is still loading its data'),
   transient(/^BUSY /, 'Redis is busy with a long-running script'),
   transient(/^READONLY /, 'this Redis is a replica', 'connect to the master'),
+  transient(DEMOTED, 'this Redis became a replica before its replicas acknowledged the lock'),
   transient(/^MASTERDOWN /, 'Redis lost its master'),
   transient(/^NOREPLICAS /, 'Redis refuses writes because too few replicas are connected'),
   transient(/^OOM /, 'Redis is out of memory', 'raise maxmemory'),
@@ -133,7 +137,8 @@ export function toUnavailable(key: string, error: unknown, disconnectCause?: Err
   const known = findKnownError(text) ?? (REFUSED.begins.test(text) ? REFUSED : undefined);
   if (!known) return new LockUnavailableError(key, `Redis is unreachable (${text})`, { cause: error });
   const { retryable, mayHaveRun } = known;
-  const options = { cause: error, retryable, mayHaveRun, recovering: RECOVERING.test(unwrapScriptError(text)) };
+  const recovering = RECOVERING.test(unwrapScriptError(text)) || DEMOTED.test(text);
+  const options = { cause: error, retryable, mayHaveRun, recovering };
   return new LockUnavailableError(key, `${explain(known)} (${text})`, options);
 }
 

@@ -68,9 +68,8 @@ export class ServerLink {
   private readonly ownWarnings: Notices;
   private readonly outage: Outage;
   private readonly reachability: Reachability;
-  /** Resolves to true when the connection is ready, or to false if it's closed first. */
-  private ready: Promise<boolean>;
-  private becomeReady!: (isReady: boolean) => void;
+  /** The callers of {@link untilReady}. Each is told true when the connection is ready, or false if it's closed first. */
+  private readonly waiters = new Set<(isReady: boolean) => void>();
   private prepared = false;
   private retired = false;
   private closed = false;
@@ -78,7 +77,6 @@ export class ServerLink {
   /** @throws LockArgumentError if the source is invalid. */
   constructor(private readonly options: ServerLinkOptions) {
     const { source, commandTimeoutMs, warnings, isOneOfMany } = options;
-    this.ready = this.whenPrepared();
     this.ownWarnings = dedupeWarnings(warnings);
     const until = isOneOfMany ? '' : ', so locks cannot be acquired until it is back';
     this.outage = new Outage({ warnings, startMessage: `Redis is unreachable${until}`, endMessage: 'Redis is back.' });
@@ -115,10 +113,7 @@ export class ServerLink {
    */
   async untilReady(name: string, withinMs: number): Promise<void> {
     if (this.prepared) return;
-    const isReady = await withTimeout(this.ready, TIMEOUT_FRACTION * withinMs, () =>
-      this.notReadyError(name, withinMs),
-    );
-    if (isReady) return;
+    if (!this.closed && (await this.wait(name, withinMs))) return;
     const what = this.retired ? 'the node has left the Cluster' : 'the client was closed';
     throw new LockUnavailableError(name, what, { mayHaveRun: false, retryable: this.retired });
   }
@@ -138,7 +133,7 @@ export class ServerLink {
     this.closed = true;
     this.retired = retired;
     this.outage.stop();
-    this.becomeReady(false);
+    this.resumeWaiters(false);
     await closeRedis(this.redis, this.options.commandTimeoutMs);
   }
 
@@ -153,8 +148,19 @@ export class ServerLink {
     return reason || this.generation > 0 ? notConnectedError(name, reason) : stillConnectingError(name);
   }
 
-  private whenPrepared(): Promise<boolean> {
-    return new Promise((resolve) => (this.becomeReady = resolve));
+  /** Each caller has its own promise. A shared one would keep those that have left for as long as the outage lasts. */
+  private wait(name: string, withinMs: number): Promise<boolean> {
+    let waiter: (isReady: boolean) => void;
+    const ready = new Promise<boolean>((resolve) => this.waiters.add((waiter = resolve)));
+    return withTimeout(ready, TIMEOUT_FRACTION * withinMs, () => {
+      this.waiters.delete(waiter);
+      return this.notReadyError(name, withinMs);
+    });
+  }
+
+  private resumeWaiters(isReady: boolean): void {
+    for (const waiter of this.waiters) waiter(isReady);
+    this.waiters.clear();
   }
 
   /** Runs the handshake, which synchronizes the clock and loads the scripts, and then resumes the waiting callers. */
@@ -166,7 +172,7 @@ export class ServerLink {
     this.unusableReason ??= handshake.tooOld;
     this.outage.end();
     this.prepared = true;
-    this.becomeReady(true);
+    this.resumeWaiters(true);
     this.options.onReady?.();
     const { acks = [], common = this.ownWarnings } = this.options;
     if (this.unusableReason)
@@ -208,9 +214,7 @@ export class ServerLink {
   private onClose(): void {
     this.generation++;
     this.options.onBroken?.();
-    if (!this.prepared) return;
     this.prepared = false;
-    this.ready = this.closed ? Promise.resolve(false) : this.whenPrepared();
   }
 
   /**

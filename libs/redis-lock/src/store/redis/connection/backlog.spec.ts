@@ -1,0 +1,51 @@
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { Backlog } from './backlog.js';
+
+let backlog: Backlog;
+
+beforeEach(() => {
+  jest.useFakeTimers();
+  backlog = new Backlog(1_000);
+  backlog.onSent(1_000);
+});
+afterEach(() => void jest.useRealTimers());
+
+function answerInOnePeriod(calls: number): void {
+  backlog.onAnswered(calls);
+  jest.advanceTimersByTime(1_000);
+}
+
+/** Sends as many calls as are admitted, up to 5,000 in flight. */
+function fill(): number {
+  while (backlog.size < 5_000 && backlog.admits()) backlog.onSent(1);
+  return backlog.size;
+}
+
+test.each([
+  ['answers in time', 1_000],
+  ['is silent', 0],
+])('sets no limit for a server that %s', (_, answered) => {
+  answerInOnePeriod(answered);
+  expect(fill()).toBe(5_000);
+});
+
+test('limits a slow server to half of what it answers in time, and raises the limit while it keeps up', () => {
+  answerInOnePeriod(800);
+  expect(fill()).toBe(400);
+  answerInOnePeriod(400);
+  expect(fill()).toBe(500);
+});
+
+test('ends the limit and its timer once nothing is turned away', () => {
+  answerInOnePeriod(800);
+  answerInOnePeriod(200);
+  expect(jest.getTimerCount()).toBe(0);
+  expect(fill()).toBe(5_000);
+});
+
+test('ends the limit with the connection', () => {
+  answerInOnePeriod(800);
+  backlog.reset();
+  expect(jest.getTimerCount()).toBe(0);
+  expect(fill()).toBe(5_000);
+});

@@ -1,0 +1,85 @@
+import { runInBackground } from '../../../shared/async-context.js';
+import { time } from '../../../shared/time.js';
+import { setTimeoutAfterIo } from '../../../shared/timeout.js';
+
+/** This many calls may always be in flight. */
+const MIN_LIMIT = 16;
+
+/** The least factor by which the limit grows after a period in which no call was overdue. */
+const GROWTH = 1.25;
+
+/**
+ * Counts the calls in flight on one connection, and sheds load if the server answers them more slowly than they arrive.
+ * Otherwise every call would time out behind the others, and the retries alone would keep the server overloaded.
+ *
+ * There is no limit until a call is overdue. Then the limit is half of what the server answers within a timeout. It
+ * grows while calls are in time, and ends once it turns nothing away.
+ */
+export class Backlog {
+  private sent = 0;
+  private answered = 0;
+  private limit = Infinity;
+  private hasShed = false;
+  /** One call that is timed, by its number, and for how many periods it has had no reply. */
+  private sample = { call: 0, periods: 0 };
+  private timer: NodeJS.Timeout | undefined;
+
+  /** @param timeoutMs how long callers wait for a reply. */
+  constructor(private readonly timeoutMs: number) {}
+
+  /** How many calls were sent and have no reply yet. */
+  get size(): number {
+    return this.sent - this.answered;
+  }
+
+  /** A lower bound for the age of the oldest call in flight, in ms. */
+  get lagMs(): number {
+    return this.answered < this.sample.call ? this.sample.periods * this.timeoutMs : 0;
+  }
+
+  /** Whether new work may be sent. Don't ask for what renews or ends a lock. */
+  admits(): boolean {
+    if (this.size < this.limit) return true;
+    this.hasShed = true;
+    return false;
+  }
+
+  onSent(calls: number): void {
+    this.sent += calls;
+    if (!this.timer) this.measure();
+  }
+
+  /** Call this when replies have arrived, or will never arrive. */
+  onAnswered(calls: number): void {
+    this.answered += calls;
+  }
+
+  /** The connection has closed, and its backlog is gone. */
+  reset(): void {
+    time.clearTimeout(this.timer);
+    this.timer = undefined;
+    this.limit = Infinity;
+  }
+
+  private measure(): void {
+    if (this.size <= MIN_LIMIT && this.limit === Infinity) return;
+    const { sent, answered } = this;
+    if (answered >= this.sample.call) this.sample = { call: sent, periods: 0 };
+    const onPeriodEnd = (): void => {
+      if (this.timer !== timer) return;
+      this.sample.periods++;
+      // A server that answers nothing is a case for the `SilenceWatch`.
+      if (this.answered > answered || this.size === 0) this.adjust(this.answered - answered, this.answered < sent);
+      this.timer = undefined;
+      this.measure();
+    };
+    const timer = runInBackground(() => setTimeoutAfterIo(onPeriodEnd, this.timeoutMs).unref());
+    this.timer = timer;
+  }
+
+  private adjust(answered: number, isOverdue: boolean): void {
+    if (isOverdue) this.limit = Math.max(MIN_LIMIT, answered / 2);
+    else this.limit = this.hasShed ? Math.max(GROWTH * this.limit, answered / 2) : Infinity;
+    this.hasShed = false;
+  }
+}
