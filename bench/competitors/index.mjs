@@ -12,7 +12,7 @@
  *
  * @typedef {object} Competitor
  * @property {string} name as it is shown
- * @property {'own' | 'floor' | 'peer' | 'publish' | 'single' | 'distant' | 'nodes' | 'semaphore' | 'read/write' | 'replicas'} group those after
+ * @property {'own' | 'floor' | 'peer' | 'publish' | 'single' | 'distant' | 'nodes' | 'semaphore' | 'read/write' | 'replicas' | 'replicated'} group those after
  *   `publish` do one work only
  * @property {boolean} [renews] whether a handle renews its lease by itself
  * @property {boolean} [waits] false: it has no way to wait for a key that is held
@@ -20,7 +20,7 @@
  */
 import { floor } from './floor.mjs';
 import { majority, ownNodes, ownNodesWithoutFencing } from './nodes.mjs';
-import { baseline, own, ownFair } from './own.mjs';
+import { baseline, baselineReplicated, own, ownFair, ownReplicated } from './own.mjs';
 import { publish } from './publish.mjs';
 import { ownReadWrite, ownWithoutReaders } from './read-write.mjs';
 import { redisKitLock } from './redis-kit-lock.mjs';
@@ -58,6 +58,8 @@ export const competitors = [
   ownWithoutReaders,
   besideNobody,
   besideWaiting,
+  ownReplicated,
+  baselineReplicated,
 ];
 
 /** The lease of every lock of the benchmark. */

@@ -55,3 +55,13 @@ export const ownFair = {
 
 /** @type {import('./index.mjs').Competitor} the build that `--baseline` names */
 export const baseline = { ...own, name: 'baseline' };
+
+/** @type {import('./index.mjs').Competitor} */
+export const ownReplicated = {
+  name: 'nestjs-redis-lock, replicas',
+  group: 'replicated',
+  open: (url, options) => open(url, options, { replicas: { ack: 1, timeout: '3s' } }),
+};
+
+/** @type {import('./index.mjs').Competitor} */
+export const baselineReplicated = { ...ownReplicated, name: 'baseline, replicas' };

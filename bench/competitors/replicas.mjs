@@ -4,7 +4,7 @@ import { until } from '../../scripts/lib/until.mjs';
 import { importLibrary } from './own.mjs';
 import { ttlMs } from './ttl.mjs';
 
-/** How many locks wait for a replica at a time: as many as a server has connections for. */
+/** How many locks wait for a replica at a time. */
 const waiting = 8;
 
 /**

@@ -18,7 +18,7 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, onl
     throw new Error(`There is no ${unknown.join(', ')}; known are ${works.map(({ name }) => name).join(', ')}`);
   }
   const wanted = all.filter(({ name }) =>
-    name === 'baseline' ? baseline !== undefined : (among?.some((part) => name.includes(part)) ?? true),
+    name.startsWith('baseline') ? baseline !== undefined : (among?.some((part) => name.includes(part)) ?? true),
   );
   const started = performance.now();
   const chosen = works
@@ -37,7 +37,7 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, onl
   const nested = new Map();
   const doubts = [];
   // Who takes no lock has no scripts, and of who has servers of its own no requests are counted.
-  const isCounted = ({ group }) => !['publish', 'nodes', 'replicas'].includes(group);
+  const isCounted = ({ group }) => !['publish', 'nodes', 'replicas', 'replicated'].includes(group);
   const [others, lockers] = [competitors.filter((one) => !isCounted(one)), competitors.filter(isCounted)];
   others.forEach(() => progress.step());
   for (const { name } of lockers) {

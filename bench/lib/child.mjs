@@ -14,7 +14,7 @@ process.on('disconnect', () => process.exit(1));
 /** @type {import('./start-child.mjs').Job} */
 const job = JSON.parse(process.argv[2] ?? '');
 const { url, retryMs, quick, isShort } = job;
-const lib = job.competitor === 'baseline' ? job.baseline : job.lib;
+const lib = job.competitor.startsWith('baseline') ? job.baseline : job.lib;
 const competitor = competitors.find(({ name }) => name === job.competitor);
 const work = [...works, scout].find(({ name }) => name === job.work);
 if (!competitor || !work) throw new Error(`There is no ${job.work} with ${job.competitor}`);

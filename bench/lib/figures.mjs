@@ -161,6 +161,9 @@ export function figuresOf(results) {
         '×',
       ),
     ]),
+    figure('64 callers with `replicas`: ≥ 0.5 × as many a second as without', [
+      atLeast(read.ratio('replicated', rate, named('nestjs-redis-lock, replicas'), isOwn), 0.5, '×'),
+    ]),
     figure('8 locks wait for a replica that is stopped: others ≥ 0.8 × as many a second', [
       atLeast(read.ratio('replicas', rate, named('8 locks'), named('nobody')), 0.8, '×'),
     ]),

@@ -24,4 +24,5 @@ export const SHORT_RUN = {
   'distant-processes': [OWN, 'baseline', 'redis-semaphore'],
   wake: [...CONTENDED, 'simple-redis-mutex'],
   nodes: [`${OWN}, 5 nodes`, 'a bare majority'],
+  replicated: [OWN, `${OWN}, replicas`, 'baseline, replicas'],
 };

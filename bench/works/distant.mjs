@@ -2,17 +2,23 @@ import { DELAY_MS, startSlowLink } from '../lib/slow-link.mjs';
 import { onFreeKeys } from './own-keys.mjs';
 import { locks } from './takes.mjs';
 
+/**
+ * Callers on free keys, who connect to the URL that the work's worker sends.
+ *
+ * @type {typeof onFreeKeys}
+ */
+export const behindProxy = (context, count, keyOf) =>
+  context.withWorkers(1, async (workers) => {
+    const [url] = await workers.all('url');
+    return onFreeKeys({ ...context, open: () => context.open({}, String(url)) }, count, keyOf);
+  });
+
 /** @type {import('./index.mjs').Work} */
 export const distant = {
   name: 'distant',
   title: `One caller, a new key each time, ${DELAY_MS} ms added to each round trip`,
   takes: (competitor) => locks(competitor) || competitor.group === 'distant',
   staysWarm: true,
-  run: (context) =>
-    context.withWorkers(1, async (workers) => {
-      const [url] = await workers.all('url');
-      const open = () => context.open({}, String(url));
-      return onFreeKeys({ ...context, open }, 1, (_, turn) => `key:${turn}`);
-    }),
+  run: (context) => behindProxy(context, 1, (_, turn) => `key:${turn}`),
   worker: async ({ url }, { send }) => send('url', await startSlowLink(url)),
 };

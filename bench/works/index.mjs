@@ -43,6 +43,7 @@ import { distantProcesses, processes, readWrite, semaphore } from './processes.m
 import { sustained1000, sustained200 } from './sustained.mjs';
 import { wake } from './wake.mjs';
 import { distant } from './distant.mjs';
+import { replicated } from './replicated.mjs';
 import { routeWorks } from './route.mjs';
 
 /** The shortest default among the peers. */
@@ -67,6 +68,7 @@ export const works = [
   readWrite,
   nodes,
   replicas,
+  replicated,
   wake,
   held,
   memory,

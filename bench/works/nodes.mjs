@@ -1,7 +1,8 @@
 import { Callers } from '../lib/callers.mjs';
 import { waitsOf } from '../lib/numbers.mjs';
 
-const columns = [
+/** For works with servers of their own, whose commands aren't counted. */
+export const columns = [
   { title: 'ops/s', figure: 'opsPerSecond' },
   { title: 'p50 wait, ms', figure: 'p50', digits: 3 },
   { title: 'p99 wait, ms', figure: 'p99', digits: 3 },
