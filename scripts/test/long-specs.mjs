@@ -13,7 +13,7 @@ const LONG = [
   'transactions/nesting',
   // Failovers, outages, load, and processes that are stopped or killed
   'client/election/processes',
-  'client/health/sentinel',
+  'client/health/(refusals|sentinel)',
   'client/inspect/topologies',
   'client/several-keys/(contention|stores)',
   'engine/holding/(blocked|releasing-processes|unreachable)',

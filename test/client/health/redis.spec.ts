@@ -78,10 +78,11 @@ describeWithRedisServer('The health of a client of one Redis', () => {
 
   test('is degraded while renewals fail, and up again afterwards', async () => {
     const client = await withRights();
-    const lock = await client.acquire('order', { ttl: '6s' });
+    const lock = await client.acquire('order', { ttl: '12s' });
     await setRights('-hmget');
+    await waitFor(() => knownProblems(client).length === 2);
     const health = await untilHealth(client, 'degraded');
-    expect(reasonsOf(health)).toEqual(['renewal_overdue']);
+    expect(reasonsOf(health)).toEqual(['partly_refusing', 'renewal_overdue']);
     expect(JSON.stringify(health)).not.toContain('order');
     await setRights('+hmget');
     await untilHealth(client, 'up');

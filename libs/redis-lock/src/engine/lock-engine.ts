@@ -24,6 +24,7 @@ import type { ContenderDeps } from './waiting/contender.js';
 import { Inbox } from './waiting/inbox.js';
 import { KeyQueues } from './waiting/key-queues.js';
 import { LockRequest } from './waiting/request.js';
+import { LateWrites } from './late-writes.js';
 import { PermanentErrorLog } from './permanent-error-log.js';
 import { time } from '../shared/time.js';
 import { Shutdown } from './shutdown.js';
@@ -60,6 +61,8 @@ export class LockEngine {
   private readonly requests: PendingRequests;
   readonly shutdown: Shutdown;
   readonly background = new BackgroundReleases();
+  readonly releases: Releases;
+  readonly lateWrites: LateWrites;
   private readonly permanentErrors: PermanentErrorLog;
 
   constructor(
@@ -70,7 +73,9 @@ export class LockEngine {
     const { store, settings, warnings, observers, standby } = options;
     const deadlines = new Deadlines();
     const withCommandTimeout = createCommandTimeout(deadlines, settings.commandTimeoutMs);
-    const releases = new Releases({ store, settings, withCommandTimeout });
+    this.lateWrites = new LateWrites(warnings, settings.commandTimeoutMs);
+    const releases = new Releases({ store, settings, withCommandTimeout, lateWrites: this.lateWrites });
+    this.releases = releases;
     const inbox = new Inbox(
       store,
       this.instance,

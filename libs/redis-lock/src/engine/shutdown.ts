@@ -24,6 +24,7 @@ export class Shutdown {
   /** `stopping` still grants every lock, `draining` only those inside another lock, and `closed` none. */
   state: 'open' | 'stopping' | 'draining' | 'closed' = 'open';
   private budgetMs: number;
+  private began: Moment | undefined;
   private sweeper: NodeJS.Timeout | undefined;
   private readonly checks = new Set<() => void>();
 
@@ -38,7 +39,14 @@ export class Shutdown {
   begin(): void {
     if (this.state !== 'open') return;
     this.state = 'stopping';
-    this.sweep(now());
+    this.began = now();
+    this.sweep();
+  }
+
+  /** Whether something that has been waiting since this moment has spent `shutdown.drain` and `extraMs` in the shutdown. */
+  hasOutlastedDrain(since: Moment, extraMs = 0): boolean {
+    const { began, deps } = this;
+    return began !== undefined && Math.min(elapsedSince(since), elapsedSince(began)) >= deps.settings.drainMs + extraMs;
   }
 
   /**
@@ -82,13 +90,12 @@ export class Shutdown {
     await releases.stop();
   }
 
-  private sweep(began: Moment): void {
+  private sweep(): void {
     const { settings, requests } = this.deps;
-    this.sweeper = time.setTimeout(() => this.sweep(began), SWEEP_MS).unref();
+    this.sweeper = time.setTimeout(() => this.sweep(), SWEEP_MS).unref();
     // A caller whose key may be free gets the time that Redis needs to reply.
-    requests.reject(
-      ({ elapsedMs, waitsFor }) =>
-        Math.min(elapsedMs, elapsedSince(began)) >= settings.drainMs + (waitsFor ? 0 : settings.commandTimeoutMs),
+    requests.reject(({ started, waitsFor }) =>
+      this.hasOutlastedDrain(started, waitsFor ? 0 : settings.commandTimeoutMs),
     );
   }
 

@@ -22,6 +22,7 @@ const REASONS: Record<LockProblemReason, true> = {
   renewal_overdue: true,
   node_away: true,
   replicas_missing: true,
+  partly_refusing: true,
 };
 
 /** How many commands of a kind are timed each second. There are two for every lock, so a sample is enough. */

@@ -11,9 +11,17 @@
  * - `node_away`: some of the servers can't be reached. With Redlock, a majority is left. In a Cluster, the locks of the
  *   missing masters can't be acquired
  * - `replicas_missing`: fewer replicas work than locks with `replicas` wait for, or Redis doesn't let them wait
+ * - `partly_refusing`: some commands keep failing, because a permission is missing or Redis is overloaded
  */
 export type LockProblemReason =
-  'unreachable' | 'refusing' | 'shutdown' | 'polling' | 'renewal_overdue' | 'node_away' | 'replicas_missing';
+  | 'unreachable'
+  | 'refusing'
+  | 'shutdown'
+  | 'polling'
+  | 'renewal_overdue'
+  | 'node_away'
+  | 'replicas_missing'
+  | 'partly_refusing';
 
 /** Something that is wrong right now. */
 export interface LockProblem {

@@ -57,6 +57,7 @@ export const WARNING_CODES = {
 
   // Locks at runtime
   LOCK_LOST: 'notice',
+  WRITE_DELAYED: 'notice',
   FORCE_RELEASED: 'notice',
   SLOW_WAIT: 'notice',
   LONG_HOLD: 'notice',
@@ -65,6 +66,7 @@ export const WARNING_CODES = {
 
   // The state of Redis
   REDIS_UNREACHABLE: 'notice',
+  REDIS_REFUSING: 'notice',
   REDIS_RECOVERED: 'notice',
   SENTINEL_UNREACHABLE: 'notice',
   CREDENTIALS_NOT_RENEWED: 'notice',

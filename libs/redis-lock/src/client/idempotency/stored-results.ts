@@ -1,4 +1,5 @@
-import type { LockAnswers, LockStore } from '../../store/lock-store.js';
+import type { LockStore } from '../../store/lock-store.js';
+import { recordFinishedWork } from './record-writer.js';
 import { fromStoredText, toStoredText, notStoredText } from './stored-text.js';
 import type { ResultSettings } from '../options/idempotent-options.js';
 import type { Warnings } from '../../shared/warnings.js';
@@ -6,7 +7,7 @@ import type { LockHandle } from '../../engine/model/lock-handle.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { ClientSettings } from '../../engine/model/settings.js';
-import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
+import { LockArgumentError } from '../../shared/lock.errors.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { isRolledBack, recordAfterCommit, onWorkReturned } from '../../transactions/holding/after-commit.js';
 import { noticeIfGuessed } from '../../transactions/holding/started-by-hand.js';
@@ -16,18 +17,13 @@ import { findScope, findScopeToEnter } from '../../engine/holding/scope-context.
 import type { LockEngine } from '../../engine/lock-engine.js';
 import { TOO_LARGE } from '../../shared/bounded-json.js';
 import { elapsedSince, now } from '../../shared/clock.js';
-import { retry, withRetries, type RetrySchedule } from '../../engine/commands/retries.js';
+import { withRetries } from '../../engine/commands/retries.js';
 
 export interface StoredResultsDeps {
   readonly store: LockStore;
   readonly settings: ClientSettings;
   readonly warnings: Warnings;
 }
-
-/** Retries a write every 50 ms, unless the error is permanent. */
-const WRITE_RETRIES: RetrySchedule = {
-  nextDelayMs: (error) => (error instanceof LockUnavailableError && error.retryable ? 50 : undefined),
-};
 
 const exempt = new WeakSet<object>();
 
@@ -77,7 +73,8 @@ export class StoredResults {
   ): Promise<{ readonly value: unknown } | undefined> {
     const { commandTimeoutMs } = this.deps.settings;
     const started = now();
-    const read = (): Promise<string | undefined> => this.send(text, (answers) => answers.read(text), true);
+    const read = (): Promise<string | undefined> =>
+      this.engine.send(text, async ({ answers }) => answers?.read(text), true);
     const hasTime = (): boolean => !signal?.aborted && elapsedSince(started) + commandTimeoutMs <= withinMs;
     const storedText = this.findUncommitted(text) ?? (await withRetries(commandTimeoutMs, read, hasTime));
     return storedText === undefined ? undefined : { value: fromStoredText(storedText, text) };
@@ -123,7 +120,7 @@ export class StoredResults {
     this.uncommitted.set(hold, result);
     await recordAfterCommit(scope, async (isCommitted) => {
       try {
-        if (isCommitted) await this.write(lock, storedText, keepMs);
+        if (isCommitted) await recordFinishedWork(this.engine, this.deps.warnings, { hold, text: storedText, keepMs });
       } finally {
         if (this.uncommitted.get(hold) === result) this.uncommitted.delete(hold);
       }
@@ -136,28 +133,5 @@ export class StoredResults {
     if (!result || isRolledBack(result.scope)) return undefined;
     noticeIfGuessed(own);
     return result.storedText;
-  }
-
-  /**
-   * Stores a text, and retries for as long as the lock is held. A call that has lost its lock stores nothing, and
-   * learns of the loss when it releases.
-   */
-  write({ key, hold }: ScopeHandle, storedText: string, keepMs: number): Promise<void> {
-    const { member, token } = hold.lease;
-    let isKept: boolean | undefined;
-    // A reply counts even after its timeout, or a slow Redis would get the same result again and again.
-    const keep = async (answers: LockAnswers): Promise<void> => {
-      const reply = await answers.keep({ key, member, token, answer: storedText, keepMs });
-      isKept ||= reply;
-    };
-    return retry(async () => {
-      if (isKept === undefined && !hold.checkLoss()) await this.send(key, keep, true);
-      if (isKept === false) hold.lose('taken');
-    }, WRITE_RETRIES);
-  }
-
-  /** Sends a command to the result store. Returns undefined if there is none (`enabled: false`). */
-  private send<T>(key: string, command: (answers: LockAnswers) => Promise<T>, once = false): Promise<T | undefined> {
-    return this.engine.send(key, async ({ answers }) => answers && command(answers), once);
   }
 }

@@ -254,9 +254,14 @@ export class LockRunner {
 
   /**
    * Runs the work under an acquired lock, then releases it. It's the second half of `run`.
+   * @param onLost a function is called once the work has ended.
    * @internal
    */
-  async complete<T>(lock: LockHandle, work: LockedWork<T>, onLost?: LockOptions['onLost']): Promise<T> {
+  async complete<T>(
+    lock: LockHandle,
+    work: LockedWork<T>,
+    onLost?: LockOptions['onLost'] | (() => LockOptions['onLost']),
+  ): Promise<T> {
     let result: T;
     try {
       result = await asCall(lock).run(() => work(lock));
@@ -264,7 +269,7 @@ export class LockRunner {
       await lock.release();
       throw error;
     }
-    await this.releaseAfterSuccess(lock, result, onLost);
+    await this.releaseAfterSuccess(lock, result, typeof onLost === 'function' ? onLost() : onLost);
     return result;
   }
 }

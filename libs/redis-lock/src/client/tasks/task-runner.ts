@@ -7,6 +7,7 @@ import { runOutsideContext } from '../../shared/async-context.js';
 import { elapsedSince, now } from '../../shared/clock.js';
 import { time } from '../../shared/time.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
+import type { LockOptions } from '../options/lock-options.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { RecordCheck } from './checks/record-check.js';
 import { hasPassedTicks } from './checks/missed-ticks.js';
@@ -277,11 +278,12 @@ export class TaskRunner {
   private async runToEnd<T>({ lock, record }: Started, work: () => T | PromiseLike<T>): Promise<T> {
     const { locks, task, source } = this;
     const { tick, attempt = 1 } = record.runs[0] ?? {};
+    let hasEndedInTime = false;
     // In a transaction that holds the lock, the outcome is known only once that has ended.
     const end = async (failure?: { readonly cause: unknown }): Promise<void> => {
       // The stored run ends now, however long the write takes, so it explains no later tick.
       if (this.current?.lock === lock) this.current = undefined;
-      await this.recorder.writeEnd(lock, record, failure);
+      hasEndedInTime = await this.recorder.writeEnd(lock, record, failure);
     };
     const run = async (): Promise<T> => {
       let result: T;
@@ -299,10 +301,12 @@ export class TaskRunner {
       );
       return result;
     };
+    // A plain task doesn't depend on its record, so losing the lock while writing that doesn't fail the run.
+    const onLost = (): LockOptions['onLost'] => (hasEndedInTime && !this.recovery ? 'warn' : task.options.onLost);
     this.current = { lock, record };
     runsByLock.set(lock, { name: task.name, tick, attempt });
     try {
-      return await locks.complete(asCall(lock, { name: source.called }), run, task.options.onLost);
+      return await locks.complete(asCall(lock, { name: source.called }), run, onLost);
     } finally {
       if (this.recovery || this.declaration.otherDueAt() < Infinity) this.checkTimer?.checkSoon();
     }

@@ -21,7 +21,10 @@ function unreachableStore(commandTimeoutMs: number): { releases: Releases; attem
   } as unknown as LockStore;
   const settings = { commandTimeoutMs, backoff: { initialMs: HOUR, maxMs: HOUR } } as ClientSettings;
   const withCommandTimeout = createCommandTimeout(new Deadlines(), commandTimeoutMs);
-  return { releases: new Releases({ store, settings, withCommandTimeout }), attempts: () => attempts };
+  return {
+    releases: new Releases({ store, settings, withCommandTimeout, lateWrites: { watch: () => () => {} } }),
+    attempts: () => attempts,
+  };
 }
 
 test('retries a release before its timeout, however long the backoff is', async () => {

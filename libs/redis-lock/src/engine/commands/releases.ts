@@ -48,15 +48,26 @@ interface Leftover extends Omit<ReleaseCommand, 'successor'> {
   readonly leaseMs: number;
 }
 
-/** The failed first attempt of a release. */
-interface FailedRelease {
-  readonly error: unknown;
-  readonly sentAt: Moment;
-  /** Whether the lease was still valid when the command was sent. */
-  readonly wasRunning: boolean;
+/** A write that follows finished work. */
+export type WriteKind = 'record' | 'release' | 'hand-off';
+
+/** A command that is resent until the store replies, or `leaseMs` has passed. */
+interface Resent {
+  readonly key: string;
+  readonly leaseMs: number;
+  readonly send: () => Promise<Pick<ReleaseReply, 'status'>>;
 }
 
-/** Releases leases in the store, and retries until the store replies. */
+/** The failed first attempt of a write that follows finished work. */
+interface FailedWrite {
+  readonly kind: WriteKind;
+  readonly error: unknown;
+  readonly sentAt: Moment;
+  /** Whether the lease was still valid when a release was sent. */
+  readonly wasRunning?: boolean;
+}
+
+/** Releases leases in the store, and resends what ends a lock until the store replies. */
 export class Releases {
   private readonly pendingRetries = new Set<Promise<ReleaseOutcome>>();
   private readonly pauses = new Set<() => void>();
@@ -68,6 +79,7 @@ export class Releases {
       readonly store: LockStore;
       readonly settings: ClientSettings;
       readonly withCommandTimeout: WithCommandTimeout;
+      readonly lateWrites: { watch(key: string, kind: WriteKind, since: Moment): (error: unknown) => void };
     },
   ) {}
 
@@ -99,11 +111,13 @@ export class Releases {
       },
       async (error: unknown) => {
         if (successor) forwardLateReply(successor, pendingReply, error);
-        const retried = this.retry(
-          { key, member, token, share, minHoldMs, leaseMs: lease.leaseMs },
-          { error, sentAt, wasRunning },
-        );
-        const leftMs = settings.commandTimeoutMs - elapsedSince(sentAt);
+        const retried = this.retry(this.toRelease({ key, member, token, share, minHoldMs, leaseMs: lease.leaseMs }), {
+          kind: 'release',
+          error,
+          sentAt,
+          wasRunning,
+        });
+        const leftMs = isPermanent(error) ? 0 : settings.commandTimeoutMs - elapsedSince(sentAt);
         return onOutcome(leftMs > 0 ? await withCommandTimeout(key, retried, leftMs).catch(unknown) : 'unknown');
       },
     );
@@ -114,8 +128,14 @@ export class Releases {
    * expires with its lease.
    */
   releaseInBackground(leftover: Leftover, delayMs = 0): void {
-    if (delayMs === 0) void this.retry(leftover);
-    else void runInBackground(async () => this.pause(delayMs).then(async () => this.retry(leftover)));
+    const release = this.toRelease(leftover);
+    if (delayMs === 0) void this.retry(release);
+    else void runInBackground(async () => this.pause(delayMs).then(async () => this.retry(release)));
+  }
+
+  /** Resends another write that has failed at the end of a lock, in the background. */
+  resend({ key, leaseMs }: HeldLease, first: FailedWrite, write: () => Promise<unknown>): void {
+    void this.retry({ key, leaseMs, send: () => write().then(() => ({ status: 'kept' })) }, first);
   }
 
   /** Waits for the retries that are in flight, and starts no new ones. */
@@ -125,9 +145,13 @@ export class Releases {
     await Promise.all(this.pendingRetries);
   }
 
-  private retry(leftover: Leftover, first?: FailedRelease): Promise<ReleaseOutcome> {
+  private toRelease({ leaseMs, ...command }: Leftover): Resent {
+    return { key: command.key, leaseMs, send: () => this.deps.store.release(command) };
+  }
+
+  private retry(command: Resent, first?: FailedWrite): Promise<ReleaseOutcome> {
     if (this.stopped) return unknown();
-    const task = runInBackground(() => this.retryUntilReply(leftover, first));
+    const task = runInBackground(() => this.retryUntilReply(command, first));
     this.pendingRetries.add(task);
     return task.finally(() => this.pendingRetries.delete(task));
   }
@@ -140,15 +164,17 @@ export class Releases {
    * outlast {@link stop}.
    */
   private async retryUntilReply(
-    { leaseMs, ...command }: Leftover,
-    first: FailedRelease | undefined,
+    { key, leaseMs, send }: Resent,
+    first: FailedWrite | undefined,
   ): Promise<ReleaseOutcome> {
-    const { store, settings, withCommandTimeout } = this.deps;
+    const { settings, withCommandTimeout, lateWrites } = this.deps;
     const since = first?.sentAt ?? now();
+    const onFailure = first && lateWrites.watch(key, first.kind, since);
     let mayHaveReleased = false;
     let failures = 0;
     const backOff = async (failure: unknown): Promise<'unknown' | undefined> => {
-      if (failure instanceof LockUnavailableError && !failure.retryable) return 'unknown';
+      if (!first && isPermanent(failure)) return 'unknown';
+      if (!this.stopped) onFailure?.(failure);
       mayHaveReleased ||= !(failure instanceof LockUnavailableError) || failure.mayHaveRun;
       // The holder waits for the outcome until `commandTimeout` has passed, so retry before then.
       const leftMs = settings.commandTimeoutMs - elapsedSince(since);
@@ -156,17 +182,17 @@ export class Releases {
       await this.pause(leftMs > 0 ? Math.min(leftMs, pauseMs) : pauseMs);
       return undefined;
     };
-    const send = async (): Promise<ReleaseOutcome | undefined> => {
+    const attempt = async (): Promise<ReleaseOutcome | undefined> => {
       if (this.stopped || elapsedSince(since) >= leaseMs + settings.commandTimeoutMs) return 'unknown';
       try {
-        const { status } = await withCommandTimeout(command.key, store.release(command));
+        const { status } = await withCommandTimeout(key, send());
         return status === 'lost' && mayHaveReleased && first?.wasRunning ? 'released' : status;
       } catch (error) {
         return backOff(error);
       }
     };
-    let outcome = (first && (await backOff(first.error))) ?? (await send());
-    while (!outcome) outcome = await this.resending.run(send);
+    let outcome = (first && (await backOff(first.error))) ?? (await attempt());
+    while (!outcome) outcome = await this.resending.run(attempt);
     return outcome;
   }
 
@@ -192,6 +218,10 @@ function forwardLateReply(next: QueuedSuccessor, pendingReply: Promise<ReleaseRe
     (failure: unknown) => next.onFailure(failure),
   );
   next.onTimeout(error);
+}
+
+function isPermanent(error: unknown): boolean {
+  return error instanceof LockUnavailableError && !error.retryable;
 }
 
 async function unknown(): Promise<'unknown'> {

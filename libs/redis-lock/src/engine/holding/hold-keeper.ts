@@ -225,8 +225,7 @@ export class HoldKeeper implements HoldOwner {
     const isKept = await this.commands.handOff(hold);
     const isOver = joinedCooldownMs(hold) === 0 || hold.remainingMs === 0;
     if (isKept === false && isOver) return this.sendRelease(hold, onOutcome, at);
-    // If a hand-off with `keep` has failed, the lock stays until its lease ends.
-    if (isKept === false || (!isKept && hold.keepMs === 0)) this.releaseInBackground(hold);
+    if (isKept === false) this.releaseInBackground(hold);
     return onOutcome(isKept === undefined ? 'unknown' : 'kept');
   }
 

@@ -1,4 +1,4 @@
-import { now } from '../../shared/clock.js';
+import { elapsedSince, now } from '../../shared/clock.js';
 import { parseDuration } from '../../shared/duration.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { assertKnownOptions } from '../../shared/invalid-option.js';
@@ -81,18 +81,28 @@ export class LeaseCommands {
 
   /**
    * Keeps a key locked for other processes to join. Returns false if one has already joined, and undefined if the
-   * command has failed.
+   * command has failed, in which case it's resent in the background.
    */
   async handOff(hold: Hold): Promise<boolean | undefined> {
     const { key, lease } = hold;
     const { member, token } = lease;
     const keepMs = Math.max(hold.keepMs, hold.cooldownMs);
-    try {
-      const handedOff = this.deps.store.handOff?.({ key: key.text, member, token, keepMs });
-      return handedOff !== undefined && (await this.deps.withCommandTimeout(key.text, handedOff));
-    } catch {
+    const { store, releases, withCommandTimeout } = this.deps;
+    const sentAt = now();
+    const send = async (ms: number): Promise<boolean> =>
+      (await store.handOff?.({ key: key.text, member, token, keepMs: ms })) ?? false;
+    const resend = async (): Promise<void> => {
+      const leftMs = Math.ceil(keepMs - elapsedSince(sentAt));
+      if (leftMs > 0 && (await send(leftMs))) return;
+      releases.releaseInBackground(
+        { key: key.text, member, token, minHoldMs: 0, leaseMs: lease.leaseMs },
+        hold.cooldownMs,
+      );
+    };
+    return withCommandTimeout(key.text, send(keepMs)).catch((error: unknown) => {
+      releases.resend(lease, { kind: 'hand-off', error, sentAt }, resend);
       return undefined;
-    }
+    });
   }
 
   private reasonNotToSerialize({ lease, minHoldMs }: Hold): string | undefined {

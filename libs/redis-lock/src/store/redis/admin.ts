@@ -73,7 +73,7 @@ export class RedisAdmin implements LockAdmin {
   }
 
   private get lockServers(): readonly LockServer[] {
-    return this.deps.servers.lockServers(this.deps.prefix);
+    return this.deps.servers.lockServers();
   }
 
   private async describeAll(keys: readonly string[]): Promise<LockDescription[]> {

@@ -34,7 +34,7 @@ import { RedisPeers } from './peers.js';
 import type { Ack } from './server/handshake.js';
 import { ObservedCommands } from './server/observed-commands.js';
 import { dedupeWarnings } from './server/dedupe-warnings.js';
-import { toScriptKeys, physicalKey, tokenCounterKey } from './physical-key.js';
+import { toScriptKeys, physicalKey, scratchKey, tokenCounterKey } from './physical-key.js';
 import { RedisConnection } from './connection/redis-connection.js';
 import { RedisHealth } from './redis-health.js';
 import type { Login } from './ioredis/login.js';
@@ -121,9 +121,17 @@ export class RedisLockStore
     };
     this.fence = tokenCounterKey(options.prefix);
     const batching = { script: batchScript, fence: this.fence, mayBlock: options.watchdog === 'thread' };
+    const pingKeys = (): string[] => [scratchKey(options.prefix), this.fence];
     this.servers = isCluster(connection)
       ? new ClusterConnection({ ...shared, prefix: options.prefix, source: connection, login: options.login })
-      : new RedisConnection({ ...shared, batching, prefix: options.prefix, source: connection, login: options.login });
+      : new RedisConnection({
+          ...shared,
+          batching,
+          pingKeys,
+          prefix: options.prefix,
+          source: connection,
+          login: options.login,
+        });
     this.admin = new RedisAdmin({
       ...options,
       servers: this.servers,
@@ -238,7 +246,7 @@ export class RedisLockStore
     if (!server?.isReady) {
       return this.servers.untilReady(key, left, lock).then(() => this.sendAcquire(command, calledAt, now(), wasLate));
     }
-    if (!server.backlog.admits()) return Promise.reject(overloadedError(key));
+    if (!server.admits()) return Promise.reject(overloadedError(key));
     // Round to whole ms, so that the calls of a batch can share their arguments.
     const notAfter = Math.ceil(server.clock.timeAfter(left, at) / 1_000) * 1_000;
     const place = queue ? toPlaceArgs(queue) : ([] as const);
@@ -266,7 +274,7 @@ export class RedisLockStore
     args: Args,
   ): Promise<Reply> {
     const server = this.servers.serverFor(physicalKey(this.options.prefix, key));
-    return server?.backlog.admits() === false ? Promise.reject(overloadedError(key)) : this.run(script, key, args);
+    return server?.admits() === false ? Promise.reject(overloadedError(key)) : this.run(script, key, args);
   }
 
   /** Runs a script on a lock's keys. */

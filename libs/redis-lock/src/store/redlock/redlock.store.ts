@@ -1,6 +1,6 @@
 import type { LockProblem } from '../../shared/health.js';
 import type { Notices } from '../../shared/warnings.js';
-import { LockArgumentError } from '../../shared/lock.errors.js';
+import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
 import type {
   AcquireCommand,
   AcquireReply,
@@ -20,7 +20,7 @@ import type {
   RenewReply,
   TraceCommand,
 } from '../lock-store.js';
-import { tokenCounterKey, partOf, physicalKey } from '../redis/physical-key.js';
+import { tokenCounterKey, partOf, physicalKey, scratchKey } from '../redis/physical-key.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
 import { isCluster, type RedisConnectionSource, type RedisServerSource } from '../redis/ioredis/open-connection.js';
@@ -110,6 +110,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       commandTimeoutMs,
       warnings,
       scripts: SCRIPTS,
+      pingKeys: () => [scratchKey(prefix), ...(fencing ? [this.fence] : [])],
       batching: {
         script: batchScript,
         fence: fencing ? this.fence : undefined,
@@ -120,7 +121,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
     this.deps = { servers, tokens: new TokenProposer(servers), cancellations: new Cancellations(), fencing };
     this.admin = new RedlockAdmin(servers, prefix, commandTimeoutMs);
     this.peers = new RedisPeers({ prefix, commandTimeoutMs, servers: servers.all });
-    this.health = new RedlockHealth(servers, prefix, this.inboxes, fencing);
+    this.health = new RedlockHealth(servers, this.inboxes);
     this.unsupported = fencing ? REDLOCK_UNSUPPORTED : [...REDLOCK_UNSUPPORTED, 'fencing'];
   }
 
@@ -162,7 +163,9 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
 
   /** One server is enough, as no lock depends on a trace. All clients use the first server that they can reach. */
   async keepTrace({ key, text, keepMs }: TraceCommand): Promise<void> {
-    await this.firstReady?.run(keepTraceScript, key, [this.traceOf(key)], [text, keepMs]);
+    const server = this.firstReady;
+    if (!server) throw new LockUnavailableError(key, 'no node is reachable', { mayHaveRun: false });
+    await server.run(keepTraceScript, key, [this.traceOf(key)], [text, keepMs]);
   }
 
   async readTrace(key: string): Promise<string | undefined> {

@@ -19,6 +19,7 @@ export interface ServerGroupOptions {
   readonly commandTimeoutMs: number;
   readonly warnings: Notices;
   readonly scripts: readonly ScriptText[];
+  readonly pingKeys: () => readonly string[];
   readonly batching: Batching;
   readonly commands: ObservedCommands;
 }
@@ -72,7 +73,7 @@ export class ServerGroup {
    * their backlog would have no bound without a reconnect.
    */
   admits(): boolean {
-    const others = this.all.filter(({ isReady, backlog }) => !isReady || !backlog.admits());
+    const others = this.all.filter((server) => !server.isReady || !server.admits());
     if (this.all.length - others.length < this.majority) return false;
     for (const server of others) server.disconnectIfLagging();
     return true;

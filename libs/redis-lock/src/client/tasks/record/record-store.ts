@@ -1,11 +1,19 @@
 import type { LockSettings } from '../../../engine/model/settings.js';
 import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
+import type { Hold } from '../../../engine/holding/hold.js';
+import { isRetryable } from '../../../engine/commands/retries.js';
+import { now } from '../../../shared/clock.js';
 import { RETENTION } from '../../../shared/duration.js';
 import { LockLostError, LockUnavailableError } from '../../../shared/lock.errors.js';
 import { time } from '../../../shared/time.js';
 import { withTimeout } from '../../../shared/timeout.js';
 import { LockKey } from '../../key/lock-key.js';
-import { StoredResults } from '../../idempotency/stored-results.js';
+import {
+  recordFinishedWork,
+  writeWhileHeld,
+  type RecordWrite,
+  type WriteOutcome,
+} from '../../idempotency/record-writer.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import { historyKey, settingsKey, taskKey } from '../task-keys.js';
 import {
@@ -47,6 +55,8 @@ export const NO_STATE: TaskState = { record: NO_RECORD, settings: NO_SETTINGS };
 export class TaskRecordStore {
   /** Replaces the record on stores that can't keep one. */
   private local: TaskRecord | undefined;
+  /** Whether the last {@link tryWrite} failed for good, so that the task runs without a record. */
+  private isRefused = false;
 
   constructor(
     private readonly locks: LockRunner,
@@ -70,8 +80,16 @@ export class TaskRecordStore {
    * @throws LockUnavailableError if the store fails permanently.
    */
   async write(lock: ScopeHandle, record: TaskRecord, neededMs: number): Promise<void> {
-    const { deps, engine } = this.locks;
-    await new StoredResults(deps, engine).write(lock, JSON.stringify(record), retentionFor(neededMs));
+    await writeWhileHeld(this.locks.engine, toWrite(lock, record, neededMs));
+  }
+
+  /** Like {@link write}, for the end of a run. Returns undefined if the store keeps no record of this task. */
+  async writeEnd(lock: ScopeHandle, record: TaskRecord, neededMs: number): Promise<WriteOutcome | undefined> {
+    const { engine, warnings, deps } = this.locks;
+    if (deps.store.answers && !this.isRefused)
+      return recordFinishedWork(engine, warnings, toWrite(lock, record, neededMs));
+    await this.tryWrite(lock, record, neededMs);
+    return undefined;
   }
 
   /** Like {@link write}, for a task that can run without its record. Never rejects. */
@@ -79,12 +97,16 @@ export class TaskRecordStore {
     const { engine, deps } = this.locks;
     const { answers } = deps.store;
     const keepMs = retentionFor(neededMs);
-    if (!answers) return this.writeHistory(record, keepMs);
+    if (!answers) return this.writeHistory(hold, record, keepMs);
     const command = { key, member: hold.lease.member, token: hold.lease.token, answer: JSON.stringify(record), keepMs };
     const writing = engine.send(key, async () => answers.keep(command));
-    // Work that has finished in time must not lose its lock because this write is slow.
+    // A run must not lose its lock because this write is slow.
     const late = (): Error => new LockUnavailableError(key, 'the record was not written in time');
-    await withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late).catch(() => false);
+    const written = withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late);
+    this.isRefused = await written.then(
+      () => false,
+      (error: unknown) => !isRetryable(error),
+    );
   }
 
   /**
@@ -132,12 +154,20 @@ export class TaskRecordStore {
   /**
    * Stores the runs without a record. These writes can arrive in any order, so a run is only written once it has ended.
    */
-  private writeHistory(record: TaskRecord, keepMs: number): void {
+  private writeHistory({ lease }: Hold, record: TaskRecord, keepMs: number): void {
     if (record.runs.some(isRunning)) return;
     const { runs, lastSuccess, lastFailure } = record;
     this.local = { ...NO_RECORD, runs, lastSuccess, lastFailure };
     const command = { key: historyKey(this.name), text: JSON.stringify(runs), keepMs };
-    this.locks.deps.store.keepTrace?.(command).catch(() => undefined);
+    const { engine, deps } = this.locks;
+    const sentAt = now();
+    const resend = async (): Promise<void> => {
+      const storedAt = (await this.readHistory())?.runs[0]?.at ?? 0;
+      if (storedAt < (runs[0]?.at ?? 0)) await deps.store.keepTrace?.(command);
+    };
+    deps.store.keepTrace?.(command).catch((error: unknown) => {
+      if (isRetryable(error)) engine.releases.resend(lease, { kind: 'record', error, sentAt }, resend);
+    });
   }
 }
 
@@ -147,6 +177,10 @@ export function latestDeclared({ record, settings }: TaskState): Declared | unde
   const latest = (one?.at ?? 0) >= (other?.at ?? 0) ? one : other;
   const isOutdated = record.schedule && record.schedule !== latest?.schedule && record.since > (latest?.at ?? 0);
   return isOutdated ? { at: record.since, schedule: record.schedule } : latest;
+}
+
+function toWrite({ hold }: ScopeHandle, record: TaskRecord, neededMs: number): RecordWrite {
+  return { hold, text: JSON.stringify(record), keepMs: retentionFor(neededMs) };
 }
 
 function retentionFor(neededMs: number): number {

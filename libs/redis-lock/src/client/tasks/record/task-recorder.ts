@@ -65,21 +65,32 @@ export class TaskRecorder {
 
   /** Writes the record, with this node's schedule. */
   async write(lock: ScopeHandle, changed: TaskRecord): Promise<TaskRecord> {
-    const { recovery, reporter, declaration } = this.deps;
+    const { record, neededMs } = this.withSchedule(changed);
+    if (this.deps.recovery) await this.recordStore.write(lock, record, neededMs);
+    else await this.recordStore.tryWrite(lock, record, neededMs);
+    this.onWritten(lock, record);
+    return record;
+  }
+
+  /** Adds this node's schedule, and returns for how long the record is needed, in ms. */
+  private withSchedule(changed: TaskRecord): { record: TaskRecord; neededMs: number } {
+    const { recovery, declaration } = this.deps;
     const record = { ...changed, declared: declaration.active() ?? changed.declared };
     const periodMs = record.declared && Math.max(0, (record.declared.nextTick ?? 0) - time.wallNow());
-    if (recovery) await this.recordStore.write(lock, record, recovery.catchUpMs + (periodMs ?? LONGEST_PERIOD_MS));
-    else await this.recordStore.tryWrite(lock, record, periodMs ?? 0);
-    if (!lock.lost) reporter.reportRecord(record);
-    if (declaration.noteDeclared()) this.locks.tasks.onChange?.(this.name);
-    return record;
+    return { record, neededMs: recovery ? recovery.catchUpMs + (periodMs ?? LONGEST_PERIOD_MS) : (periodMs ?? 0) };
+  }
+
+  private onWritten(lock: ScopeHandle, record: TaskRecord): void {
+    if (!lock.lost) this.deps.reporter.reportRecord(record);
+    if (this.deps.declaration.noteDeclared()) this.locks.tasks.onChange?.(this.name);
   }
 
   /**
    * Records and reports the end of the record's latest run.
-   * @throws what the write throws, unless the run has failed.
+   * @returns whether the run is known to have ended under its lease.
+   * @throws what the write throws, if the run has succeeded and the task depends on its record.
    */
-  async writeEnd(lock: ScopeHandle, record: TaskRecord, failure?: { readonly cause: unknown }): Promise<void> {
+  async writeEnd(lock: ScopeHandle, record: TaskRecord, failure?: { readonly cause: unknown }): Promise<boolean> {
     const { recovery, reporter } = this.deps;
     const error = failure ? formatError(failure.cause) : lock.lost && formatError(lock.lost);
     const ended = withEnd(record, error, time.wallNow(), recovery);
@@ -91,13 +102,17 @@ export class TaskRecorder {
       if (exhausted && !lock.lost)
         reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause: failure.cause }]);
     }
-    let isSuccess = false;
+    let isSuccess = !failure;
     try {
-      await this.write(lock, ended);
-      isSuccess = !failure;
+      const { record: scheduled, neededMs } = this.withSchedule(ended);
+      const outcome = await this.recordStore.writeEnd(lock, scheduled, neededMs);
+      this.onWritten(lock, scheduled);
+      return outcome === 'stored' || outcome === 'failed';
     } catch (cause) {
-      if (!failure) throw cause;
+      if (recovery) isSuccess = false;
+      if (recovery && !failure) throw cause;
       reporter.reportFailure(cause);
+      return false;
     } finally {
       reporter.reportRun(isSuccess);
     }

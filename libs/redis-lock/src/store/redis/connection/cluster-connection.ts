@@ -5,7 +5,7 @@ import { runInBackground } from '../../../shared/async-context.js';
 import { Outage } from '../server/outage.js';
 import { isOverdue, TIMEOUT_FRACTION, type ServerLinkOptions } from '../server/server-link.js';
 import { closedWithoutReplyError, silentServerError } from '../errors/first-reply-timeout.js';
-import { scratchKey } from '../physical-key.js';
+import { scratchKey, tokenCounterKey } from '../physical-key.js';
 import { parseRedirection, type Redirection } from './redirection.js';
 import { RedisConnection, type LockServer, type SendTo } from './redis-connection.js';
 import { isDisconnectNoise, noClusterNodeError } from '../errors/redis-errors.js';
@@ -86,10 +86,9 @@ export class ClusterConnection implements Servers {
     return this.outage.reason && noClusterNodeError('ping', this.outage.reason);
   }
 
-  lockServers(prefix: string): readonly LockServer[] {
-    const owned = this.closed ? [] : [...oneSlotPerMaster(this.slots)];
-    const scratch = (slot: number): string => scratchKey(prefix, tagOf(slot));
-    return owned.map(([name, slot]) => ({ name, server: this.connectionTo(name), scratch: scratch(slot) }));
+  lockServers(): readonly LockServer[] {
+    const masters = this.closed ? [] : [...oneSlotPerMaster(this.slots).keys()];
+    return masters.map((name) => ({ name, server: this.connectionTo(name) }));
   }
 
   async untilReady(name: string, withinMs: number, lock: string): Promise<void> {
@@ -198,7 +197,9 @@ export class ClusterConnection implements Servers {
     const onBroken = (): void => this.refresh();
     const options = { ...this.options, source: this.optionsOf(address), warnings, isOneOfMany: true, onBroken };
     const ownSlot = (): number => oneSlotPerMaster(this.slots).get(address) ?? 0;
-    const node = runInBackground(() => new RedisConnection({ ...options, ownSlot }));
+    const { prefix = 'lock' } = options;
+    const pingKeys = (): string[] => [scratchKey(prefix, tagOf(ownSlot())), tokenCounterKey(prefix)];
+    const node = runInBackground(() => new RedisConnection({ ...options, ownSlot, pingKeys }));
     this.nodes.set(address, node);
     return node;
   }

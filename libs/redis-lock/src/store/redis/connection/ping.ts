@@ -3,8 +3,15 @@ import { withTimeout } from '../../../shared/timeout.js';
 import { pingScript } from '../scripts/ping.js';
 import { TIMEOUT_FRACTION } from '../server/server-link.js';
 import { parseRedirection } from './redirection.js';
-import type { RedisConnection } from './redis-connection.js';
 import { time } from '../../../shared/time.js';
+
+/** See `RedisConnection`. */
+interface PingedServer {
+  readonly isReady: boolean;
+  readonly isInCluster: boolean;
+  readonly failure: LockUnavailableError | undefined;
+  run(script: typeof pingScript, name: string, keys: readonly string[], args: readonly []): Promise<void>;
+}
 
 /** The result of pinging one server. */
 export interface Pong {
@@ -22,7 +29,7 @@ const CHECK_INTERVAL_MS = 10;
  * known to be unreachable.
  * @param keys a key that doesn't exist, in one of the server's slots, and the token counter if locks use one.
  */
-export async function ping(server: RedisConnection, keys: readonly string[], withinMs: number): Promise<Pong> {
+export async function ping(server: PingedServer, keys: readonly string[], withinMs: number): Promise<Pong> {
   const left = await pollUntil(TIMEOUT_FRACTION * withinMs, () => server.isReady || server.failure !== undefined);
   const { failure } = server;
   if (failure) return { roundTripMs: undefined, error: failure };

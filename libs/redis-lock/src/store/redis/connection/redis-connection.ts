@@ -8,9 +8,12 @@ import { handleForeignData, mayBeForeignData } from '../errors/foreign-data.js';
 import { ServerLink, type ServerLinkOptions } from '../server/server-link.js';
 import { parseReplicas, type ReplicaCount } from '../server/server-info.js';
 import { NO_INFO, NO_WAIT } from '../server/server-warnings.js';
-import { scratchKey } from '../physical-key.js';
-import { isCrossSlot, isRefusal, toUnavailable } from '../errors/redis-errors.js';
+import { explainRedisError, isCrossSlot, isDenied, isRefusal, toUnavailable } from '../errors/redis-errors.js';
 import { openRedis } from '../ioredis/open-connection.js';
+import { overloadedError } from '../../store-errors.js';
+import { toProblem } from '../errors/health-problems.js';
+import { RefusalWatch, type Probe, type Refusal } from '../server/refusal-watch.js';
+import { ping, type Pong } from './ping.js';
 import { socketOf } from './redis-socket.js';
 import { ReplicaPool } from './replica-pool.js';
 import type { Script } from '../scripts/script.js';
@@ -23,10 +26,14 @@ import { spansSlots } from '../capabilities/capabilities.js';
 /** Logs nothing, because the connection for commands reports the same problems. */
 const MUTE = { warn: (): void => undefined };
 
+const OVERLOADED = overloadedError('');
+
 interface RedisConnectionOptions extends ServerLinkOptions {
   readonly batching?: Batching;
   /** How long callers wait for this server's replies, in ms. @default `commandTimeoutMs` */
   readonly replyTimeoutMs?: number;
+  /** Returns the keys of a ping. A connection without them sends none. */
+  readonly pingKeys?: (() => readonly string[]) | undefined;
 }
 
 /** A server that stores locks. */
@@ -34,8 +41,6 @@ export interface LockServer {
   readonly server: RedisConnection;
   /** Its address in a Cluster, or '' for a single server. */
   readonly name: string;
-  /** A key that never exists, and that belongs to this server. */
-  readonly scratch: string;
 }
 
 /** Sends a lock's command to a server. For `asking`, see {@link RedisConnection.run}. */
@@ -46,7 +51,10 @@ export class RedisConnection {
   private readonly link: ServerLink;
   private readonly redis: Redis;
   private readonly sender: BatchingSender;
-  readonly backlog: Backlog;
+  private readonly backlog: Backlog;
+  private readonly watches: RefusalWatch<Refusal>[] = [];
+  /** Follows the refusals of scripts. */
+  readonly refusals: RefusalWatch<LockUnavailableError>;
   /** The connections on which this server's locks wait for its replicas. */
   readonly replicaPool: ReplicaPool<RedisConnection>;
 
@@ -57,9 +65,10 @@ export class RedisConnection {
     const { commandTimeoutMs, replyTimeoutMs = commandTimeoutMs, batching } = options;
     this.backlog = new Backlog(replyTimeoutMs);
     this.redis.on('close', () => this.backlog.reset());
+    this.refusals = this.watch(this.probe);
     const { link, backlog, recover } = this;
     this.sender = new BatchingSender({ link, backlog, commandTimeoutMs, batching, recover });
-    const { onBroken: _, ...pooled } = { ...options, warnings: MUTE, common: MUTE };
+    const { onBroken: _, ...pooled } = { ...options, warnings: MUTE, common: MUTE, pingKeys: undefined };
     this.replicaPool = new ReplicaPool(() => new RedisConnection(pooled), commandTimeoutMs, options.common ?? MUTE);
   }
 
@@ -97,8 +106,8 @@ export class RedisConnection {
     return send(this, false);
   }
 
-  lockServers(prefix: string): readonly LockServer[] {
-    return [{ server: this, name: '', scratch: scratchKey(prefix) }];
+  lockServers(): readonly LockServer[] {
+    return [{ server: this, name: '' }];
   }
 
   get capabilities(): Capabilities {
@@ -143,6 +152,26 @@ export class RedisConnection {
     return new Promise((resolve) => {
       this.sender.add({ script, name, keys, args, stillWanted, asking, onSettled, resolve } as unknown as ScriptCall);
     });
+  }
+
+  /** Checks whether the server can serve locks. Never rejects. */
+  async ping(withinMs: number): Promise<Pong> {
+    const keys = this.options.pingKeys?.();
+    return keys ? ping(this, keys, withinMs) : { roundTripMs: undefined, error: undefined };
+  }
+
+  /** Creates a watch that logs under this server's name, and ends with this connection. */
+  watch<Cause extends Refusal>(probe: Probe<Cause>): RefusalWatch<Cause> {
+    const watch = new RefusalWatch(probe, this.options.warnings);
+    this.watches.push(watch);
+    return watch;
+  }
+
+  /** See {@link Backlog.admits}. */
+  admits(): boolean {
+    if (this.backlog.admits()) return true;
+    this.refusals.onRefused(OVERLOADED);
+    return false;
   }
 
   /** Drops the connection and its backlog if replies take as long as a silent server is given. */
@@ -212,14 +241,22 @@ export class RedisConnection {
 
   /** Closes the connection to a node that no longer has slots. Waiting callers can retry, and reach another node. */
   async retire(): Promise<void> {
+    for (const watch of this.watches) watch.stop();
     await Promise.all([this.replicaPool.retire(), this.link.close(true)]);
   }
 
   /** Closes the connection, and rejects the callers that wait for it. */
   async close(): Promise<void> {
     this.flush();
+    for (const watch of this.watches) watch.stop();
     await Promise.all([this.replicaPool.close(), this.link.close(false)]);
   }
+
+  private readonly probe: Probe<LockUnavailableError> = async () => {
+    const { error } = await this.ping(this.options.commandTimeoutMs);
+    if (!error) return 'accepted';
+    return !this.failure && toProblem(error).reason === 'refusing' ? error : 'unknown';
+  };
 
   private readonly recover = async (call: ScriptCall, error: unknown, used: Capabilities): Promise<unknown> => {
     const { script, name, keys, args, stillWanted, asking } = call;
@@ -228,6 +265,8 @@ export class RedisConnection {
       await adapter.recover(name, error, used);
       return this.run(script, name, keys, args, stillWanted, asking);
     }
+    // A ping tries only the commands of a free lock, and a permission may be missing for any other.
+    if (explainRedisError(error)) this.refusals.onRefused(isDenied(error) ? toUnavailable(name, error) : undefined);
     // This script may have run in part, so it isn't resent. The probe adapts the scripts for later calls.
     if (!used.perSlot && spansSlots(error)) await adapter.probe();
     if (!mayBeForeignData(error) || script.sha === lookScript.sha)

@@ -18,7 +18,7 @@ export interface Servers {
   serverFor(lock: string): RedisConnection | undefined;
 
   /** The servers that store the locks, as far as they are known. */
-  lockServers(prefix: string): readonly LockServer[];
+  lockServers(): readonly LockServer[];
 
   /** Why the server is unavailable or, in a Cluster, why no node is known. */
   readonly failure: LockUnavailableError | undefined;

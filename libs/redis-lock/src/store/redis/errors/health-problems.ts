@@ -32,6 +32,12 @@ export function toProblems(servers: ServerFailures, needed: number, degradedEffe
   return [{ reason, message: `${summary}: ${message}` }];
 }
 
+/** The problem of servers that pass a ping, but keep refusing other commands. */
+export function toPartialProblems(servers: ServerFailures): readonly LockProblem[] {
+  const error = servers.find((each) => each !== undefined);
+  return error ? [{ reason: 'partly_refusing', message: toSentence(withoutReply(error.what)) }] : [];
+}
+
 /** Leaves out the message of the server or the socket, because it may contain an address, a user or a key. */
 export function toProblem(error: LockUnavailableError): LockProblem {
   const { cause, retryable, what } = error;

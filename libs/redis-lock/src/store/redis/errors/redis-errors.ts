@@ -42,6 +42,8 @@ const CROSS_SLOT: KnownError = {
 /** The replies to WAIT of a master that is demoted during the command, or just before. */
 const DEMOTED = /^(UNBLOCKED|ERR WAIT cannot be used with) /;
 
+const DENIED = /^(NOPERM |ERR The user executing the script can't |ERR ACL failure in script)/;
+
 const KNOWN_ERRORS: readonly KnownError[] = [
   transient(/^LOADING /, 'Redis is still loading its data'),
   transient(/^BUSY /, 'Redis is busy with a long-running script'),
@@ -79,11 +81,7 @@ const KNOWN_ERRORS: readonly KnownError[] = [
     ),
     mayHaveRun: false,
   },
-  permanent(
-    /^(NOPERM |ERR The user executing the script can't |ERR ACL failure in script)/,
-    'the Redis user lacks a permission',
-    'see the ACL in docs/redis-setups.md',
-  ),
+  permanent(DENIED, 'the Redis user lacks a permission', 'see the ACL in docs/redis-setups.md'),
   permanent(
     /^ERR Unknown (\w+ )?command called from (Lua )?script/i,
     'this Redis lacks a command that locks need',
@@ -178,6 +176,11 @@ export function explainRedisError(error: unknown): string | undefined {
 export function isPermanent(error: unknown): boolean {
   const text = toText(isLockError(error) ? error.cause : error);
   return findKnownError(text)?.retryable === false;
+}
+
+/** Whether the Redis user lacks a permission. */
+export function isDenied(error: unknown): boolean {
+  return DENIED.test(unwrapScriptError(toText(error)));
 }
 
 /** The message of a server that refuses connections, for the log, with the remedy if one is known. */

@@ -11,6 +11,8 @@ export const keepTraceScript = defineScript<readonly [text: string, keepMs: numb
   ['trace'],
   lua`
 if redis.call('GET', KEYS[trace]) and redis.call('PTTL', KEYS[trace]) == -1 then return end
+-- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
+redis.call('PEXPIRE', KEYS[trace], ARGV[2])
 redis.call('SET', KEYS[trace], ARGV[1], 'PX', ARGV[2])
 `,
   () => undefined,

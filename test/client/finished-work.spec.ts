@@ -1,0 +1,141 @@
+import { describe, expect, jest, test } from '@jest/globals';
+import { LockUnavailableError, MemoryLockStore } from 'nestjs-redis-lock';
+import { expectBetween } from '../support/bounds.js';
+import { recordEvents, rejection, timed } from '../support/outcomes.js';
+import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
+import { knownProblems, reasonsOf } from './health/until-health.js';
+
+const logged = ({ warnings }: VirtualFixture, code: string): string[] =>
+  warnings.filter((line) => line.startsWith(`[${code}]`));
+
+describe.each(['down', 'MISCONF', 'NOREPLICAS', 'READONLY'] as const)('Work that ends while Redis is %s', (how) => {
+  const fixture = VirtualFixture.use();
+
+  /** Work whose last step begins the trouble. */
+  const troubleFor = (ms: number) => (): string => {
+    const server = fixture.servers[0]!;
+    if (how !== 'down') server.refusal = how;
+    void fixture.sleep(ms).then(how === 'down' ? fixture.stopServers() : () => (server.refusal = undefined));
+    return 'done';
+  };
+
+  test('has its result stored when the trouble ends, and the delay is logged once', async () => {
+    const locks = fixture.client();
+    const { result, ms } = await timed(async () => locks.idempotent('pay', troubleFor(8_000)));
+    expect([result, await locks.idempotent('pay', () => 'again')]).toEqual(['done', 'done']);
+    expectBetween(ms, 8_000, 9_500);
+    expect(logged(fixture, 'WRITE_DELAYED')).toEqual([expect.stringContaining('"pay" has ended, but its record')]);
+  });
+
+  test('logs no delay for a moment of trouble', async () => {
+    await fixture.client().idempotent('pay', troubleFor(200));
+    await fixture.sleep(5_000);
+    expect([...logged(fixture, 'WRITE_DELAYED'), ...logged(fixture, 'REDIS_REFUSING')]).toEqual([]);
+  });
+
+  test('is not reported as an abandoned run', async () => {
+    const locks = fixture.client();
+    expect(await locks.guard('report', troubleFor(8_000))()).toBe('done');
+    await fixture.sleep(40_000);
+    await fixture.client().guard('report', () => undefined)();
+    expect(logged(fixture, 'TASK_ABANDONED')).toEqual([]);
+  });
+
+  test('returns the result of a plain task whose lease ends first, and logs that it is not recorded', async () => {
+    const run = fixture.client().guard('report', troubleFor(20_000), { ttl: '5s' });
+    const { result, ms } = await timed(async () => run());
+    expect(result).toBe('done');
+    expectBetween(ms, 4_900, 6_300);
+    expect(logged(fixture, 'RESULT_NOT_RECORDED')).toHaveLength(1);
+  });
+
+  test.each([
+    ['release', undefined, 0],
+    ['hand-off', '1m', 50_000],
+  ] as const)('has its %s resent in the background', async (kind, keep, leftMs) => {
+    const lock = await fixture.client().acquire('order');
+    if (keep) lock.serialize({ keep });
+    troubleFor(5_000)();
+    const [{ result, ms }] = await Promise.all([timed(async () => lock.release()), fixture.sleep(10_000)]);
+    expect(result).toBe('unknown');
+    expect(ms).toBeLessThan(1_010);
+    expectBetween(Math.max(0, await fixture.lease('order')), leftMs, leftMs * 1.02);
+    expect(logged(fixture, 'WRITE_DELAYED')).toEqual([expect.stringContaining(`its ${kind} is not stored`)]);
+  });
+});
+
+describe('A store that renews leases but refuses results for good', () => {
+  const fixture = VirtualFixture.use('memory');
+
+  function client() {
+    const store = new MemoryLockStore();
+    fixture.closeLater(async () => store.close());
+    jest.spyOn(store.answers, 'keep').mockRejectedValue(new LockUnavailableError('pay', 'no', { retryable: false }));
+    return fixture.client({ store, shutdown: { drain: '3s' } });
+  }
+
+  test.each([
+    ['maxHold', 50_000],
+    ['shutdown', 43_000],
+  ])('leaves the call its lock until %s', async (reason, atMs) => {
+    const locks = client();
+    const call = timed(async () => rejection(locks.idempotent('pay', () => 'done', { maxHold: '50s' })));
+    await fixture.sleep(40_000);
+    expect(await locks.isLocked('pay')).toBe(true);
+    // Nest only begins the shutdown until its server has answered every request.
+    if (reason === 'shutdown') locks.engine.shutdown.begin();
+    const { result, ms } = await call;
+    expect(result).toMatchObject({ code: 'LOCK_LOST', reason, result: 'done' });
+    expectBetween(ms, atMs, atMs + 500);
+    expect(logged(fixture, 'RESULT_NOT_RECORDED')).toEqual([expect.stringContaining('done but not recorded')]);
+  });
+
+  test('lets a plain task run without a record', async () => {
+    const { result, ms } = await timed(client().guard('report', () => 'done'));
+    expect([result, ms]).toEqual(['done', 0]);
+  });
+});
+
+describe('A plain task whose lock was taken during its work', () => {
+  const fixture = VirtualFixture.use();
+
+  test('still throws', async () => {
+    const run = fixture.client().guard('report', async () => fixture.redis.del(fixture.redisKey('scheduler:report')));
+    expect(await rejection(run())).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
+  });
+});
+
+describe('On Redlock', () => {
+  const fixture = VirtualFixture.use('redlock');
+
+  test("a task's history is resent after an outage", async () => {
+    await fixture.client().guard('report', async () => {
+      void fixture.sleep(5_000).then(fixture.stopServers());
+      await fixture.sleep(100);
+    })();
+    await fixture.sleep(10_000);
+    const key = `${fixture.redisKey('scheduler:report:runs')}:trace`;
+    const stored = await Promise.all(fixture.servers.map(async ({ redis }) => redis.get(key)));
+    expect(stored.flatMap((text) => JSON.parse(text ?? '[]'))).toHaveLength(1);
+  });
+
+  test('one full server is logged and shown although no caller fails, and clears without calls', async () => {
+    const locks = fixture.client();
+    const refused = recordEvents(locks, 'refused');
+    await fixture.sleep(100);
+    fixture.servers[1]!.refusal = 'OOM';
+    await locks.run('order', () => undefined);
+    await fixture.sleep(1_900);
+    expect([fixture.warnings, knownProblems(locks)]).toEqual([[], []]);
+    await fixture.sleep(200);
+    expect(reasonsOf({ problems: knownProblems(locks) })).toEqual(['node_away']);
+    await fixture.sleep(5_000);
+    fixture.servers[1]!.refusal = undefined;
+    await fixture.sleep(1_010);
+    expect([refused, knownProblems(locks)]).toEqual([[], []]);
+    expect(fixture.warnings).toEqual([
+      expect.stringMatching(/^\[REDIS_REFUSING] Node 2 of 3: .*out of memory/),
+      '[REDIS_RECOVERED] Node 2 of 3: Redis accepts locks again.',
+    ]);
+  });
+});

@@ -1,0 +1,37 @@
+import { afterEach, expect, test } from '@jest/globals';
+import { LockFixture } from '../../../support/lock-fixture.js';
+import { rejection } from '../../../support/outcomes.js';
+import { describeWithRedisServer } from '../../../support/redis.js';
+
+describeWithRedisServer('A Redis that runs out of memory during the work', () => {
+  const fixture = LockFixture.use();
+  const fill = async (): Promise<unknown> => fixture.redis.config('SET', 'maxmemory', '1');
+  afterEach(async () => fixture.redis.config('SET', 'maxmemory', '0'));
+
+  test('stores its result, but refuses new work', async () => {
+    const client = fixture.client();
+    expect(await client.idempotent('pay', fill)).toBe('OK');
+    expect(await client.idempotent('pay', () => 'again')).toBe('OK');
+    expect(await rejection(client.idempotent('refund', () => 1, { wait: 0 }))).toMatchObject({
+      what: expect.stringContaining('out of memory'),
+    });
+  });
+
+  test("records a task's success", async () => {
+    await fixture.client().guard('report', fill)();
+    const record = await fixture.redis.get(`${fixture.redisKey('scheduler:report')}:answer`);
+    expect(JSON.parse(record ?? '{}')).toMatchObject({ lastSuccess: expect.any(Number) });
+  });
+
+  test('keeps the key locked for minHold and for keep', async () => {
+    const client = fixture.client();
+    const locks = await Promise.all([
+      client.acquire('passed'),
+      client.acquire('plain', { minHold: '20s' }),
+      client.acquire('shared', { minHold: '20s', permits: 2 }),
+    ]);
+    locks[0].serialize({ keep: '20s' });
+    await fill();
+    for (const lock of locks) expect(await lock.release()).toBe('kept');
+  });
+});
