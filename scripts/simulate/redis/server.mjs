@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { compileLua } from './lua.mjs';
 import { RedisData } from './data.mjs';
 import { optionsOf, refuse, refuseAny } from './refusals.mjs';
+import { refusingWrites, REPLIES } from './refused-writes.mjs';
 
 /** What the server says about itself. */
 const INFO = 'redis_version:7.0.15\r\nrole:master\r\nloading:0\r\nmaxmemory_policy:noeviction\r\n';
@@ -31,6 +32,8 @@ function digestOf(lua) {
 /** A Redis server that runs the library's own scripts. */
 export class RedisServer {
   isUp = true;
+  /** Why it refuses writes, if it does. @type {import('./refused-writes.mjs').Refusal | undefined} */
+  refusal;
   /** How long each connection needs for one argument of a command, in ms, so that callers can overload it. */
   argumentMs = 0;
   data = new RedisData(this);
@@ -83,6 +86,7 @@ export class RedisServer {
         return INFO;
       case 'ping':
         refuseAny('PING', args);
+        if (this.refusal === 'MISCONF') throw new Error(REPLIES.MISCONF);
         return 'PONG';
       case 'subscribe':
         for (const channel of /** @type {string[]} */ (args)) {
@@ -97,9 +101,9 @@ export class RedisServer {
 
   /** @param {string} name @param {readonly Arg[]} args @param {number} now */
   #runOnData(name, args, now) {
-    const command = Reflect.get(this.data, name);
-    if (typeof command !== 'function') refuse(name);
+    if (typeof Reflect.get(this.data, name) !== 'function') refuse(name);
     this.tick(now);
+    const command = Reflect.get(refusingWrites(this.data, this.refusal), name);
     return answerOf(command.apply(this.data, args.map(String)));
   }
 
@@ -126,7 +130,7 @@ export class RedisServer {
     /** @type {unknown[]} */
     const argv = [0];
     for (let index = 2 + count; index < args.length; index++) argv.push(String(args[index] ?? ''));
-    return answerOf(script.run(this.data, keys, argv));
+    return answerOf(script.run(refusingWrites(this.data, this.refusal), keys, argv));
   }
 
   /** @param {string} channel @param {string} message */

@@ -1,11 +1,14 @@
 import { expect, test } from '@jest/globals';
-import type { Redis } from 'ioredis';
+import { Redis } from 'ioredis';
 import { randomOf } from '../../../scripts/lib/campaign/plan.mjs';
+import { REFUSALS, refuseWrites } from '../../../scripts/lib/campaign/refusals.mjs';
+import { startRedis } from '../../../scripts/lib/redis-server.mjs';
 import { RedisServer } from '../../../scripts/simulate/redis/server.mjs';
 import { Machine } from '../../../scripts/simulate/world/machine.mjs';
 import { acquireScript } from '../../../libs/redis-lock/src/store/redis/scripts/acquire.js';
 import { inspectScript } from '../../../libs/redis-lock/src/store/redis/scripts/inspect.js';
 import { handOffScript, joinScript } from '../../../libs/redis-lock/src/store/redis/scripts/join.js';
+import { pingScript } from '../../../libs/redis-lock/src/store/redis/scripts/ping.js';
 import { releaseScript } from '../../../libs/redis-lock/src/store/redis/scripts/release.js';
 import { renewAllScript, renewScript } from '../../../libs/redis-lock/src/store/redis/scripts/renew.js';
 import { storeResultScript } from '../../../libs/redis-lock/src/store/redis/scripts/store-result.js';
@@ -136,7 +139,44 @@ describeWithRedis('The simulated Redis', () => {
       }
     },
   );
+
+  test.each(REFUSALS)('refuses the same commands as Redis, and then recovers: %s', async (refusal) => {
+    const server = await startRedis();
+    const redis = new Redis(server.url);
+    const simulated = new RedisServer(new Machine('simulated'));
+    const compare = async (name: string, ...args: string[]): Promise<unknown> => {
+      const real = await redis.call(name, ...args).catch(kindOfError);
+      expect([name, args, attempt(() => simulated.run(name, args, 0, NOBODY))]).toEqual([name, args, real]);
+      return real;
+    };
+    const ping = async (): Promise<unknown> => compare('eval', pingScript.lua, '2', 'ping', 'fence');
+    try {
+      const recover = await refuseWrites(async (name, ...args) => redis.call(name, ...args), refusal);
+      simulated.refusal = refusal;
+      expect(await ping()).toBe(refusal);
+      await compare('PING');
+      for (const command of COMMANDS) {
+        const [name = '', ...args] = command.split(' ');
+        const words = `'${command.replaceAll(' ', "', '")}'`;
+        await compare(name, ...args);
+        await compare('eval', `return redis.call(${words})`, '0');
+        await compare('eval', `return type(redis.pcall(${words}))`, '0');
+        await compare('eval', `redis.pcall(${words}) return redis.call('SET', 'other', 'v')`, '0');
+      }
+      await recover();
+      simulated.refusal = undefined;
+      expect(await ping()).toBe(0);
+    } finally {
+      redis.disconnect();
+      await server.stop();
+    }
+  });
 });
+
+const COMMANDS = [
+  'SET k v, SET k v XX, HSET k f v, ZADD k XX 1 m, DEL k, HDEL k f, PEXPIRE k 1, ZREM k m, ZPOPMIN k',
+  'GET k, EXISTS k, PTTL k, HGET k f, HMGET k f, HKEYS k, ZCARD k, ZSCORE k m, ZRANGE k 0 1, PUBLISH c m',
+].flatMap((line) => line.split(', '));
 
 const NOBODY = { hear: (): void => undefined };
 
@@ -150,7 +190,7 @@ function attempt(run: () => unknown): unknown {
 
 /** Redis adds where in the script an error was. */
 function kindOfError(error: unknown): string {
-  return /WRONGTYPE|FOREIGN/.exec(String(error))?.[0] ?? String(error);
+  return /WRONGTYPE|FOREIGN|OOM|MISCONF|NOREPLICAS|READONLY/.exec(String(error))?.[0] ?? String(error);
 }
 
 /** The same value, with the lengths of time of the other one where they differ by less than a moment. */

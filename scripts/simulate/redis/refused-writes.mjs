@@ -1,0 +1,32 @@
+/** @typedef {keyof typeof REPLIES} Refusal why a server that is up refuses writes */
+
+export const REPLIES = {
+  OOM: "OOM command not allowed when used memory > 'maxmemory'.",
+  MISCONF: "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk.",
+  NOREPLICAS: 'NOREPLICAS Not enough good replicas to write.',
+  READONLY: "READONLY You can't write against a read only replica.",
+};
+
+const GROWING = ['SET', 'HSET', 'ZADD'];
+const WRITES = [...GROWING, 'DEL', 'HDEL', 'PEXPIRE', 'ZREM', 'ZPOPMIN'];
+
+/**
+ * The data as one script or command sees it. A full server refuses only what can grow its memory, and lets a script
+ * continue after any write, even one that changed nothing.
+ *
+ * @param {import('./data.mjs').RedisData} data
+ * @param {Refusal | undefined} refusal
+ */
+export function refusingWrites(data, refusal) {
+  if (!refusal) return data;
+  let refused = refusal === 'OOM' ? GROWING : WRITES;
+  return new Proxy(data, {
+    get:
+      (_, /** @type {string} */ name) =>
+      (/** @type {unknown[]} */ ...args) => {
+        if (refused.includes(name)) throw new Error(REPLIES[refusal]);
+        if (WRITES.includes(name)) refused = [];
+        return Reflect.get(data, name).apply(data, args);
+      },
+  });
+}
