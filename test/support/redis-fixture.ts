@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis';
 import type { LockClient } from 'nestjs-redis-lock';
 import { EventEmitter } from 'node:events';
 import { Monitor } from '../../libs/redis-lock/src/engine/observing/monitor.js';
+import { ThrottledLog } from '../../libs/redis-lock/src/engine/observing/throttled-log.js';
 import { LinkedList } from '../../libs/redis-lock/src/shared/linked-list.js';
 import { Deadlines } from '../../libs/redis-lock/src/shared/deadlines.js';
 import { ClientFixture } from './client-fixture.js';
@@ -117,7 +118,7 @@ export function keptBy(client: LockClient): string[] {
     // Statistics stay, within their bounds (lock-counts.spec.ts).
     if (value instanceof Monitor) return;
     // So do the sites that have had their one warning (overlap-warnings.spec.ts).
-    if (value instanceof Warnings) return;
+    if (value instanceof Warnings || value instanceof ThrottledLog) return;
     // Its timers end by themselves within a second (deadlines.spec.ts), so only their waiters count.
     if (value instanceof Deadlines) look([...(Reflect.get(value, 'lists') as Map<number, object>).values()], path);
     else if (value instanceof Map || value instanceof Set || value instanceof LinkedList)
