@@ -30,12 +30,12 @@ const TYPES: [name: string, backend: Backend, call: Call][] = [
 /** One holder at a time serves about 16 calls a second. */
 const WORK_MS = 40;
 const CALM_RATE = 6;
-const HIGH_RATE = 80;
+const HIGH_RATE = 200;
 
 /** The default `wait`, within which the callers of the trouble leave, and the time to reconnect. */
 const RECOVERY_MS = 7_000;
 
-describe.each(TYPES)('Calls for %s that keep arriving', (name, backend, call) => {
+describe.each(TYPES)('Calls for %s that keep arriving', (_, backend, call) => {
   const fixture = VirtualFixture.use(backend);
   const work = async (): Promise<void> => fixture.sleep(WORK_MS);
 
@@ -56,11 +56,10 @@ describe.each(TYPES)('Calls for %s that keep arriving', (name, backend, call) =>
 
   test('are served through an overload of their key, and all succeed after it', async () => {
     const traffic = await start();
-    const rate = name.includes('semaphore') ? 2 * HIGH_RATE : HIGH_RATE;
     // Until the first callers reach their deadline, the lock serves all that it can.
-    const { served: capacity } = await traffic.offer(rate, 4_000);
-    await traffic.offer(rate, 4_000);
-    const { served, errors } = await traffic.offer(rate, 4_000);
+    const { served: capacity } = await traffic.offer(HIGH_RATE, 3_000);
+    await traffic.offer(HIGH_RATE, 3_000);
+    const { served, errors } = await traffic.offer(HIGH_RATE, 3_000);
     expect(served).toBeGreaterThan(capacity / 2);
     await expectRecovery(traffic);
     for (const error of await errors) expect(error).toMatchObject({ code: 'LOCK_TIMEOUT' });

@@ -79,7 +79,10 @@ export class LockEngine {
     const inbox = new Inbox(
       store,
       this.instance,
-      (grant) => releases.releaseInBackground({ ...grant, minHoldMs: 0, leaseMs: GRANT_LEASE_MS }),
+      (grant) => {
+        releases.releaseInBackground({ ...grant, minHoldMs: 0, leaseMs: GRANT_LEASE_MS });
+        this.queues.find(grant.key, grant.share)?.onTurnMissed();
+      },
       (notice) => this.keeper.onForcedRelease(notice),
     );
     const memberPrefix = this.instance + memberSeparator(store);

@@ -68,7 +68,7 @@ export class PendingRequests implements Iterable<LockRequest> {
           fail(error);
         },
         createTimeoutError: (waitedMs) => queueTimeoutError(queue, request, waitedMs, this.deps.retainer),
-        hasItsTurn: () => queue.isConfirmingFor(request),
+        hasItsTurn: () => queue.isTurnOf(request),
       };
       queue.add(request);
     });

@@ -50,6 +50,12 @@ export class LinkedList<T extends object> implements Iterable<T> {
     return found;
   }
 
+  find(matches: (value: T) => boolean): T | undefined {
+    let link = this.head;
+    while (link?.value && !matches(link.value)) link = link.next;
+    return link?.value;
+  }
+
   add(value: T): Link<T> {
     const link = new Link(this, value);
     link.previous = this.tail;

@@ -6,6 +6,8 @@ import type { LockRequest } from './request.js';
 
 /** A contender for one specific request, which is fair or makes a single attempt. */
 export class DedicatedContender extends Contender {
+  /** Whether a caller just ahead of it has missed its turn. */
+  isNext = false;
   private retryPolicy: RetryPolicy | undefined;
 
   constructor(

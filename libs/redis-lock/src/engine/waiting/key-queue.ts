@@ -223,8 +223,18 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
     return this.requests.firstOf([...this.contenders].filter(({ isWaiting }) => !isWaiting).length);
   }
 
-  /** Whether a caller's lease is being confirmed. */
-  isConfirmingFor(request: LockRequest): boolean {
+  /**
+   * A grant has arrived for a caller that had just left, so the next one here is about to get its own. If that one left
+   * on time too, the grants would keep chasing the deadlines along the queue.
+   */
+  onTurnMissed(): void {
+    const next = this.dedicated.find(({ isWaiting, isNext }) => isWaiting && !isNext);
+    if (next) next.isNext = true;
+  }
+
+  /** Whether a caller's lease is being confirmed, or its grant is expected next. */
+  isTurnOf(request: LockRequest): boolean {
+    if (request.contender instanceof DedicatedContender && request.contender.isNext) return true;
     return request.contender ? !request.contender.isWaiting : this.enteringRequests().includes(request);
   }
 

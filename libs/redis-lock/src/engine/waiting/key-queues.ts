@@ -22,6 +22,11 @@ export class KeyQueues {
     return share ? this.sharedQueue(key, share) : this.exclusiveQueue(key);
   }
 
+  /** Like {@link of}, but creates no queue. */
+  find(key: string, share: Share | undefined): KeyQueue | undefined {
+    return share ? this.shared.get(key)?.get(share.permits) : this.exclusive.get(key);
+  }
+
   /** Makes all callers that wait for permits of a lock poll the store. */
   pollWaiters(key: string): void {
     for (const queue of this.shared.get(key)?.values() ?? []) queue.pollAll();

@@ -28,7 +28,7 @@ export interface Waiting {
   onStop(error: LockError): void;
   /** Creates the error for a caller whose deadline has passed. The error depends on what the caller is waiting for. */
   createTimeoutError(waitedMs: number): LockError;
-  /** Whether the store has granted the lock for this caller, and only the confirmation is missing. */
+  /** Whether the caller is about to get the lock. */
   hasItsTurn?(): boolean;
 }
 
