@@ -37,7 +37,7 @@ const LONG = [
   // The example app, except for its start and one route
   'flash-sale/(catalogue|labels|node|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',
   // An app for each of many combinations, or with another library
-  'nest/entry-points/(bullmq-recipe|transactional)',
+  'nest/entry-points/(bullmq-recipe|grpc|transactional)',
   'nest/guest',
   'nest/handlers/other-interceptors',
   'nest/http/interceptors',
@@ -50,7 +50,7 @@ const LONG = [
   'store/contract/(valkey|versions)',
   'store/redis/lua-5.4',
   'store/redis/topologies/valkey-rights',
-  'transactions/postgres',
+  '(transactions|typeorm)/postgres',
   // The examples in the manual, the packed package, and earlier releases
   '(docs|docs-run|getting-started)',
   'package/(api-reference|bundled-app|command-line|links|package|public-surface|store-entry)',

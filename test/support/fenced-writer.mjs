@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { createInterface } from 'node:readline';
 import { DataSource, EntitySchema } from 'typeorm';
 
-const { url, prefix, to, database, service } = JSON.parse(process.argv[2] ?? '{}');
+const { url, prefix, to, type, database, service } = JSON.parse(process.argv[2] ?? '{}');
 
 /** @param {string} event @param {object} [details] */
 const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
@@ -26,7 +26,7 @@ const targets = {
     };
   },
   async typeorm() {
-    const source = await new DataSource({ type: 'mariadb', url: database, entities: [Item] }).initialize();
+    const source = await new DataSource({ type, url: database, entities: [Item] }).initialize();
     return {
       write: async (lock) => fencedUpdate(source.manager, Item, { id: 1 }, { stock: 0 }, lock),
       end: () => source.destroy(),

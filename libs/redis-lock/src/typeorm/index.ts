@@ -23,7 +23,7 @@ export interface FencedUpdateOptions {
 /**
  * Updates rows unless a later holder of the lock has written them, and stores the fencing token in them. It's a single
  * `UPDATE … WHERE … AND (fence IS NULL OR fence <= token)`, and runs in the manager's transaction if there is one. For
- * MySQL and MariaDB.
+ * MySQL, MariaDB and PostgreSQL.
  * @param manager that of a DataSource or a transaction, or `repository.manager`.
  * @param where selects the rows, and must have a condition. A value of `null` or `undefined` matches no row. If it
  * matches several, those that a later holder has written are left alone.
@@ -58,7 +58,7 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
   // Both statements share the condition: each `where()` applies a column's transformer to its operator again, in place.
   const update = manager.createQueryBuilder().update(entity).where(condition);
   // An UPDATE also matches soft-deleted rows.
-  const query = update.clone().select('1').withDeleted();
+  const query = update.clone().select('1').withDeleted().setOption('disable-global-order').cache(false);
   const isEmpty = typeof where !== 'object' || Object.values(where ?? {}).every((value) => value === undefined);
   if (isEmpty || NO_CONDITION.test(query.getQuery())) {
     throw new LockArgumentError(
@@ -76,8 +76,9 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
   // Some databases count the rows that matched, others only those that changed.
   if (affected !== 0) return affected ?? 0;
   query.select(`MIN(COALESCE(${fence}, 0))`, 'oldest').addSelect(`MAX(${fence})`, 'newest');
-  // Inside a transaction, a plain read may return a snapshot from before the later holder's write.
-  if (manager.queryRunner?.isTransactionActive) query.setLock('pessimistic_read');
+  // In a transaction of MySQL, a plain read may see an older snapshot than the UPDATE did. In PostgreSQL it can't.
+  const isMysql = /mysql|mariadb/u.test(manager.connection.options.type);
+  if (isMysql && manager.queryRunner?.isTransactionActive) query.setLock('pessimistic_read');
   const { oldest = null, newest } = (await query.getRawOne<Record<'oldest' | 'newest', unknown>>()) ?? {};
   if (oldest !== null && Number(oldest) > token) throw new FencedError(name, token, Number(newest));
   if (oldest !== null && refusal)

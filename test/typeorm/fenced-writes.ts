@@ -2,10 +2,10 @@ import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globa
 import { FencedError, LockArgumentError } from 'nestjs-redis-lock';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { DataSource, EntityManager, EntitySchema, In, IsNull, LessThan, Raw } from 'typeorm';
-import { startMariadb, type MariadbServer } from '../../scripts/lib/servers.mjs';
+import { startMariadb, startPostgres } from '../../scripts/lib/servers.mjs';
 import { LockFixture } from '../support/lock-fixture.js';
 import { rejection } from '../support/outcomes.js';
-import { describeWithMariadb, describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedisServer } from '../support/redis.js';
 
 interface Row {
   id: number;
@@ -19,6 +19,8 @@ interface Row {
 const Shelf = new EntitySchema<{ id: number }>({ name: 'shelf', columns: { id: { type: 'int', primary: true } } });
 const Item = new EntitySchema<Row>({
   name: 'item',
+  // A default order must not reach the query for the tokens.
+  orderBy: { deletedAt: 'DESC' },
   columns: {
     id: { type: 'int', primary: true },
     stock: { type: 'int' },
@@ -28,7 +30,7 @@ const Item = new EntitySchema<Row>({
       default: 0,
       transformer: { to: (euros) => euros && euros * 100, from: (cents) => cents / 100 },
     },
-    deletedAt: { type: 'datetime', deleteDate: true, nullable: true },
+    deletedAt: { type: Date, name: 'deleted_at', deleteDate: true, nullable: true },
   },
   relations: { shelf: { type: 'many-to-one', target: 'shelf', createForeignKeyConstraints: false } },
 });
@@ -38,21 +40,21 @@ const Unfenced = new EntitySchema<{ id: number }>({
 });
 const column = { column: 'token' };
 
-describeWithMariadb('fencedUpdate', () => {
-  describeWithRedisServer('on MariaDB', () => {
+export function describeFencedWrites(type: 'mariadb' | 'postgres'): void {
+  describeWithRedisServer(`on ${type}`, () => {
     const fixture = LockFixture.use();
-    let mariadb: MariadbServer;
+    let database: { url: string; stop(): Promise<void> };
     const sources: DataSource[] = [];
 
     beforeAll(async () => {
-      mariadb = await startMariadb();
+      database = await (type === 'mariadb' ? startMariadb() : startPostgres());
       sources.push(await connect(), await connect({ flags: ['-FOUND_ROWS'] }));
       await source().synchronize();
     });
 
     afterAll(async () => {
       await Promise.all(sources.map(async (each) => each.destroy()));
-      await mariadb?.stop();
+      await database?.stop();
     });
 
     beforeEach(async () => {
@@ -65,7 +67,7 @@ describeWithMariadb('fencedUpdate', () => {
     });
 
     const connect = async (more: object = {}): Promise<DataSource> =>
-      new DataSource({ type: 'mariadb', url: mariadb.url, entities: [Item, Shelf, Unfenced], ...more }).initialize();
+      new DataSource({ type, url: database.url, entities: [Item, Shelf, Unfenced], ...more }).initialize();
     const source = (): DataSource => sources[0] as DataSource;
     const row = async (id: number): Promise<Row> => {
       const { stock, token } = await source().getRepository(Item).findOneByOrFail({ id });
@@ -74,7 +76,7 @@ describeWithMariadb('fencedUpdate', () => {
 
     test('rejects the late write of a holder that was suspended beyond its lease', async () => {
       const { url } = fixture.server;
-      const config = { url, prefix: fixture.prefix, to: 'typeorm', database: mariadb.url };
+      const config = { url, prefix: fixture.prefix, to: 'typeorm', type, database: database.url };
       const late = fixture.process(new URL('../support/fenced-writer.mjs', import.meta.url), config);
       await late.waitForEvent('holding');
       late.kill('SIGSTOP');
@@ -109,7 +111,9 @@ describeWithMariadb('fencedUpdate', () => {
     test.each([0, 1])('accepts the same values again, however the driver counts rows (%i)', async (which) => {
       const { manager } = sources[which] as DataSource;
       await fencedUpdate(manager, Item, { id: 1 }, { stock: 9 }, 60, column);
-      expect(await fencedUpdate(manager, Item, { id: 1 }, { stock: 9 }, 60, column)).toBe(1 - which);
+      expect(await fencedUpdate(manager, Item, { id: 1 }, { stock: 9 }, 60, column)).toBe(
+        type === 'mariadb' ? 1 - which : 1,
+      );
       expect(await row(1)).toEqual({ id: 1, stock: 9, token: 60 });
     });
 
@@ -187,6 +191,14 @@ describeWithMariadb('fencedUpdate', () => {
       expect(await Promise.allSettled(calls)).not.toContainEqual(expect.objectContaining({ status: 'rejected' }));
     });
 
+    test('returns 0 in a transaction if no row matches, and the transaction goes on', async () => {
+      await source().transaction(async (manager) => {
+        expect(await fencedUpdate(manager, Item, { id: 2, stock: 0 }, { stock: 1 }, 60, column)).toBe(0);
+        expect(await fencedUpdate(manager, Item, { id: 2 }, { stock: 9 }, 60, column)).toBe(1);
+      });
+      expect(await row(2)).toEqual({ id: 2, stock: 9, token: 60 });
+    });
+
     test('is undone with the transaction', async () => {
       const failed = source().transaction(async (manager) => {
         await fencedUpdate(manager, Item, { id: 2 }, { stock: 0 }, 60, column);
@@ -223,4 +235,4 @@ describeWithMariadb('fencedUpdate', () => {
       await expect(refused).rejects.toThrow(message);
     });
   });
-});
+}
