@@ -4,6 +4,7 @@ import { formatForRoot, getLockServiceToken } from '../service/lock-service-toke
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 import { className, methodName, copyIdentity, type DecoratedMethod, type Method } from './decorated-method.js';
+import { isGrpcMessages, keepingMessages } from './grpc-messages.js';
 import {
   addMethodLock,
   ownMethodLocks,
@@ -105,7 +106,11 @@ function wrap(prototype: object, qualifiedName: string, original: Method, { inst
   const wrapper = function (this: object, ...args: never[]): unknown {
     const locks = (this as Partial<Record<symbol, LockService>> | undefined)?.[service];
     if (!locks) throw notBuiltByNest(qualifiedName);
-    return call(guardAgainstEmptyMock(locks, qualifiedName), () => original.apply(this, args), args, this, prototype);
+    const locked = (method: () => unknown): unknown =>
+      call(guardAgainstEmptyMock(locks, qualifiedName), method, args, this, prototype);
+    const first: unknown = args[0];
+    if (!isGrpcMessages(first)) return locked(() => original.apply(this, args));
+    return keepingMessages(first, (messages) => original.apply(this, args.with(0, messages as never)), locked);
   };
   lockWrappers.add(wrapper);
   return copyIdentity(wrapper, original);
