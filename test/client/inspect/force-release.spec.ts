@@ -10,6 +10,15 @@ import { waitFor } from '../../support/wait-for.js';
 describeWithRedisServer('forceRelease', () => {
   const fixture = StoreFixture.use();
 
+  test.each([{}, { permits: 1 }])("ends the client's own hold at once, before it has subscribed: %j", async (kind) => {
+    const client = fixture.client();
+    const lock = await client.acquire('deploy', { ...kind, ttl: '10m', renew: false });
+    const { released } = await client.forceRelease('deploy', { by: 'Ann' });
+    expect(released).toMatchObject([{ told: true, noticesWithinMs: 0 }]);
+    expect(lock.signal.reason).toMatchObject({ code: 'LOCK_LOST', reason: 'forced', by: 'Ann' });
+    expect(await client.tryRun('deploy', () => 1, kind)).toEqual({ ran: true, value: 1 });
+  });
+
   test("notifies the holder at once with the operator's name, and grants the lock to the next waiter", async () => {
     const [holder, next, admin] = [fixture.client(), fixture.client(), fixture.client()];
     await openInboxes(fixture, holder, next);

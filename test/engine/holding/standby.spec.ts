@@ -2,6 +2,8 @@ import { expect, test } from '@jest/globals';
 import type { RedisOptions } from 'ioredis';
 import type { LockClientOptions } from 'nestjs-redis-lock';
 import type * as Library from 'nestjs-redis-lock';
+import { Lease } from '../../../libs/redis-lock/src/engine/holding/hold.js';
+import { now } from '../../../libs/redis-lock/src/shared/clock.js';
 import { newPage, slotsIn, type Slot } from '../../../libs/redis-lock/src/thread/slots.js';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
@@ -28,6 +30,14 @@ describeWithRedisServer('A watchdog with a thread', () => {
       event: 'done',
     });
   });
+});
+
+test('A lease has no time left once the thread has found its lock gone', () => {
+  const standby = { isGone: false, until: undefined, set: () => {}, end: () => {} };
+  const lease = Object.assign(new Lease('order', 'web#1', 1, now(), 3_600_000, now()), { standbyLease: standby });
+  expect(lease.remainingMs).toBeGreaterThan(0);
+  standby.isGone = true;
+  expect(lease.remainingMs).toBe(0);
 });
 
 // A thread can only run compiled files, so here it can't start.

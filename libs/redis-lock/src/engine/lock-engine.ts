@@ -1,7 +1,8 @@
 import { elapsedSince, now } from '../shared/clock.js';
 import { Deadlines } from '../shared/deadlines.js';
 import { isLockError, LockShutdownError, type LockError } from '../shared/lock.errors.js';
-import { GRANT_LEASE_MS, type LockStore } from '../store/lock-store.js';
+import { clientOf } from '../store/layout.js';
+import { GRANT_LEASE_MS, type ForceReply, type LockStore } from '../store/lock-store.js';
 import { memberSeparator } from '../store/token-rationing.js';
 import { createCommandTimeout } from './commands/command-timeout.js';
 import { processName } from '../shared/process-name.js';
@@ -241,6 +242,15 @@ export class LockEngine {
   /** Makes all callers that wait for permits of a key poll the store, for example after the limit has changed. */
   pollWaiters(key: KeyName): void {
     this.queues.pollWaiters(key.text);
+  }
+
+  /** Applies this client's own `forceRelease` to its members, since its inbox may not be open yet. */
+  onForced(key: string, by: string, reply: ForceReply): ForceReply {
+    const isOwn = (member: string): boolean => clientOf(member) === this.instance;
+    const tell = (member: string, wasQueued: boolean): void => this.deps.inbox.forced({ key, member, by, wasQueued });
+    for (const member of reply.removed) if (isOwn(member)) tell(member, true);
+    for (const { member } of reply.released) if (isOwn(member)) tell(member, false);
+    return { ...reply, released: reply.released.map((each) => ({ ...each, told: each.told || isOwn(each.member) })) };
   }
 
   /** This client's holds on a key. */

@@ -88,7 +88,7 @@ class SlotLease implements StandbyLease {
   get until(): Moment | undefined {
     if (this.last) return this.last.until;
     const until = this.slot.get(FIELD.until);
-    if (until === 0 || this.slot.isGone) return undefined;
+    if (until === 0) return undefined;
     return { monotonic: until - time.machineNow() + time.now(), wall: this.slot.get(FIELD.untilWall) };
   }
 

@@ -22,8 +22,8 @@ interface Client {
 }
 
 const { pulse, clockOrigin } = workerData as { pulse: Pulse; clockOrigin: number };
-if (process.versions['bun']) {
-  // Bun starts this clock at zero in each thread, so set it to the owner's. Only this step relies on the wall clock.
+if (process.versions['bun'] || process.versions['deno']) {
+  // They start this clock at zero in each thread, so set it to the owner's. Only this step relies on the wall clock.
   const { machineNow } = time;
   const behindMs = time.wallNow() - machineNow() - clockOrigin;
   time.machineNow = () => machineNow() + behindMs;

@@ -187,7 +187,7 @@ export class HoldKeeper implements HoldOwner {
       lease.onEnded?.();
       // If Redis didn't reply, the clock decides whether the lock was still held.
       if (outcome === 'lost' || (outcome === 'unknown' && !wasHeld)) {
-        hold.lose(hold.remainingMs > 0 ? 'taken' : 'expired');
+        hold.lose(hold.remainingMs > 0 || lease.standbyLease?.isGone ? 'taken' : 'expired');
         return 'lost';
       }
       hold.end();

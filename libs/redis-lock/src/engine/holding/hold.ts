@@ -145,6 +145,7 @@ export class Lease {
 
   /** Like {@link remainingMs}, at a given moment. */
   remainingAt(at: Moment): number {
+    if (this.standbyLease?.isGone) return 0;
     const remainingMs = this.leaseMs - driftOf(this.leaseMs) - elapsedUntil(at, this.from);
     if (remainingMs > 0) return remainingMs;
     // The standby thread may have renewed the lease while the event loop was blocked.

@@ -21,7 +21,7 @@ export interface Standby {
 export interface StandbyLease {
   /**
    * When the lease ends at the earliest, after the standby thread's renewals. Undefined if that thread hasn't renewed
-   * it, or has found that the lock is gone.
+   * it.
    */
   readonly until: Moment | undefined;
   /** Whether the standby thread found that the lock is gone. */
