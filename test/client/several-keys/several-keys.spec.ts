@@ -52,12 +52,12 @@ describeWithRedisServer('Several keys at once', () => {
     });
   });
 
-  test('are limited to 100, not counting duplicates', async () => {
+  test('are limited to 250, not counting duplicates', async () => {
     const client = fixture.client();
-    const lock = await client.acquire(Array.from({ length: 100 }, (_, n) => `key ${n}`));
-    expect(lock.keys).toHaveLength(100);
+    const lock = await client.acquire(Array.from({ length: 250 }, (_, n) => `key ${n}`));
+    expect(lock.keys).toHaveLength(250);
     await lock.release();
-    const same = await client.acquire(Array.from({ length: 101 }, () => 'a'));
+    const same = await client.acquire(Array.from({ length: 251 }, () => 'a'));
     expect(same.keys).toEqual(['a']);
     expect(() => same.fencingToken).toThrow(LockArgumentError);
     await same.release();
@@ -173,7 +173,7 @@ describe('The times and commands of several keys: they', () => {
     ['no key', []],
     ['one that is empty', ['a', '']],
     ['one that is no key', ['a', 7]],
-    ['101', Array.from({ length: 101 }, (_, n) => `key ${n}`)],
+    ['251', Array.from({ length: 251 }, (_, n) => `key ${n}`)],
   ];
   test.each(wrong)('throw LockArgumentError before any command for an invalid list: %s', async (_, keys) => {
     const client = fixture.client();

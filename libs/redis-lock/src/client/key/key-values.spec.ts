@@ -44,6 +44,10 @@ test.each(['', ':int', ':uuid', ':lower'])(
 );
 
 test('keys beyond the limit are not validated', () => {
-  const keys = Array.from({ length: 101 }, (_, index) => `k:${index}`);
-  expect(() => LockKey.allOf([...keys, ''])).toThrow('Cannot lock 102 keys');
+  const keys = Array.from({ length: 251 }, (_, index) => `k:${index}`);
+  expect(() => LockKey.allOf([...keys, ''])).toThrow('Cannot lock 252 keys');
+});
+
+test('the error for no keys names the option for that', () => {
+  expect(() => LockKey.allOf([])).toThrow('set the option "when"');
 });

@@ -6,7 +6,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 export const MAX_KEY_BYTES = 1024;
 
 /** The most keys that can be locked together. */
-export const MAX_KEYS = 100;
+export const MAX_KEYS = 250;
 
 /** What to lock: one key, or several together. */
 export type LockKeys = string | LockKey | readonly (string | LockKey)[];
@@ -66,7 +66,7 @@ export class LockKey {
   /**
    * Creates several keys, without duplicates.
    * @internal
-   * @throws LockArgumentError like {@link of}, and for no keys or more than 100.
+   * @throws LockArgumentError like {@link of}, and for no keys or more than 250.
    */
   static allOf(input: readonly (string | LockKey)[]): readonly LockKey[] {
     const keys = new Map<string, LockKey>();
@@ -78,7 +78,7 @@ export class LockKey {
     if (keys.size > 0 && keys.size <= MAX_KEYS) return [...keys.values()];
     const what =
       keys.size === 0
-        ? 'The list of keys is empty. Pass at least one key.'
+        ? 'The list of keys is empty. Pass at least one key, or on @Locked, set the option "when" to run such calls without a lock.'
         : `Cannot lock ${input.length} keys together; the maximum is ${MAX_KEYS}. Use one broader key instead.`;
     throw new LockArgumentError(what, [...keys.keys()].slice(0, 3).join(', '));
   }
