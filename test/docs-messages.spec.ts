@@ -46,6 +46,6 @@ test.each([
   ['docs/zh/errors.md', '日志中的警告', '从不'],
 ])('%s lists every warning code, and whether it can throw', (page, title, never) => {
   const { rows } = table(sections(readPage(page)).get(title) ?? '');
-  const listed = rows.map(([code = '', throws]) => [code.replaceAll('`', ''), throws === never ? 'notice' : 'misuse']);
-  expect(listed).toEqual(Object.entries(WARNING_CODES));
+  const listed = rows.map(([code = '', throws]) => [code.replaceAll('`', ''), throws === never]);
+  expect(listed).toEqual(Object.entries(WARNING_CODES).map(([code, kind]) => [code, kind === 'notice']));
 });

@@ -21,6 +21,20 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(runs()).toBe(3);
   });
 
+  test.each<[string, () => unknown]>([
+    ['ArrayBuffer', () => new ArrayBuffer(8)],
+    ['Blob', () => ({ files: [new Blob(['pdf'])] })],
+    ['ReadableStream', () => new Response('pdf').body],
+    ['Response', () => new Response('pdf')],
+    ['Promise', () => ({ receipt: Promise.resolve(1) })],
+  ])('return a result whose %s is stored as {}, and warn once', async (type, create) => {
+    const client = fixture.client({ warnings: 'throw' });
+    const value = create();
+    for (const id of [1, 2]) expect(await client.idempotent(`label:${id}`, () => value)).toBe(value);
+    await client.idempotent('plain', () => [{}, [], new Date(), new URL('file:///a'), new (class Empty {})()]);
+    expect(fixture.warnings).toEqual([expect.stringMatching(new RegExp(`RESULT_EMPTIED.*"label:1".* ${type},`))]);
+  });
+
   test('let one waiter run after a failure, and give its result to the others', async () => {
     const client = fixture.client();
     const { work, runs } = counted(async (run) => (run === 1 ? Promise.reject(new Error('declined')) : run));

@@ -78,6 +78,15 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
   const warningOf = (method: string): unknown =>
     expect.stringMatching(`^\\[IDEMPOTENT_VALUE_MISSING\\] @Idempotent on Orders.${method}: .* option "when"`);
 
+  test('throws before the work if the warning is named', async () => {
+    const lock = { warnings: { IDEMPOTENT_VALUE_MISSING: 'throw' } } as const;
+    const orders = (await fixture.module({ providers: [Orders], lock })).get(Orders);
+    const named = { warning: 'IDEMPOTENT_VALUE_MISSING' };
+    expect(await rejection(orders.optional('ann'))).toMatchObject(named);
+    expect(await rejection(orders.computed('pay:undefined'))).toMatchObject(named);
+    expect(await orders.required('7')).toBe('run 1');
+  });
+
   test('throws an error that suggests "when", and not "?"', async () => {
     const { message } = (await rejection((await start()).required(undefined))) as Error;
     expect(message).toContain('set the option "when"');

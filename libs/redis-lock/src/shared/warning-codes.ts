@@ -1,7 +1,8 @@
 /**
  * Every warning of the library, by code. A `misuse` means that the app's code or configuration is wrong, and the option
  * `warnings` can make it throw. A `notice` never throws: it reports what happened at runtime, there is no call that
- * could fail, or throwing would stop a program that an earlier release runs.
+ * could fail, or throwing would stop a program that an earlier release runs. A `suspicion` throws only if the option names
+ * its code.
  */
 export const WARNING_CODES = {
   // Configuration
@@ -10,6 +11,7 @@ export const WARNING_CODES = {
   MEMORY_STORE_IN_PRODUCTION: 'misuse',
   DURATION_TOO_SHORT: 'misuse',
   DUPLICATE_MODULE: 'misuse',
+  ARGUMENT_IGNORED: 'notice',
   SHUTDOWN_HOOKS_OFF: 'notice',
   DEPENDENCY_CHANGED: 'notice',
 
@@ -32,10 +34,11 @@ export const WARNING_CODES = {
 
   // Idempotent calls
   DUPLICATE_IDEMPOTENT_KEY: 'misuse',
-  IDEMPOTENT_VALUE_MISSING: 'notice',
+  IDEMPOTENT_VALUE_MISSING: 'suspicion',
   RESPONSE_NOT_REPLAYED: 'notice',
   BODY_NOT_COMPARED: 'misuse',
   RESULT_TOO_LARGE: 'notice',
+  RESULT_EMPTIED: 'notice',
   RESPONSE_INCOMPLETE: 'notice',
   RESULT_NOT_RECORDED: 'notice',
 
@@ -87,14 +90,14 @@ export const WARNING_CODES = {
   TELEMETRY_FAILED: 'notice',
   DASHBOARD_UNGUARDED: 'notice',
   DASHBOARD_FAILED: 'notice',
-} as const satisfies Record<string, 'misuse' | 'notice'>;
+} as const satisfies Record<string, 'misuse' | 'suspicion' | 'notice'>;
 
 /** Stable warning codes, safe to switch on, to search logs for and to count. */
 export type LockWarningCode = keyof typeof WARNING_CODES;
 
 /** The codes that can be set to `'throw'`. */
 export type LockMisuseCode = {
-  [Code in LockWarningCode]: (typeof WARNING_CODES)[Code] extends 'misuse' ? Code : never;
+  [Code in LockWarningCode]: (typeof WARNING_CODES)[Code] extends 'notice' ? never : Code;
 }[LockWarningCode];
 
 /** The codes that never throw. */

@@ -3,7 +3,7 @@ import { throwInvalidOption } from './invalid-option.js';
 
 /**
  * What to do about each warning: `'warn'` logs and emits it, `'off'` does neither, and `'throw'` also fails the startup
- * or the call. `misuse` applies to every code that can throw and isn't listed.
+ * or the call. `misuse` applies to every code that can throw and isn't listed, except `IDEMPOTENT_VALUE_MISSING`.
  */
 export type LockWarningActions = { misuse?: 'warn' | 'throw' } & {
   [Code in LockWarningCode]?: Code extends LockMisuseCode ? 'warn' | 'off' | 'throw' : 'warn' | 'off';
@@ -27,7 +27,8 @@ export function resolveWarningActions(given: unknown = 'warn', owner: string): L
         owner,
       );
     }
-    const { actions, expected } = ALLOWED[name === 'misuse' ? 'all' : WARNING_CODES[name as LockWarningCode]];
+    const kind = WARNING_CODES[name as LockWarningCode] === 'notice' ? 'notice' : 'misuse';
+    const { actions, expected } = ALLOWED[name === 'misuse' ? 'all' : kind];
     if (action !== undefined && !actions.includes(action))
       throwInvalidOption(`warnings.${name}`, action, expected, owner);
   }

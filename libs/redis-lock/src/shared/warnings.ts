@@ -74,7 +74,7 @@ export class Warnings implements Notices {
 
   /** Whether a code is set to `'throw'`. */
   throws(code: LockWarningCode): boolean {
-    return WARNING_CODES[code] === 'misuse' && (this.actions[code] ?? this.actions.misuse) === 'throw';
+    return (this.actions[code] ?? (WARNING_CODES[code] === 'misuse' && this.actions.misuse)) === 'throw';
   }
 
   /** Logs a warning without emitting it. */

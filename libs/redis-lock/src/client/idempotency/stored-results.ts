@@ -11,6 +11,7 @@ import { LockArgumentError } from '../../shared/lock.errors.js';
 import { LockAnswerNotKeptError } from '../../shared/answer-not-kept.error.js';
 import { isRolledBack, recordAfterCommit, onWorkReturned } from '../../transactions/holding/after-commit.js';
 import { noticeIfGuessed } from '../../transactions/holding/started-by-hand.js';
+import { labelOf } from '../../engine/model/key-name.js';
 import type { Hold } from '../../engine/holding/hold.js';
 import type { LockScope } from '../../engine/holding/lock-scope.js';
 import { findScope, findScopeToEnter } from '../../engine/holding/scope-context.js';
@@ -100,7 +101,9 @@ export class StoredResults {
   private async storeResult(lock: ScopeHandle, value: unknown, { keepMs, maxBytes }: ResultSettings): Promise<void> {
     let storedText: string | typeof TOO_LARGE;
     try {
-      storedText = toStoredText(value, exempt.has(value as object) ? Infinity : maxBytes);
+      storedText = toStoredText(value, exempt.has(value as object) ? Infinity : maxBytes, (type) =>
+        this.warnOfEmptied(lock, type),
+      );
     } catch (cause) {
       await this.writeAfterCommit(lock, notStoredText('notJson'), keepMs);
       throw new LockAnswerNotKeptError(lock.key, 'notJson', { cause, result: value });
@@ -111,6 +114,16 @@ export class StoredResults {
       'RESULT_TOO_LARGE',
       `The result of the idempotent call "${lock.key}" is larger than "maxBytes", ${maxBytes} bytes. It was ` +
         'not stored, so later calls get LockAnswerNotKeptError.',
+    );
+  }
+
+  /** Not an error, because callers may ignore the result, as in `return fetch(…)`. */
+  private warnOfEmptied({ hold: { key } }: ScopeHandle, type: string): void {
+    this.deps.warnings.warn(
+      'RESULT_EMPTIED',
+      `The result of the idempotent call "${key.text}" has a value of the type ${type}, which is stored as {}, so later ` +
+        'calls get that. Return plain data, such as an ID, or nothing.',
+      { once: labelOf(key) },
     );
   }
 
