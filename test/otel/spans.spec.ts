@@ -64,6 +64,13 @@ describeWithRedisServer('The spans of locks', () => {
     expect([status, attributes['error.type']]).toEqual([{ code: 2 }, 'LOCK_BUSY']);
   });
 
+  test('cover the largest number of keys', async () => {
+    const keys = Array.from({ length: 250 }, (_, n) => `item:${n}`);
+    expect(await fixture.client({ telemetry: sdk.telemetry() }).run(keys, (lock) => lock.keys.length)).toBe(250);
+    expect(sdk.spans.filter(({ name }) => name === 'hold item:<>')).toHaveLength(250);
+    expect(fixture.warnings).toEqual([]);
+  });
+
   test('record a failed renewal and a loss', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });
     await client.acquire('order:7', { ttl: '2s' });

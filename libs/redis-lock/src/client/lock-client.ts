@@ -21,6 +21,9 @@ import type { PauseTaskOptions, ResumeTaskOptions, RunTaskOptions } from './task
 import { TaskControl } from './tasks/control/task-control.js';
 import type { TaskStatus } from '../shared/task-status.js';
 import { warnIfMeantAsSeconds } from '../shared/duration-unit-warning.js';
+import { warnOfIgnoredOptions } from '../shared/ignored-arguments.js';
+
+const PASS_TO_CALLS = 'Pass lock options to each run() or acquire().';
 
 /**
  * Acquires locks, renews their leases and releases them. Create one with `createLockClient`; in Nest, inject
@@ -73,7 +76,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * @throws LockArgumentError for an invalid key or option, LockShutdownError.
    */
   elect(key: string | LockKey, options: ElectionOptions): Election {
-    const name = LockKey.of(key);
+    const name = this.checkKey(key);
     const { backoff, lock: defaults } = this.deps.settings;
     const settings = resolveElectionSettings(options, defaults, name.text);
     this.checkSettings(settings, options, name.text);
@@ -196,7 +199,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * @throws FencedError for a stale token. LockUnavailableError, LockShutdownError, LockArgumentError.
    */
   async fence(key: string | LockKey, token: Fence, options: FenceOptions = {}): Promise<void> {
-    const { text } = LockKey.of(key);
+    const { text } = this.checkKey(key);
     const { keepMs } = resolveFenceOptions(options, text);
     warnIfMeantAsSeconds(this.warnings, options, text);
     const callerToken = tokenOf(token, text);
@@ -219,6 +222,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * @throws LockArgumentError for an invalid key or number. With `nodes`, acquiring a permit throws it.
    */
   semaphore(key: string | LockKey, options: { readonly permits: number }): Semaphore {
+    warnOfIgnoredOptions(this.warnings, 'semaphore()', options, ['permits'], PASS_TO_CALLS);
     return new Semaphore(this, LockKey.of(key), options?.permits);
   }
 
@@ -227,6 +231,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * @throws LockArgumentError for an invalid key.
    */
   readWrite(key: string | LockKey): ReadWriteLock {
+    warnOfIgnoredOptions(this.warnings, 'readWrite()', arguments[1], [], PASS_TO_CALLS);
     return new ReadWriteLock(this, LockKey.of(key));
   }
 

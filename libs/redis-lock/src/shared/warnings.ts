@@ -3,6 +3,7 @@ import type { LockLogger } from './logger.js';
 import { printable } from './printable.js';
 import { WARNING_CODES, type LockWarningCode, type NoticeCode } from './warning-codes.js';
 import type { LockWarningActions } from './warning-option.js';
+import { catchRejection } from './catch-rejection.js';
 
 /** What the `warning` event carries. */
 export interface LockWarning {
@@ -106,9 +107,9 @@ export class Warnings implements Notices {
 }
 
 /** A logger that throws must not break a lock. */
-function safely(log: () => void): void {
+function safely(log: () => unknown): void {
   try {
-    log();
+    catchRejection(log());
   } catch {
     // There's nowhere left to report this.
   }

@@ -4,6 +4,7 @@ import { LockKey } from '../client/key/lock-key.js';
 import type { LockOptions } from '../client/options/lock-options.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
 import { Warnings } from '../shared/warnings.js';
+import { warnOfIgnoredOptions } from '../shared/ignored-arguments.js';
 
 /**
  * Makes a key busy until you release the returned handle, as if another node held it. A caller with `wait: 0` gets
@@ -29,14 +30,10 @@ export async function makeBusy(
   // A second client on the same store stands in for another process. It logs no warnings.
   const observers = { name: 'makeBusy', telemetry: undefined };
   const other = new LockClient({ ...locks.deps, observers, warnings: new Warnings(), ownsStore: false });
-  const busy = await other.acquire(name, {
-    ...kind,
-    wait: 0,
-    renew: true,
-    minHold: 0,
-    maxHold: Infinity,
-    replicas: false,
-  });
+  const fixed = { wait: 0, renew: true, minHold: 0, maxHold: Infinity, replicas: false } as const;
+  const used = Object.keys({ ...kind }).filter((option) => !(option in fixed));
+  warnOfIgnoredOptions(locks.warnings, 'makeBusy()', kind, used, 'The key stays busy until you release the handle.');
+  const busy = await other.acquire(name, { ...kind, ...fixed });
   if (await locks.isLocked(name)) return busy;
   throw new LockArgumentError(`makeBusy: lock "${name.text}" cannot be busy, because "enabled" is false.`, name.text);
 }

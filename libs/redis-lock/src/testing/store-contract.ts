@@ -4,6 +4,7 @@ import type { LockStore } from '../store/lock-store.js';
 import { StoreHarness } from './contract/store-harness.js';
 import { GROUPS, type Group } from './contract/check-groups.js';
 import { findMissingCapabilities, SKIP_REASONS, type StorePart } from './contract/capabilities.js';
+import { clientlessWarnings, warnOfIgnoredOptions } from '../shared/ignored-arguments.js';
 
 export type { StorePart };
 
@@ -47,7 +48,9 @@ export interface StoreContractOptions {
  * }
  * ```
  */
-export function storeContract(open: () => Promise<StoreUnderTest>, { lacks }: StoreContractOptions = {}): StoreCheck[] {
+export function storeContract(open: () => Promise<StoreUnderTest>, options: StoreContractOptions = {}): StoreCheck[] {
+  warnOfIgnoredOptions(clientlessWarnings, 'storeContract()', options, ['lacks']);
+  const { lacks } = options;
   const check = (name: string, body: (harness: StoreHarness) => Promise<void>): StoreCheck => ({
     name,
     run: async () => {

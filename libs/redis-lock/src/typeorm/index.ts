@@ -2,6 +2,7 @@ import { Brackets } from 'typeorm';
 import type { EntityManager, EntityTarget, FindOptionsWhere, ObjectLiteral, UpdateQueryBuilder } from 'typeorm';
 import { tokenOf, type Fence } from '../shared/fence.js';
 import { FencedError, LockArgumentError } from '../shared/lock.errors.js';
+import { clientlessWarnings, warnOfIgnoredOptions } from '../shared/ignored-arguments.js';
 
 export { holdLocksUntilCommit } from './hold-locks-until-commit.js';
 
@@ -43,8 +44,10 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
   where: FindOptionsWhere<Entity>,
   values: FencedValues<Entity>,
   lock: Fence,
-  { column: property = 'fence' }: FencedUpdateOptions = {},
+  options: FencedUpdateOptions = {},
 ): Promise<number> {
+  warnOfIgnoredOptions(clientlessWarnings, 'fencedUpdate()', options, ['column']);
+  const { column: property = 'fence' } = options;
   const { name, columns } = manager.connection.getMetadata(entity);
   const column = columns.find(({ propertyName }) => propertyName === property);
   if (!column) {

@@ -1,5 +1,5 @@
 import type { LockHealth, LockProblem } from '../../shared/health.js';
-import { LockKey } from '../key/lock-key.js';
+import type { LockKey } from '../key/lock-key.js';
 import {
   resolveForceOptions,
   resolveListOptions,
@@ -28,7 +28,7 @@ export abstract class LockInspector extends LockRunner {
    * @throws LockUnavailableError, LockShutdownError, LockArgumentError.
    */
   async isLocked(key: string | LockKey): Promise<boolean> {
-    const { text } = LockKey.of(key);
+    const { text } = this.checkKey(key);
     return (await this.callStore(text, () => this.deps.store.inspect(text))).status === 'held';
   }
 
@@ -38,7 +38,7 @@ export abstract class LockInspector extends LockRunner {
    * @throws LockUnavailableError, LockShutdownError. LockArgumentError, also if the store has no `admin` capability.
    */
   async inspect(key: string | LockKey): Promise<LockDetails> {
-    const { text } = LockKey.of(key);
+    const { text } = this.checkKey(key);
     const admin = requireAdmin(this.deps.store, text);
     return toLockDetails(await this.callStore(text, async () => admin.describe(text), true));
   }
@@ -68,7 +68,7 @@ export abstract class LockInspector extends LockRunner {
    * @throws LockUnavailableError, LockShutdownError. LockArgumentError, also if the store has no `admin` capability.
    */
   async forceRelease(key: string | LockKey, options: ForceReleaseOptions = {}): Promise<ForcedRelease> {
-    const name = LockKey.of(key);
+    const name = this.checkKey(key);
     const { by, member } = resolveForceOptions(options, name.text);
     const admin = requireAdmin(this.deps.store, name.text);
     // Never retried: a second command could take the lock from the next holder.

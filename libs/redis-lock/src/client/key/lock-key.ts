@@ -39,6 +39,14 @@ export class LockKey {
   }
 
   /**
+   * The plain string that the key was made of; empty for a key that was built from a template.
+   * @internal
+   */
+  get plainText(): string {
+    return this.plainFrom === undefined ? '' : this.text.slice(this.plainFrom);
+  }
+
+  /**
    * Creates a key from a plain string.
    * @throws LockArgumentError for anything that isn't a string, and for a string that is empty, longer than 1,024 bytes
    * or not well-formed Unicode.

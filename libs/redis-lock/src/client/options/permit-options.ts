@@ -4,6 +4,7 @@ import { numberFromText } from '../../shared/env-values.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { throwInvalidOption } from '../../shared/invalid-option.js';
 import { MAX_PERMITS, READER, WRITER } from '../../engine/model/shares.js';
+import { catchRejection } from '../../shared/catch-rejection.js';
 
 /** @throws LockArgumentError if the store doesn't support semaphores and read/write locks. */
 export function assertSupportsPermits(store: Partial<LockStore>, lock: string): void {
@@ -71,7 +72,7 @@ class LiveShare implements Share {
   }
 
   private readLimit(): number {
-    return checkPermits(this.getLimit(), this.lock, this.permits);
+    return checkPermits(catchRejection(this.getLimit()), this.lock, this.permits);
   }
 }
 

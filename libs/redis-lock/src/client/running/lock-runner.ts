@@ -17,6 +17,7 @@ import { assertSupportsPermits } from '../options/permit-options.js';
 import { TaskRegistry } from './task-registry.js';
 import { catchNotAcquired, type TryRunResult } from './try-run.js';
 import { warnIfMeantAsSeconds } from '../../shared/duration-unit-warning.js';
+import { warnOfIgnoredPlaceholder } from '../../shared/ignored-arguments.js';
 
 /** Work that runs under a lock. */
 export type LockedWork<T> = (lock: LockHandle) => T | PromiseLike<T>;
@@ -183,7 +184,15 @@ export class LockRunner {
     }
     const settings = resolveLockSettings(options, defaults, name, origin);
     this.checkSettings(settings, options, name);
+    if (name.includes('<')) for (const each of [lockKeys].flat()) this.checkKey(each);
     return { key: lockKeys, settings };
+  }
+
+  /** @internal */
+  protected checkKey(input: string | LockKey): LockKey {
+    const key = LockKey.of(input);
+    warnOfIgnoredPlaceholder(this.warnings, 'key', key.plainText);
+    return key;
   }
 
   /** @internal */

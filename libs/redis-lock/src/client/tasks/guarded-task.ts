@@ -11,6 +11,7 @@ import { TaskDefinition } from './task-definition.js';
 import { warnOfUnreadableJob, type CronJobLike } from './ticks/job-tracker.js';
 import { needsCronMessage, type TaskOptions } from './task-options.js';
 import { TaskRunner } from './task-runner.js';
+import { catchRejection } from '../../shared/catch-rejection.js';
 
 /** Options of `guard`, for a scheduled task that you create at runtime. */
 export interface GuardOptions extends TaskOptions {
@@ -32,7 +33,7 @@ export interface GuardOptions extends TaskOptions {
  */
 function tryGetJob(job: GuardOptions['job']): CronJobLike | undefined {
   try {
-    return job?.();
+    return catchRejection(job?.());
   } catch {
     return undefined;
   }

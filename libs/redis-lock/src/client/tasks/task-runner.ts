@@ -25,6 +25,7 @@ import { isReasonToSkip, reportedTask, TaskReporter, type Skipped } from './task
 import { isSameRecord, type Declared, type TaskRecord } from './record/task-record.js';
 import { LONGEST_PERIOD_MS, retryDeadline } from './ticks/tick-timing.js';
 import { CheckTimer } from './checks/check-timer.js';
+import { warnOfIgnoredPlaceholder } from '../../shared/ignored-arguments.js';
 
 /** A run that this node has started: the task's lock, and the record that includes the start. */
 interface Started {
@@ -86,6 +87,7 @@ export class TaskRunner {
     const { locks, task, source } = this;
     // Before any timer starts, and not at a tick, where no caller would handle the error.
     warnIfMeantAsSeconds(locks.warnings, task.given, task.key.text);
+    warnOfIgnoredPlaceholder(locks.warnings, 'task', task.name);
     locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
     if (task.recovery && !this.recovery && locks.deps.settings.enabled) {
       throw new LockArgumentError(

@@ -15,6 +15,7 @@ import {
 } from '@nestjs/common';
 import type { LockDashboardOptions } from './dashboard-options.js';
 import { LockDashboard } from './lock-dashboard.js';
+import { catchRejection } from '../../shared/catch-rejection.js';
 
 /** The metadata of `@ApiExcludeController()`, set directly so that `@nestjs/swagger` isn't needed. */
 const HIDE_FROM_SWAGGER = SetMetadata('swagger/apiExcludeController', [true]);
@@ -55,7 +56,7 @@ export function createController({ path, guards = [], by }: LockDashboardOptions
       @Param(WILDCARD) subPath?: string,
     ): Promise<void> {
       if (subPath) throw new NotFoundException();
-      const who = by?.(request as never);
+      const who = catchRejection(by?.(request as never));
       await this.dashboard.pages.handle({ request: rawOf(request), response: takeOver(response), body, by: who });
     }
   }

@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { LockErrorCode, LockLossReason } from '../../shared/lock.errors.js';
 import type { LockLogger } from '../../shared/logger.js';
 import { Warnings, type LockWarning } from '../../shared/warnings.js';
+import { catchRejection } from '../../shared/catch-rejection.js';
 
 interface LockEvent {
   readonly key: string;
@@ -88,7 +89,7 @@ export class LockEventEmitter extends EventEmitter<LockEvents> {
     for (const listener of this.rawListeners(name)) {
       try {
         const result: unknown = Reflect.apply(listener, this, [event]);
-        if (result instanceof Promise) result.catch((error: unknown) => this.reportListenerError(name, error));
+        catchRejection(result, (error) => this.reportListenerError(name, error));
       } catch (error) {
         this.reportListenerError(name, error);
       }

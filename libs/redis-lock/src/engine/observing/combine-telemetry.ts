@@ -1,4 +1,5 @@
 import type { AcquireTelemetry, ClientTelemetry, HoldTelemetry } from '../../shared/telemetry.js';
+import { catchRejection } from '../../shared/catch-rejection.js';
 
 type ErrorHandler = (error: unknown) => void;
 
@@ -58,9 +59,8 @@ function callEach<Telemetry, Result>(
   const results: Result[] = [];
   for (const telemetry of all) {
     try {
-      const result = call(telemetry);
-      if (result instanceof Promise) result.catch(onError);
-      else if (result) results.push(result);
+      const result = catchRejection(call(telemetry), onError);
+      if (result) results.push(result);
     } catch (error) {
       onError(error);
     }

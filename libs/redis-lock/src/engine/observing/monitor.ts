@@ -23,6 +23,7 @@ import type { Warnings } from '../../shared/warnings.js';
 import { TelemetryListeners } from './telemetry-listeners.js';
 import { ThrottledLog } from './throttled-log.js';
 import { createDebugLog } from './debug-log.js';
+import { catchRejection } from '../../shared/catch-rejection.js';
 
 /** The telemetry options of a client. */
 export interface Observers {
@@ -75,19 +76,20 @@ export class Monitor {
     if (settings.debug) listeners.add(createDebugLog(warnings));
     if (telemetry) {
       const [problems, renewalLag] = [() => client.problems(), () => client.renewalLag()];
-      listeners.add(telemetry.observe({ name, problems, renewalLag }));
+      listeners.add(catchRejection(telemetry.observe({ name, problems, renewalLag }), onError));
     }
     this.listeners = listeners;
     this.deps = { traces: new HolderTraces(store, deadlines), onError };
     this.slowWaitMs = settings.slowWaitMs;
     this.slowWaits = new ThrottledLog(warnings, 'SLOW_WAIT');
     this.longHolds = new ThrottledLog(warnings, 'LONG_HOLD');
-    store.observe?.({
+    const observing: unknown = store.observe?.({
       get isWanted() {
         return listeners.wantsCommands || hasCommandSubscribers();
       },
       answered: (command) => this.onCommand(command),
     });
+    catchRejection(observing, onError);
   }
 
   /** The telemetry for single locks. It includes the diagnostics channels only while they have subscribers. */
@@ -158,9 +160,9 @@ export class Monitor {
   }
 
   /** Passes an event to all telemetries, which can't fail the caller. */
-  notify(call: (telemetry: ClientTelemetry) => void): void {
+  notify(call: (telemetry: ClientTelemetry) => unknown): void {
     try {
-      call(this.listeners.withChannels);
+      catchRejection(call(this.listeners.withChannels), this.deps.onError);
     } catch (error) {
       this.deps.onError(error);
     }

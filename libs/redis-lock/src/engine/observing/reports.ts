@@ -8,6 +8,7 @@ import type {
   ObservedLock,
 } from '../../shared/telemetry.js';
 import { STORE_TRACE_AFTER_MS, type HolderTrace, type HolderTraces, type TracedLease } from './holder-trace.js';
+import { catchRejection } from '../../shared/catch-rejection.js';
 
 // With telemetry, every lock passes through this file, so it avoids closures and arrays.
 
@@ -26,8 +27,7 @@ export function callSafely<Name extends string, Event>(
   { onError }: ReportDeps,
 ): void {
   try {
-    const result = telemetry[name]?.(event);
-    if (result instanceof Promise) result.catch(onError);
+    catchRejection(telemetry[name]?.(event), onError);
   } catch (error) {
     onError(error);
   }
@@ -55,7 +55,7 @@ export class AcquireReport {
   /** Returns undefined if the telemetry ignores this request. */
   static begin(telemetry: ClientTelemetry, lock: ObservedLock, deps: ReportDeps): AcquireReport | undefined {
     try {
-      const acquiring = telemetry.acquiring?.(lock);
+      const acquiring = catchRejection(telemetry.acquiring?.(lock), deps.onError);
       return acquiring && new AcquireReport(lock.key, acquiring, deps);
     } catch (error) {
       deps.onError(error);
@@ -74,7 +74,7 @@ export class AcquireReport {
       const event = this.hasHolder(waitedMs)
         ? this.withHolder(details)
         : { path, waitedMs, fencingToken, behind: undefined };
-      const holding = this.telemetry.acquired?.(event);
+      const holding = catchRejection(this.telemetry.acquired?.(event), this.deps.onError);
       return holding && new HoldReport(holding, lease, this.deps);
     } catch (error) {
       this.deps.onError(error);
@@ -139,9 +139,7 @@ export class HoldReport {
     try {
       const result = telemetry.run(once);
       // Unless this is the work's own promise, nothing else would handle its rejection.
-      if (result instanceof Promise && !(outcome && 'value' in outcome && outcome.value === result)) {
-        result.catch(() => undefined);
-      }
+      if (!(outcome && 'value' in outcome && outcome.value === result)) catchRejection(result);
     } catch (error) {
       this.deps.onError(error);
     }

@@ -9,6 +9,7 @@ import type { Method } from './decorated-method.js';
 import { defaultAdvice, defaultOf } from './parameter-defaults.js';
 import { parametersOf, type DefaultValue, type Parameter } from './parse-parameters.js';
 import { mayBeRenamed, positionalTemplate } from './renamed-parameters.js';
+import { catchRejection } from '../../shared/catch-rejection.js';
 
 /**
  * The key of a method: a template, several templates, or a function of the method's arguments that returns one key or
@@ -107,7 +108,7 @@ export function callKeyFunction(
   args: readonly unknown[],
   where: string,
 ): LockKey | readonly LockKey[] {
-  return callUserFunction(() => LockKey.any(ignoreRejection(key(...(args as never[])))), 'the key function', where);
+  return callUserFunction(() => LockKey.any(catchRejection(key(...(args as never[])))), 'the key function', where);
 }
 
 /**
@@ -116,19 +117,10 @@ export function callKeyFunction(
  */
 export function isExempt(when: Condition | undefined, args: readonly unknown[], where: string): boolean {
   if (when === undefined) return false;
-  const result: unknown = callUserFunction(() => ignoreRejection(when(...(args as never[]))), 'option "when"', where);
+  const result: unknown = callUserFunction(() => catchRejection(when(...(args as never[]))), 'option "when"', where);
   if (typeof result === 'boolean') return !result;
   const what = result instanceof Promise ? 'a promise' : inspect(result, { depth: 0 });
   throw new LockArgumentError(`${where}: option "when" must return true or false synchronously (got ${what}).`, where);
-}
-
-/**
- * Returns the result of a user's function unchanged. If it's a promise, the caller throws instead of awaiting it, so
- * its rejection would otherwise be unhandled.
- */
-function ignoreRejection<T>(value: T): T {
-  if (value instanceof Promise) value.catch(() => undefined);
-  return value;
 }
 
 /** @throws LockArgumentError for anything a user's function throws. */

@@ -4,12 +4,24 @@ import { installStatusCode } from '../../compat/status-code.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { assertOptionsObject } from '../../shared/invalid-option.js';
 import { ConfigurableModuleClass } from './redis-lock.module-definition.js';
+import { clientlessWarnings, warnOfIgnoredOptions } from '../../shared/ignored-arguments.js';
 
 // Called here rather than in index.ts, which bundlers skip.
 installStatusCode();
 
 type Options = Parameters<typeof ConfigurableModuleClass.forRoot>[0];
 type AsyncOptions = Parameters<typeof ConfigurableModuleClass.forRootAsync>[0];
+
+const ASYNC_OPTIONS: readonly (keyof AsyncOptions)[] = [
+  'useFactory',
+  'useClass',
+  'useExisting',
+  'inject',
+  'imports',
+  'provideInjectionTokensFrom',
+  'name',
+  'isGlobal',
+];
 
 /**
  * Provides the application's `LockService`, which the decorators use too. Import it once, in the root module. It's
@@ -54,6 +66,7 @@ export class RedisLockModule extends ConfigurableModuleClass {
         owner,
       );
     }
+    warnOfIgnoredOptions(clientlessWarnings, owner, options, ASYNC_OPTIONS, 'Return lock options from the factory.');
     return super.forRootAsync(options);
   }
 }

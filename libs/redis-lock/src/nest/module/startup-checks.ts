@@ -13,6 +13,7 @@ import { writesOwnResponse } from '../http/http-response.js';
 import { isRoute } from '../locked/method-key.js';
 import { isMock } from '../service/mocked-service.js';
 import { warnOfForeignPlaceholders } from './placeholder-warnings.js';
+import { warnOfIgnoredPlaceholder } from '../../shared/ignored-arguments.js';
 
 /** The decorators that work through an interceptor. */
 const INTERCEPTORS = ['@LockedHandler', '@IdempotentHandler'];
@@ -32,6 +33,7 @@ export function checkLockedMethods(modules: ModulesContainer, locks: LockService
     for (const [name, all] of methodLocksOf(type)) {
       const own = all.filter((lock) => lock.instance === instance);
       for (const lock of own) {
+        warnOfIgnoredPlaceholder(warnings, 'namespace', lockDefaultsOf(type).namespace ?? '');
         for (const { code, message } of lock.keyWarnings ?? []) warnings.warn(code, message, { once: message });
         if (lock.decorator === '@Idempotent') warnOfOwnResponse(warnings, type, name as string);
         const isTask = lock.task !== undefined;

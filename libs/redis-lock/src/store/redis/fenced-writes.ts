@@ -4,6 +4,7 @@ import { FencedError, LockArgumentError, LockUnavailableError } from '../../shar
 import { IS_TOKEN } from './scripts/fragments/names.js';
 import { defineScript, lua } from './scripts/script.js';
 import { tokenOf, type Fence } from '../../shared/fence.js';
+import { clientlessWarnings, warnOfIgnoredOptions } from '../../shared/ignored-arguments.js';
 
 /** The part of an ioredis client, for one server or a Cluster, that {@link fencedSet} needs. */
 export interface FencedRedis {
@@ -78,6 +79,7 @@ export async function fencedSet(
   if (typeof value !== 'string' && !Buffer.isBuffer(value)) {
     throw new LockArgumentError(`"${key}": the value must be a string or a Buffer.`, key);
   }
+  warnOfIgnoredOptions(clientlessWarnings, 'fencedSet()', options, ['ttl', 'keepFence']);
   const [ttl, keepFence] = [toDurationArg('ttl', options.ttl, key), toDurationArg('keepFence', options.keepFence, key)];
   await write(redis, key, lock, [keepFence, ttl, value]);
 }
@@ -92,6 +94,8 @@ export async function fencedDel(
   lock: Fence,
   options: Pick<FencedSetOptions, 'keepFence'> = {},
 ): Promise<void> {
+  // The options of `fencedSet` may be shared with it.
+  warnOfIgnoredOptions(clientlessWarnings, 'fencedDel()', options, ['ttl', 'keepFence'], 'Its option is keepFence.');
   await write(redis, key, lock, [toDurationArg('keepFence', options.keepFence, key), '']);
 }
 
