@@ -1,5 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { LockUnavailableError, MemoryLockStore } from 'nestjs-redis-lock';
+import type { LockEngine } from '../../libs/redis-lock/src/engine/lock-engine.js';
 import { expectBetween } from '../support/bounds.js';
 import { recordEvents, rejection, timed } from '../support/outcomes.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
@@ -83,7 +84,7 @@ describe('A store that renews leases but refuses results for good', () => {
     await fixture.sleep(40_000);
     expect(await locks.isLocked('pay')).toBe(true);
     // Nest only begins the shutdown until its server has answered every request.
-    if (reason === 'shutdown') locks.engine.shutdown.begin();
+    if (reason === 'shutdown') (Reflect.get(locks, 'engine') as LockEngine).shutdown.begin();
     const { result, ms } = await call;
     expect(result).toMatchObject({ code: 'LOCK_LOST', reason, result: 'done' });
     expectBetween(ms, atMs, atMs + 500);

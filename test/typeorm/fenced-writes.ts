@@ -28,7 +28,7 @@ const Item = new EntitySchema<Row>({
     price: {
       type: 'int',
       default: 0,
-      transformer: { to: (euros) => euros && euros * 100, from: (cents) => cents / 100 },
+      transformer: { to: (euros?: number) => euros && euros * 100, from: (cents) => cents / 100 },
     },
     deletedAt: { type: Date, name: 'deleted_at', deleteDate: true, nullable: true },
   },

@@ -12,20 +12,16 @@ describeWithRedisServer('A lasting refusal is logged once, shown, and cleared wi
   const fixture = LockFixture.use();
   const lines = (): string[] => fixture.warnings.filter((line) => line.startsWith('[REDIS_RE'));
 
-  async function expectEpisode(
-    client: LockClient,
-    reason: string,
-    cause: string,
-    repair: () => unknown,
-  ): Promise<void> {
+  /** Returns the reasons that were shown, and the line that was logged. */
+  async function episodeOf(client: LockClient, repair: () => unknown): Promise<unknown[]> {
     await waitFor(() => lines().length > 0);
     const health = await client.health();
-    expect(reasonsOf(health)).toEqual([reason]);
     expect(knownProblems(client)).toEqual(health.problems);
     await repair();
     await waitFor(() => lines().length > 1);
     expect(knownProblems(client)).toEqual([]);
-    expect(lines()).toEqual([expect.stringContaining(cause), '[REDIS_RECOVERED] Redis accepts locks again.']);
+    expect(lines().slice(1)).toEqual(['[REDIS_RECOVERED] Redis accepts locks again.']);
+    return [...reasonsOf(health), lines()[0]];
   }
 
   test.each([
@@ -39,7 +35,7 @@ describeWithRedisServer('A lasting refusal is logged once, shown, and cleared wi
     await connected(client);
     await send(begin);
     await rejection(client.acquire('order', { wait: 0 }));
-    await expectEpisode(client, 'refusing', cause, async () => send(end));
+    expect(await episodeOf(client, async () => send(end))).toEqual(['refusing', expect.stringContaining(cause)]);
   });
 
   test('a permission that a ping does not need', async () => {
@@ -48,7 +44,7 @@ describeWithRedisServer('A lasting refusal is logged once, shown, and cleared wi
     await ask(server, 'ACL', 'SETUSER', 'default', '-get');
     await waitFor(async () => (await rejection(client.idempotent('pay', () => 1))) && lines().length > 0);
     const repair = async (): Promise<unknown> => ask(server, 'ACL', 'SETUSER', 'default', '+get');
-    await expectEpisode(client, 'partly_refusing', 'lacks a permission', repair);
+    expect(await episodeOf(client, repair)).toEqual(['partly_refusing', expect.stringContaining('lacks a permission')]);
   });
 
   test('a stalled replica', async () => {
@@ -58,6 +54,9 @@ describeWithRedisServer('A lasting refusal is logged once, shown, and cleared wi
     const client = fixture.client({ connection: master.url, replicas: { ack: 1 } });
     replica.pause();
     await rejection(client.acquire('order'));
-    await expectEpisode(client, 'replicas_missing', '0 of the 1 required replicas', () => replica.resume());
+    expect(await episodeOf(client, () => replica.resume())).toEqual([
+      'replicas_missing',
+      expect.stringContaining('0 of the 1 required replicas'),
+    ]);
   });
 });

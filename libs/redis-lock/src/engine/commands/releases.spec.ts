@@ -11,12 +11,12 @@ const HOUR = 3_600_000;
 const lease = { key: 'order', member: 'a#1', token: 1, leaseMs: HOUR, remainingAt: () => HOUR };
 
 /** An unreachable store that counts its commands. */
-function unreachableStore(commandTimeoutMs: number): { releases: Releases; attempts: () => number } {
+function unreachableStore(commandTimeoutMs: number, mayHaveRun = true): { releases: Releases; attempts: () => number } {
   let attempts = 0;
   const store = {
     release: async () => {
       attempts++;
-      throw new LockUnavailableError('order', 'Redis is away');
+      throw new LockUnavailableError('order', 'Redis is away', { mayHaveRun });
     },
   } as unknown as LockStore;
   const settings = { commandTimeoutMs, backoff: { initialMs: HOUR, maxMs: HOUR } } as ClientSettings;
@@ -52,14 +52,17 @@ test('stop() during an attempt prevents the next backoff', async () => {
   expect(attempts()).toBe(1);
 });
 
-test('resends only 32 of many failing releases at a time, until their leases have ended', async () => {
+test.each([
+  [32, 'got no reply', true],
+  [1_000, 'were never sent', false],
+])('resends %d of 1,000 releases that %s at a time, until their leases end', async (count, _, mayHaveRun) => {
   jest.useFakeTimers();
   try {
-    const { releases, attempts } = unreachableStore(100);
+    const { releases, attempts } = unreachableStore(100, mayHaveRun);
     for (let n = 0; n < 1_000; n++)
       releases.releaseInBackground({ key: 'order', member: `a#${n}`, minHoldMs: 0, leaseMs: HOUR / 4 });
     await jest.advanceTimersByTimeAsync(2 * HOUR);
-    expect(attempts()).toBe(1_000 + 32);
+    expect(attempts()).toBe(1_000 + count);
     expect(jest.getTimerCount()).toBe(0);
   } finally {
     jest.useRealTimers();

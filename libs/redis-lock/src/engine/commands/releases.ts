@@ -17,8 +17,8 @@ import type { ClientSettings } from '../model/settings.js';
 import { time } from '../../shared/time.js';
 
 /**
- * How many releases that keep failing are resent, or pause after that, at once. If each retried by itself, those that
- * pile up during an overload would be enough to keep it going.
+ * How many releases that get no reply are resent, or pause after that, at once. If each retried by itself, those that
+ * pile up during an overload would be enough to keep it going. One that was refused or never sent adds to no backlog.
  */
 const MAX_RESENDING = 32;
 
@@ -171,11 +171,13 @@ export class Releases {
     const since = first?.sentAt ?? now();
     const onFailure = first && lateWrites.watch(key, first.kind, since);
     let mayHaveReleased = false;
+    let isUnanswered = false;
     let failures = 0;
     const backOff = async (failure: unknown): Promise<'unknown' | undefined> => {
       if (!first && isPermanent(failure)) return 'unknown';
       if (!this.stopped) onFailure?.(failure);
-      mayHaveReleased ||= !(failure instanceof LockUnavailableError) || failure.mayHaveRun;
+      isUnanswered = !(failure instanceof LockUnavailableError) || failure.mayHaveRun;
+      mayHaveReleased ||= isUnanswered;
       // The holder waits for the outcome until `commandTimeout` has passed, so retry before then.
       const leftMs = settings.commandTimeoutMs - elapsedSince(since);
       const pauseMs = backoffDelay(failures++, settings.backoff);
@@ -192,7 +194,7 @@ export class Releases {
       }
     };
     let outcome = (first && (await backOff(first.error))) ?? (await attempt());
-    while (!outcome) outcome = await this.resending.run(attempt);
+    while (!outcome) outcome = await (isUnanswered ? this.resending.run(attempt) : attempt());
     return outcome;
   }
 

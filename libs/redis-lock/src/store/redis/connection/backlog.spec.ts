@@ -15,6 +15,12 @@ function answerInOnePeriod(calls: number): void {
   jest.advanceTimersByTime(1_000);
 }
 
+function fallBehind(): void {
+  backlog.onSent(800);
+  answerInOnePeriod(800);
+  answerInOnePeriod(800);
+}
+
 /** Sends as many calls as are admitted, up to 5,000 in flight. */
 function fill(): number {
   while (backlog.size < 5_000 && backlog.admits()) backlog.onSent(1);
@@ -24,27 +30,28 @@ function fill(): number {
 test.each([
   ['answers in time', 1_000],
   ['is silent', 0],
+  ['stalls once', 10],
 ])('sets no limit for a server that %s', (_, answered) => {
   answerInOnePeriod(answered);
   expect(fill()).toBe(5_000);
 });
 
 test('limits a slow server to half of what it answers in time, and raises the limit while it keeps up', () => {
-  answerInOnePeriod(800);
+  fallBehind();
   expect(fill()).toBe(400);
   answerInOnePeriod(400);
   expect(fill()).toBe(500);
 });
 
 test('ends the limit and its timer once nothing is turned away', () => {
-  answerInOnePeriod(800);
+  fallBehind();
   answerInOnePeriod(200);
   expect(jest.getTimerCount()).toBe(0);
   expect(fill()).toBe(5_000);
 });
 
 test('ends the limit with the connection', () => {
-  answerInOnePeriod(800);
+  fallBehind();
   backlog.reset();
   expect(jest.getTimerCount()).toBe(0);
   expect(fill()).toBe(5_000);

@@ -12,19 +12,20 @@ const GROWTH = 1.25;
  * Counts the calls in flight on one connection, and sheds load if the server answers them more slowly than they arrive.
  * Otherwise every call would time out behind the others, and the retries alone would keep the server overloaded.
  *
- * There is no limit until a call is overdue. Then the limit is half of what the server answers within a timeout. It
- * grows while calls are in time, and ends once it turns nothing away.
+ * There is no limit until calls are overdue in two periods in a row, which a single stall doesn't cause. Then the limit is
+ * half of what the server answers within a period. It grows while calls are in time, and ends once it turns nothing away.
  */
 export class Backlog {
   private sent = 0;
   private answered = 0;
   private limit = Infinity;
   private hasShed = false;
+  private wasOverdue = false;
   /** One call that is timed, by its number, and for how many periods it has had no reply. */
   private sample = { call: 0, periods: 0 };
   private timer: NodeJS.Timeout | undefined;
 
-  /** @param timeoutMs how long callers wait for a reply. */
+  /** @param timeoutMs how long callers wait for a reply, which is the length of a period. */
   constructor(private readonly timeoutMs: number) {}
 
   /** How many calls were sent and have no reply yet. */
@@ -46,7 +47,9 @@ export class Backlog {
 
   onSent(calls: number): void {
     this.sent += calls;
-    if (!this.timer) this.measure();
+    if (this.timer) return;
+    this.wasOverdue = false;
+    this.measure();
   }
 
   /** Call this when replies have arrived, or will never arrive. */
@@ -78,7 +81,9 @@ export class Backlog {
   }
 
   private adjust(answered: number, isOverdue: boolean): void {
-    if (isOverdue) this.limit = Math.max(MIN_LIMIT, answered / 2);
+    const isSlow = isOverdue && (this.wasOverdue || this.limit < Infinity);
+    this.wasOverdue = isOverdue;
+    if (isSlow) this.limit = Math.max(MIN_LIMIT, answered / 2);
     else this.limit = this.hasShed ? Math.max(GROWTH * this.limit, answered / 2) : Infinity;
     this.hasShed = false;
   }
