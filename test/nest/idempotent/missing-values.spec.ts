@@ -84,7 +84,8 @@ describeWithRedis('@Idempotent, when a call lacks a value of the key', () => {
     const named = { warning: 'IDEMPOTENT_VALUE_MISSING' };
     expect(await rejection(orders.optional('ann'))).toMatchObject(named);
     expect(await rejection(orders.computed('pay:undefined'))).toMatchObject(named);
-    expect(await orders.required('7')).toBe('run 1');
+    expect(await rejection(orders.scoped(undefined, '7'))).toMatchObject(named);
+    expect(await orders.declared(undefined, '7')).toBe('run 1');
   });
 
   test('throws an error that suggests "when", and not "?"', async () => {

@@ -21,7 +21,7 @@ import {
 } from '../locked/locked.decorator.js';
 import { compileMethodKey, isExempt, type Condition, type MethodKey } from '../locked/method-key.js';
 import { callerOf } from '../locked/method-caller.js';
-import { USE_WHEN, warnOfMissingValue, warnOfUndefinedPart } from './missing-values.js';
+import { throwsOnMissingValue, USE_WHEN, warnOfMissingValue, warnOfUndefinedPart } from './missing-values.js';
 import { asCall, type LockHandle } from '../../engine/model/lock-handle.js';
 
 /** Options of an idempotent method. */
@@ -90,10 +90,12 @@ export function Idempotent<Args extends unknown[] = never, When extends Conditio
         if (isExempt(when, args, where)) return invokeAsync(call, qualifiedName);
         const { options: lockOptions, inNamespace } = configFor(self.constructor);
         // A value that others follow may be just a scope, as in `<tenant?>:<requestId>`. It's reported only if the
-        // call gets a stored result, and `when` hasn't said that the call has what identifies it.
+        // call gets a stored result, and `when` hasn't said that the call has what identifies it. An error can't
+        // wait for that.
         let reportIfReplayed: string | undefined;
         const keyOfCall = keyOf(args, ({ source, isOptional }, isLast) => {
-          if (isOptional && isLast) warnOfMissingValue(locks, where, source);
+          if (isOptional && (isLast || (!when && throwsOnMissingValue(locks))))
+            warnOfMissingValue(locks, where, source);
           else if (!when) reportIfReplayed = source;
           return `Give it a value, or ${USE_WHEN}`;
         });

@@ -18,6 +18,10 @@ export function warnOfUndefinedPart(locks: LockService, where: string, key: stri
   warn(locks, where, 'a part of its key, which reads "undefined"', advice);
 }
 
+export function throwsOnMissingValue(locks: LockService): boolean {
+  return !isMock(locks) && locks.warnings.throws('IDEMPOTENT_VALUE_MISSING');
+}
+
 function warn(locks: LockService, where: string, what: string, advice: string): void {
   if (isMock(locks)) return;
   const message = `${where}: a call has no value for ${what}, so it can get the result of another call that lacks it.`;

@@ -211,7 +211,8 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
     const isCoalesced = lockOptions.coalesce !== undefined;
     if (isCoalesced) checkCoalescedMethod(key, lockOptions, kind, where);
     const call = isCoalesced ? coalescedCall : lockedCall;
-    lockMethod(method, { key, keyWarnings, options: checked, instance, hasClassDefaults: true, call });
+    const returnsStream = kind !== 'promise';
+    lockMethod(method, { key, keyWarnings, options: checked, instance, hasClassDefaults: true, call, returnsStream });
   };
 }
 

@@ -4,7 +4,7 @@ import { formatForRoot, getLockServiceToken } from '../service/lock-service-toke
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 import { className, methodName, copyIdentity, type DecoratedMethod, type Method } from './decorated-method.js';
-import { isGrpcMessages, keepingMessages } from './grpc-messages.js';
+import { findGrpcMessages, KeptMessages } from './grpc-messages.js';
 import {
   addMethodLock,
   ownMethodLocks,
@@ -19,7 +19,7 @@ const serviceProperties = new Map<string | undefined, symbol>();
 /** All wrappers that acquire a lock. */
 const lockWrappers = new WeakSet();
 
-type WrappingLock = Omit<MethodLock, 'decorator'> & { readonly call: LockedCall };
+type WrappingLock = Omit<MethodLock, 'decorator'> & { readonly call: LockedCall; readonly returnsStream?: boolean };
 
 /**
  * Replaces a method when its class is defined, so that schedulers, routers and event buses that look it up later find
@@ -101,16 +101,22 @@ function replacesMethod(lock: MethodLock): lock is MethodLock & WrappingLock {
   return lock.call !== undefined;
 }
 
-function wrap(prototype: object, qualifiedName: string, original: Method, { instance, call }: WrappingLock): Method {
+function wrap(
+  prototype: object,
+  qualifiedName: string,
+  original: Method,
+  { instance, call, returnsStream = false }: WrappingLock,
+): Method {
   const service = serviceProperty(instance);
   const wrapper = function (this: object, ...args: never[]): unknown {
     const locks = (this as Partial<Record<symbol, LockService>> | undefined)?.[service];
     if (!locks) throw notBuiltByNest(qualifiedName);
     const locked = (method: () => unknown): unknown =>
       call(guardAgainstEmptyMock(locks, qualifiedName), method, args, this, prototype);
-    const first: unknown = args[0];
-    if (!isGrpcMessages(first)) return locked(() => original.apply(this, args));
-    return keepingMessages(first, (messages) => original.apply(this, args.with(0, messages as never)), locked);
+    const messages = findGrpcMessages(args, returnsStream);
+    if (!messages) return locked(() => original.apply(this, args));
+    const kept = KeptMessages.of(messages);
+    return kept.during(locked, () => original.apply(this, args.with(args.indexOf(messages as never), kept as never)));
   };
   lockWrappers.add(wrapper);
   return copyIdentity(wrapper, original);
