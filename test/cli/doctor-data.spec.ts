@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { ClientFixture } from '../support/client-fixture.js';
 import { describeWithRedisServer, newRedis } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
-import { runDoctor, withoutLatencyWarnings } from './support/cli.js';
+import { cli, runDoctor, withoutLatencyWarnings } from './support/cli.js';
 
 const PERSISTENT = ['--appendonly', 'yes'];
 
@@ -25,6 +25,23 @@ describeWithRedisServer('In the stored data, the doctor reports', () => {
     expect(findings).toEqual([
       expect.stringMatching(/^WARN other data: .*lock:(cache, lock:\{page\}|\{page\}, lock:cache)$/),
     ]);
+  });
+
+  test('no fault with the token counters of a Cluster, also under a longer prefix', async () => {
+    const token = '1797534070370000';
+    expect(
+      await withData(async (redis) => redis.mset('lock:fence:{1a}', token, 'lock:shop:eu:fence:{1a}', token)),
+    ).toEqual([]);
+  });
+
+  test("another library's lock, without advising to delete it", async () => {
+    const server = await fixture.ownRedis(...PERSISTENT);
+    const redis = newRedis(server.url);
+    fixture.closeLater(() => redis.disconnect());
+    await redis.set('lock:order:7', 'owner', 'PX', 60_000);
+    const { stdout } = await cli(['doctor', '--url', server.url, '--json']);
+    expect(stdout).toContain('live locks of another library');
+    expect(stdout).not.toMatch(/delete/i);
   });
 
   test.each<[name: string, fill: (redis: ReturnType<typeof newRedis>, name: string) => Promise<unknown>]>([

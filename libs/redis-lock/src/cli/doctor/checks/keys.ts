@@ -21,7 +21,7 @@ const foreign: Check = {
     if (scan.foreign.length === 0) return pass(`None among ${scannedText(scan)} under ${prefix}:`);
     return warn(
       `Not written by this library: ${keyList(scan.foreign)}`,
-      'Delete it, or give the locks a "prefix" that nothing else uses.',
+      'Find out what writes these keys: they may be the live locks of another library. They only get in the way of a lock that needs the same name.',
     );
   },
 };

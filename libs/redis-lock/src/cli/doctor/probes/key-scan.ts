@@ -20,9 +20,12 @@ const MAX_KEYS = 10_000;
 const MAX_SCAN_MS = 3_000;
 const SCAN_COUNT = 500;
 
-/** Matches what follows the prefix in our keys: a counter, or a lock and its parts, also under a longer prefix. */
+/**
+ * Matches what follows the prefix in our keys: a counter, or a lock and its parts, also under a longer prefix. That
+ * prefix is matched lazily, or a Cluster's counter `fence:{tag}` would be a lock under the prefix `fence`.
+ */
 const OWN_KEY =
-  /^(?:[\w.:-]+:)?(?:(?<fence>fence)(?::\{\w+\})?|\{.*\}(?:.*\})?(?::(?<part>queue|members|highest|answer|trace))?)$/s;
+  /^(?:[\w.:-]+?:)??(?:(?<fence>fence)(?::\{\w+\})?|\{.*\}(?:.*\})?(?::(?<part>queue|members|highest|answer|trace))?)$/s;
 
 /** The Redis type of each part of a lock. */
 const KINDS: Readonly<Record<string, KeyType>> = {
