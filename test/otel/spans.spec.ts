@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { Injectable } from '@nestjs/common';
-import { CronLocked, Locked } from 'nestjs-redis-lock';
+import { CronLocked, Locked, type LockOptions } from 'nestjs-redis-lock';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { LockFixture } from '../support/lock-fixture.js';
@@ -99,6 +99,30 @@ class Orders {
   @CronLocked('report')
   async report(): Promise<void> {}
 }
+
+describe('The span of a waiter for a shared lock', () => {
+  const fixture = VirtualFixture.use();
+  const sdk = OtelSdk.use();
+  const two = { permits: 2 };
+
+  test.each<[name: string, holders: LockOptions[], waiter: LockOptions, waitMs: number]>([
+    ['the holder of a permit', [two, two], two, 200],
+    ['a writer', [{ mode: 'write' }], { mode: 'read' }, 200],
+    ['a reader', [{ mode: 'read' }], { mode: 'write' }, 200],
+    ['an older holder than the one whose lease ends first', [{ ...two, ttl: '1m' }, two], two, 2_000],
+  ])('links to %s', async (_, [first, second], waiter, waitMs) => {
+    const held = await fixture.client({ telemetry: sdk.telemetry() }).acquire('pool', first);
+    await fixture.sleep(100);
+    if (second) await fixture.client().acquire('pool', second);
+    const waiting = fixture.client({ telemetry: sdk.telemetry() }).acquire('pool', waiter);
+    await fixture.sleep(waitMs);
+    await held.release();
+    await waiting;
+    await fixture.sleep(100);
+    const { links } = await sdk.span('acquire pool');
+    expect(links.map(({ context }) => context.spanId)).toEqual([(await sdk.span('hold pool')).spanContext().spanId]);
+  });
+});
 
 describe('A span that is not recorded', () => {
   const fixture = VirtualFixture.use();

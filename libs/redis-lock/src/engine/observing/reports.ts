@@ -101,14 +101,14 @@ export class AcquireReport {
    * Adds `behind`, the trace of the holder that the caller waited for. It's only read from the store if the telemetry
    * uses it.
    */
-  private withHolder<How extends object>(details: How): How & Pick<Acquired, 'behind'> {
+  private withHolder<How extends Pick<Acquired, 'waitedMs'>>(details: How): How & Pick<Acquired, 'behind'> {
     const { foundToken = 0, key } = this;
     const { traces } = this.deps;
     let found: Promise<string | undefined> | undefined;
     return {
       ...details,
       get behind() {
-        return (found ??= traces.find(key, foundToken));
+        return (found ??= traces.find(key, foundToken, details.waitedMs));
       },
     };
   }

@@ -193,11 +193,13 @@ export class KeyQueue implements ContenderOwner, PollTimerOwner, Successors {
   }
 
   onHeld(contender: Contender, reply: HeldReply): void {
+    // With shares, the reply's token is the highest number issued, which is above that of every holder.
+    const token = this.shareOf(contender) ? (reply.heldSince ?? 0) * 1_000 : reply.token;
     for (const request of requestsOf(contender, () => this.representedRequests())) {
       const waiting = this.waiterCount - (this.undecided?.size ?? 0);
       if (request.undecidedEntry?.remove() && waiting >= request.settings.maxWaiters) {
         request.outcome?.onCrowdedOut(waiting, reply);
-      } else request.markWaiting(reply.holder, reply.token);
+      } else request.markWaiting(reply.holder, token);
     }
   }
 
