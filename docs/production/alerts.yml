@@ -18,15 +18,16 @@ groups:
             flushed or evicts keys. "maxHold" and "shutdown": shorten the work, or raise the option.
 
       - alert: LockWaitLong
-        # Set the limit to the longest wait that your callers can accept.
+        # Set the limit to the longest wait that your callers can accept. Candidates in an election are meant to wait, and
+        # LocksDegraded covers the callers that give up because Redis is unavailable.
         expr: >-
           histogram_quantile(0.99, sum by (client, template, le) (
-          rate({__name__=~"nestjs_redis_lock_acquire_duration(_seconds)?_bucket"}[5m]))) > 1
+          rate({__name__=~"nestjs_redis_lock_acquire_duration(_seconds)?_bucket", candidate="", error_type!="LOCK_UNAVAILABLE"}[5m]))) > 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'One in a hundred callers waits for {{ $labels.template }} for more than {{ $value | humanizeDuration }}.'
-          remedy: 'Shorten the work under the lock, or make its key narrower, so that fewer callers share it.'
+          remedy: 'If LocksDegraded fires too, fix that first. Otherwise, shorten the work under the lock, or make its key narrower, so that fewer callers share it.'
 
       - alert: LockWaitersRising
         expr: >-

@@ -187,3 +187,24 @@ tests:
         eval_time: 27h
         exp_samples:
           - { labels: '{alertname="TaskSuccessOverdue", template="stale"}', value: 1 }
+
+  - name: a wait that times out is long, but not that of a candidate or one that ends because Redis is unavailable
+    interval: 1m
+    input_series:
+      - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="poller",candidate="true",le="5.5"}
+        values: 0+1x20
+      - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="poller",candidate="true",le="+Inf"}
+        values: 0+1x20
+      - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="outage",error_type="LOCK_UNAVAILABLE",le="5.5"}
+        values: 0+1x20
+      - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="outage",error_type="LOCK_UNAVAILABLE",le="+Inf"}
+        values: 0+1x20
+      - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="busy",error_type="LOCK_TIMEOUT",le="5.5"}
+        values: 0+1x20
+      - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="busy",error_type="LOCK_TIMEOUT",le="+Inf"}
+        values: 0+1x20
+    promql_expr_test:
+      - expr: count by (alertname, template) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="LockWaitLong", template="busy"}', value: 1 }

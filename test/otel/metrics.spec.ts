@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { METRICS, METRIC_PREFIX, type Metric } from '../../libs/redis-lock/src/otel/metric-table.js';
+import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { sections, tableRows } from '../docs/markdown.js';
 import { readPage } from '../docs/pages.js';
 import { LockFixture } from '../support/lock-fixture.js';
@@ -44,6 +45,20 @@ describeWithRedisServer('The metrics of locks', () => {
     expect(await sdk.value('acquire.duration', { path: 'queued' })).toBeGreaterThan(0);
     expect([await sdk.value('acquire.duration'), await sdk.value('contentions')]).toEqual([2, 2]);
     expect([await sdk.value('waiter.count'), await sdk.value('hold.count')]).toEqual([0, 0]);
+  });
+
+  test('mark the standby time of a candidate, which is no wait in stats() or on the dashboard', async () => {
+    const client = fixture.client({ telemetry: sdk.telemetry() });
+    const reporter = new Reporter(client);
+    const leader = await fixture.client().acquire('poller');
+    const [elected, stopped] = [client.elect('poller', { onElected() {} }), client.elect('poller', { onElected() {} })];
+    await untilIs('waiter.count', 2);
+    await stopped.stop();
+    await leader.release();
+    await waitFor(() => elected.isLeader);
+    expect(client.stats()).toMatchObject({ hotKeys: [], templates: [{ acquisitions: 1, waitMs: { max: 0.001 } }] });
+    expect(reporter.report({ ask: 'page', after: 0, keys: [] }).hotKeys).toEqual([]);
+    expect(await sdk.value('acquire.duration', { candidate: true })).toBe(2);
   });
 
   test('record local hand-overs', async () => {

@@ -24,6 +24,7 @@ export class LockSeries {
   private readonly losses: SeriesMap<Count>;
   private readonly renewals: SeriesMap<Count>;
   private readonly acquisitions: SeriesMap<Durations>;
+  private readonly candidacies: SeriesMap<Durations>;
   private readonly holds: SeriesMap<Durations>;
   private readonly attributes: Attributes;
   private taskSeries: TaskSeries | undefined;
@@ -44,6 +45,10 @@ export class LockSeries {
     this.losses = new SeriesMap(attributes, (own) => new Count(instruments.lost, own));
     this.renewals = new SeriesMap(attributes, (own) => new Count(instruments.renewals, own));
     this.acquisitions = new SeriesMap(attributes, (own) => new Durations(instruments.acquireDuration, own));
+    this.candidacies = new SeriesMap(
+      { ...attributes, candidate: true },
+      (own) => new Durations(instruments.acquireDuration, own),
+    );
     this.holds = new SeriesMap(attributes, (own) => new Durations(instruments.holdDuration, own));
     // Alerts on an increase need the 0 before it.
     for (const reason of Object.keys(LOSS_MESSAGES)) this.losses.of(reason, byReason);
@@ -59,17 +64,17 @@ export class LockSeries {
     this.waiting.value--;
   }
 
-  onAcquired({ path, waitedMs }: Acquired, hasWaited: boolean): void {
+  onAcquired({ path, waitedMs }: Acquired, hasWaited: boolean, isCandidate: boolean): void {
     if (hasWaited) this.onWaitEnd();
     if (path === 'handed_over') this.handOvers.value++;
     this.held.value++;
-    this.acquisitions.of(path, byPath).record(waitedMs);
+    (isCandidate ? this.candidacies : this.acquisitions).of(path, byPath).record(waitedMs);
   }
 
-  onRefused({ error, waitedMs }: Refused, hasWaited: boolean): void {
+  onRefused({ error, waitedMs }: Refused, hasWaited: boolean, isCandidate: boolean): void {
     if (hasWaited) this.onWaitEnd();
     else if (error.code === 'LOCK_BUSY') this.contentions.value++;
-    this.acquisitions.of(error.code, byError).record(waitedMs);
+    (isCandidate ? this.candidacies : this.acquisitions).of(error.code, byError).record(waitedMs);
   }
 
   onCoalesced(): void {

@@ -26,7 +26,7 @@ export const METRICS = {
     name: 'acquire.duration',
     kind: 'histogram',
     unit: 's',
-    attributes: [...LOCK, 'path', 'error.type'],
+    attributes: [...LOCK, 'path', 'error.type', 'candidate'],
     description: 'Time from asking for a lock until the caller has it or gives up',
     buckets: WAITS,
   },

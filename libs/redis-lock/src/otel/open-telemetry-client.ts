@@ -50,7 +50,11 @@ export class OpenTelemetryClient implements ClientTelemetry {
 
   acquiring(lock: ObservedLock): AcquireTelemetry | undefined {
     if (!this.metrics && !this.spans) return undefined;
-    return new Acquisition(this.metrics?.series(lock), this.spans && new AcquireSpan(this.spans, lock));
+    return new Acquisition(
+      this.metrics?.series(lock),
+      this.spans && new AcquireSpan(this.spans, lock),
+      lock.isCandidate === true,
+    );
   }
 
   coalesced(lock: ObservedLock): void {
@@ -88,6 +92,7 @@ class Acquisition implements AcquireTelemetry {
   constructor(
     private readonly series: LockSeries | undefined,
     private readonly span: AcquireSpan | undefined,
+    private readonly isCandidate: boolean,
   ) {}
 
   waiting(): void {
@@ -96,12 +101,12 @@ class Acquisition implements AcquireTelemetry {
   }
 
   acquired(how: Acquired): HoldTelemetry {
-    this.series?.onAcquired(how, this.hasWaited);
+    this.series?.onAcquired(how, this.hasWaited, this.isCandidate);
     return new Hold(this.series, this.span?.onAcquired(how));
   }
 
   refused(how: Refused): void {
-    this.series?.onRefused(how, this.hasWaited);
+    this.series?.onRefused(how, this.hasWaited, this.isCandidate);
     this.span?.onRefused(how);
   }
 

@@ -55,6 +55,8 @@ export interface ObservedLock {
   /** The key without its values, such as `order:<>`. There are only a few. */
   readonly template: string;
   readonly mode: LockMode;
+  /** Set for a candidate in an election. It stands by for as long as there is a leader, so a long wait is normal. */
+  readonly isCandidate?: true;
 }
 
 /** The lock of a method of the application. */

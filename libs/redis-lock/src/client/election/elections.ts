@@ -24,6 +24,7 @@ export function resolveElectionSettings(options: ElectionOptions, defaults: Lock
     ...settings,
     maxHoldMs: Math.min(settings.maxHoldMs, NO_LIMIT_MS),
     waitMs: Infinity,
+    isCandidate: true,
     renew: true,
     maxWaiters: Infinity,
     fair: false,

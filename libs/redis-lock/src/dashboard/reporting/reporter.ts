@@ -82,12 +82,12 @@ export class Reporter implements ClientTelemetry {
     void this.subscription?.close();
   }
 
-  acquired({ key, template }: ObservedLock, { path, waitedMs, fencingToken }: Acquired): HoldTelemetry {
+  acquired({ key, template, isCandidate }: ObservedLock, { path, waitedMs, fencingToken }: Acquired): HoldTelemetry {
     const tally = this.activity.tally(template);
     tally.acquired++;
     if (path !== 'immediate') tally.handedOver++;
-    record(tally.waits, waitedMs);
-    if (path !== 'immediate') this.hotKeys.waited(key, waitedMs);
+    record(tally.waits, isCandidate ? 0 : waitedMs);
+    if (path !== 'immediate' && !isCandidate) this.hotKeys.waited(key, waitedMs);
     this.events.add(key, path === 'handed_over' ? 'handedOver' : 'acquired', waitedMs, fencingToken);
     return new ReportedHold(this, key, template, fencingToken);
   }

@@ -28,6 +28,8 @@ export interface LockSettings {
   readonly optional?: boolean;
   /** Whether the caller has requested a later run, so that a long wait deserves no warning. */
   readonly expectsToWait?: boolean;
+  /** Whether the caller is a candidate in an election, which stands by for as long as there is a leader. */
+  readonly isCandidate?: true;
   /** Whether it's a lock for the library's own use, which emits no events. */
   readonly silent?: boolean;
   /** When the caller made its first request, if this is one of several. */

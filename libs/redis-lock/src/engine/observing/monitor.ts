@@ -112,7 +112,7 @@ export class Monitor {
   onAcquired(request: ObservedRequest, lease: TracedLease, details: Omit<Acquired, 'behind'>): HoldReport | undefined {
     if (request.settings.silent) return undefined;
     const { path, waitedMs } = details;
-    this.counts.recordAcquisition(request.key, waitedMs);
+    this.counts.recordAcquisition(request.key, request.settings.isCandidate ? 0 : waitedMs);
     if (path !== 'immediate') {
       const template = labelOf(request.key);
       const counts = this.counts.of(template);
@@ -181,13 +181,14 @@ export class Monitor {
     outcome: string,
   ): void {
     counts.contentions++;
-    this.counts.recordKeyWait(key.text, waitedMs);
+    if (!settings.isCandidate) this.counts.recordKeyWait(key.text, waitedMs);
     // Some callers are expected to wait indefinitely, such as the candidates in an election.
     if (settings.internal || settings.expectsToWait || waitedMs < this.slowWaitMs) return;
     logSlowWait(this.slowWaits, { key: key.text, template, waitedMs, outcome, holder: waitsFor?.holder });
   }
 }
 
-function toObservedLock(key: KeyName, { share }: LockSettings): ObservedLock {
-  return { key: key.text, template: labelOf(key), mode: modeOf(share) };
+function toObservedLock(key: KeyName, { share, isCandidate }: LockSettings): ObservedLock {
+  const lock: ObservedLock = { key: key.text, template: labelOf(key), mode: modeOf(share) };
+  return isCandidate ? { ...lock, isCandidate } : lock;
 }
