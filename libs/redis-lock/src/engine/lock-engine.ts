@@ -234,7 +234,7 @@ export class LockEngine {
     for (const { key } of this.keeper.visibleHolds())
       yield { key: key.text, template: labelOf(key), waitedMs: undefined };
     for (const { key, waitsFor, elapsedMs, settings } of this.requests) {
-      const isCandidate = settings.internal === true && settings.waitMs === Infinity;
+      const isCandidate = settings.isCandidate === true;
       if (waitsFor) yield { key: key.text, template: labelOf(key), waitedMs: elapsedMs, isCandidate };
     }
   }
