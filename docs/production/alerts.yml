@@ -103,7 +103,7 @@ groups:
       - alert: TaskSuccessOverdue
         expr: >-
           time() - max by (client, template) (max_over_time({__name__=~"nestjs_redis_lock_task_last_success(_seconds)?"}[7d])) > 26 * 3600
-          and on (client, template) nestjs_redis_lock_task_runs_total
+          and on (client, template) (nestjs_redis_lock_task_runs_total{outcome="run"} unless ignoring (outcome) nestjs_redis_lock_task_removed == 1)
           unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[26h]) == 1
         labels: { severity: critical }
         annotations:

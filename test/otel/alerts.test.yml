@@ -208,3 +208,30 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="LockWaitLong", template="busy"}', value: 1 }
+
+  - name: a removed task isn't overdue while its nodes stay up, unless one of them has it again
+    interval: 1h
+    input_series:
+      - series: nestjs_redis_lock_task_last_success{client="default",template="removed",instance="one"}
+        values: 60x27
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="removed",instance="one",outcome="run"}
+        values: 1x27
+      - series: nestjs_redis_lock_task_removed{client="default",template="removed",instance="one"}
+        values: 1x27
+      - series: nestjs_redis_lock_task_last_success{client="default",template="back",instance="one"}
+        values: 60x27
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="back",instance="one",outcome="run"}
+        values: 1x27
+      - series: nestjs_redis_lock_task_removed{client="default",template="back",instance="one"}
+        values: 1x27
+      - series: nestjs_redis_lock_task_last_success{client="default",template="back",instance="two"}
+        values: 60x27
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="back",instance="two",outcome="run"}
+        values: 1x27
+      - series: nestjs_redis_lock_task_removed{client="default",template="back",instance="two"}
+        values: 0x27
+    promql_expr_test:
+      - expr: count by (alertname, template) (ALERTS{alertstate="firing"})
+        eval_time: 27h
+        exp_samples:
+          - { labels: '{alertname="TaskSuccessOverdue", template="back"}', value: 1 }

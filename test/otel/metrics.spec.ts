@@ -148,6 +148,24 @@ describeWithRedisServer('The metrics of locks', () => {
     expect(await sdk.value('task.runs', { template })).toBe(2);
   });
 
+  test.each(['report', 'report:7'])(
+    'mark the task %s as removed, by any client, until it is due again',
+    async (name) => {
+      const client = fixture.client({ telemetry: sdk.telemetry() });
+      const operator = fixture.client({ telemetry: sdk.telemetry({ client: 'operator' }) });
+      const isDue = client.guard(name, async () => {});
+      await isDue();
+      // The node may not have subscribed yet.
+      await waitFor(async () => (await operator.removeTask(name)) && (await sdk.value('task.removed')) === 1);
+      expect(await sdk.points('task.runs', { client: 'operator' })).toEqual([]);
+      expect(await sdk.value('task.paused')).toBe(0);
+      await isDue();
+      expect(await sdk.value('task.removed')).toBe(0);
+      await client.removeTask(name);
+      expect(await sdk.value('task.removed')).toBe(1);
+    },
+  );
+
   test('record a client that cannot reach Redis', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });
     await client.acquire('order:7', { ttl: '30s' });
@@ -172,7 +190,13 @@ describeWithRedisServer('The metrics of locks', () => {
       return metric?.descriptor.unit !== unit || !names?.every((each) => known.includes(each));
     });
     // No task was scheduled.
-    expect(wrong.map(({ name }) => name)).toEqual(['task.runs', 'task.problems', 'task.last_success', 'task.paused']);
+    expect(wrong.map(({ name }) => name)).toEqual([
+      'task.runs',
+      'task.problems',
+      'task.last_success',
+      'task.paused',
+      'task.removed',
+    ]);
   });
 });
 

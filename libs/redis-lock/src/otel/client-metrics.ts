@@ -66,6 +66,11 @@ export class ClientMetrics {
     return this.byMode[mode].get(template) ?? this.createSeries(template, mode);
   }
 
+  /** Creates no series for a task that this node never had. */
+  onTaskRemoved(template: string): void {
+    this.byMode.lock.get(template)?.task().onRemoved();
+  }
+
   onReply({ script, durationMs, error }: StoreCommand): void {
     if (error === undefined) return this.commands.of(script, byScript).record(durationMs);
     const type = errorType(error);

@@ -115,6 +115,13 @@ export const METRICS = {
     attributes: LOCK,
     description: '1 while the task is paused, else 0',
   },
+  taskRemoved: {
+    name: 'task.removed',
+    kind: 'gauge',
+    unit: '{task}',
+    attributes: LOCK,
+    description: '1 from the removal of the task until it is due again, else 0',
+  },
   renewalLag: {
     name: 'renewal.lag',
     kind: 'gauge',

@@ -77,6 +77,10 @@ export class OpenTelemetryClient implements ClientTelemetry {
     this.metrics?.series({ template: history.template, mode: 'lock' }).task().onRecord(history);
   }
 
+  taskRemoved({ template }: Pick<TaskRun, 'template'>): void {
+    this.metrics?.onTaskRemoved(template);
+  }
+
   answered(command: StoreCommand): void {
     this.metrics?.onReply(command);
   }

@@ -15,6 +15,8 @@ export class TaskSeries {
   /** In ms since 1970. */
   private lastSuccess: number | undefined;
   private pausedUntil = 0;
+  /** The SDK keeps exporting a series that is no longer observed, so a removal needs a gauge of its own. */
+  private isRemoved = false;
 
   constructor(
     private readonly instruments: Instruments,
@@ -29,6 +31,11 @@ export class TaskSeries {
 
   onDue(run: TaskRun): void {
     this.runsOf(run).value++;
+    this.isRemoved = false;
+  }
+
+  onRemoved(): void {
+    this.isRemoved = true;
   }
 
   onProblem({ kind, count }: TaskProblemCount): void {
@@ -44,6 +51,7 @@ export class TaskSeries {
   observe(result: BatchObservableResult): void {
     for (const count of [...this.runs.values(), ...Object.values(this.problems)]) count.observe(result);
     result.observe(this.instruments.taskPaused, Number(this.pausedUntil > time.wallNow()), this.attributes);
+    result.observe(this.instruments.taskRemoved, Number(this.isRemoved), this.attributes);
     if (this.lastSuccess === undefined) return;
     result.observe(this.instruments.taskLastSuccess, this.lastSuccess / 1_000, this.attributes);
   }

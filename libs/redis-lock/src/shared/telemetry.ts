@@ -42,6 +42,8 @@ export interface ClientTelemetry {
   taskProblem?(problem: TaskProblemCount): void;
   /** This node has read or written the record of a task. */
   taskRecorded?(history: TaskHistory): void;
+  /** Some client has removed a task, which this node may never have had. It's back once it's due again. */
+  taskRemoved?(task: Pick<TaskRun, 'template'>): void;
   /** The store has replied to a command, or the command has failed. */
   answered?(command: StoreCommand): void;
   /** The client has closed. Nothing is reported any more. */

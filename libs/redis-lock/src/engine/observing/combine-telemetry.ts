@@ -17,6 +17,7 @@ export function combineTelemetry(all: readonly ClientTelemetry[], onError: Error
     taskDue: (run) => void callEach(all, onError, (telemetry) => telemetry.taskDue?.(run)),
     taskProblem: (problem) => void callEach(all, onError, (telemetry) => telemetry.taskProblem?.(problem)),
     taskRecorded: (history) => void callEach(all, onError, (telemetry) => telemetry.taskRecorded?.(history)),
+    taskRemoved: (task) => void callEach(all, onError, (telemetry) => telemetry.taskRemoved?.(task)),
     answered: (command) => void callEach(all, onError, (telemetry) => telemetry.answered?.(command)),
     closed: () => void callEach(all, onError, (telemetry) => telemetry.closed?.()),
   };

@@ -78,7 +78,7 @@ export class TaskPeers {
    * Tells all nodes to read a task's settings. A node that misses the message reads them before its next run anyway.
    */
   async announceChange(name: string, removed?: true): Promise<void> {
-    this.locks.tasks.find(taskKey(name))?.refresh(removed);
+    this.onChanged(name, removed === true);
     await this.send({ type: 'changed', name, removed });
   }
 
@@ -135,10 +135,18 @@ export class TaskPeers {
     await this.subscription?.close();
   }
 
+  private onChanged(name: string, wasRemoved: boolean): void {
+    const { engine, tasks } = this.locks;
+    const key = taskKey(name);
+    tasks.find(key)?.refresh(wasRemoved);
+    // Not through the task, whose metrics remain after it has been garbage-collected.
+    if (wasRemoved) engine.monitor.notify((all) => all.taskRemoved?.({ template: key }));
+  }
+
   private onMessage(message: Message | null | undefined): void {
     if (typeof message?.type !== 'string') return;
     const { engine, tasks } = this.locks;
-    if (message.type === 'changed') return tasks.find(taskKey(message.name))?.refresh(message.removed === true);
+    if (message.type === 'changed') return this.onChanged(message.name, message.removed === true);
     if (message.type === 'run') return void (message.node === engine.instance && this.serve(message.id, message));
     if (message.type !== 'find') return this.requests.get(message.id)?.(message);
     const task = tasks.find(taskKey(message.name));
