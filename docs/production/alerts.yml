@@ -57,13 +57,22 @@ groups:
             "unreachable" and "node_away": check Redis and the network. "polling": allow the Redis user to subscribe. "renewal_overdue": see
             LockRenewalOverdue. "replicas_missing": bring the replicas back.
 
-      # A task that isn't paused was due twice, and no node ran it. Each of the three rules covers the tasks that are due at least twice
-      # in its window: 10 minutes, 3 hours or 50 hours.
+      # A task that isn't paused or removed was due twice, not counting retries, and no node ran it. Each of the three rules covers the
+      # tasks that are due at least twice in its window: 10 minutes, 3 hours or 50 hours. New series need care:
+      # - The first run may still be going, so a busy lock alone counts only once the task is as old as the window.
+      # - increase() misses a run before the first scrape, so a new series above 0 counts as a run.
+      # - increase() can extrapolate one tick to two during the first scrapes, which "for" waits out.
       - alert: TaskNotRun
         expr: >-
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[10m])) == 0
-          and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total[10m]))) > 1.5
+          and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total{retry=""}[10m]))
+          unless nestjs_redis_lock_task_removed == 1) > 1.5
+          and on (client, template) (nestjs_redis_lock_task_runs_total offset 10m
+          or nestjs_redis_lock_task_runs_total{outcome!="run", code!~"LOCK_BUSY|LOCK_TIMEOUT"} > 0)
+          unless on (client, template) (max_over_time(nestjs_redis_lock_task_runs_total{outcome="run"}[10m]) > 0
+          unless nestjs_redis_lock_task_runs_total offset 10m)
           unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[10m]) == 1
+        for: 1m
         labels: { severity: critical, period: minutes }
         annotations: &task
           summary: 'The task {{ $labels.template }} was due at least twice, and no node has run it.'
@@ -73,15 +82,27 @@ groups:
       - alert: TaskNotRun
         expr: >-
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[3h])) == 0
-          and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total[3h]))) > 1.5
+          and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total{retry=""}[3h]))
+          unless nestjs_redis_lock_task_removed == 1) > 1.5
+          and on (client, template) (nestjs_redis_lock_task_runs_total offset 3h
+          or nestjs_redis_lock_task_runs_total{outcome!="run", code!~"LOCK_BUSY|LOCK_TIMEOUT"} > 0)
+          unless on (client, template) (max_over_time(nestjs_redis_lock_task_runs_total{outcome="run"}[3h]) > 0
+          unless nestjs_redis_lock_task_runs_total offset 3h)
           unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[3h]) == 1
+        for: 1m
         labels: { severity: critical, period: hours }
         annotations: *task
       - alert: TaskNotRun
         expr: >-
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[50h])) == 0
-          and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total[50h]))) > 1.5
+          and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total{retry=""}[50h]))
+          unless nestjs_redis_lock_task_removed == 1) > 1.5
+          and on (client, template) (nestjs_redis_lock_task_runs_total offset 50h
+          or nestjs_redis_lock_task_runs_total{outcome!="run", code!~"LOCK_BUSY|LOCK_TIMEOUT"} > 0)
+          unless on (client, template) (max_over_time(nestjs_redis_lock_task_runs_total{outcome="run"}[50h]) > 0
+          unless nestjs_redis_lock_task_runs_total offset 50h)
           unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[50h]) == 1
+        for: 1m
         labels: { severity: critical, period: days }
         annotations: *task
 

@@ -235,3 +235,60 @@ tests:
         eval_time: 27h
         exp_samples:
           - { labels: '{alertname="TaskSuccessOverdue", template="back"}', value: 1 }
+
+  - name: two failed ticks fire, but not two attempts at one tick, or a task that was removed since
+    interval: 1m
+    input_series:
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="ticks",outcome="run"}
+        values: 0x20
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="ticks",outcome="failed"}
+        values: 0x14 1 2x4
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="attempts",outcome="run"}
+        values: 0x20
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="attempts",outcome="failed"}
+        values: 0x14 1x5
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="attempts",outcome="failed",retry="true"}
+        values: 0x15 1x4
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="removed",outcome="run"}
+        values: 0x20
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="removed",outcome="failed"}
+        values: 0x14 1 2x4
+      - series: nestjs_redis_lock_task_removed{client="default",template="removed"}
+        values: 0x17 1x2
+    promql_expr_test:
+      - expr: count by (alertname, template) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TaskNotRun", template="ticks"}', value: 3 }
+
+  - name: a run counts if it came before its node's first scrape, and a first run has the whole window to end
+    interval: 1m
+    input_series:
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="early",instance="new",outcome="run"}
+        values: _x15 1x5
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="early",instance="old",outcome="skipped",code="LOCK_BUSY"}
+        values: 0x15 1+1x4
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="running",outcome="run"}
+        values: _x15 0x5
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="running",outcome="skipped",code="LOCK_BUSY"}
+        values: _x15 0+1x5
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="hung",outcome="run"}
+        values: 0x20
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="hung",outcome="skipped",code="LOCK_BUSY"}
+        values: 0+1x20
+    promql_expr_test:
+      - expr: count by (alertname, template) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TaskNotRun", template="hung"}', value: 1 }
+
+  - name: one tick of a new task isn't extrapolated to two
+    interval: 21s
+    input_series:
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="new",outcome="run"}
+        values: _ 0x10
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="new",outcome="failed"}
+        values: _ 0 1x9
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[5m])
+        eval_time: 3m

@@ -91,7 +91,7 @@ export const METRICS = {
     name: 'task.runs',
     kind: 'counter',
     unit: '{run}',
-    attributes: [...LOCK, 'outcome', 'code'],
+    attributes: [...LOCK, 'outcome', 'code', 'retry'],
     description: 'Scheduled tasks that were due on this node',
   },
   taskProblems: {

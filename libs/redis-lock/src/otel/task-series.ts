@@ -24,6 +24,7 @@ export class TaskSeries {
   ) {
     this.runs = new SeriesMap(attributes, (own) => new Count(instruments.taskRuns, own));
     for (const outcome of ['run', 'failed'] as const) this.runsOf({ outcome });
+    this.runsOf({ outcome: 'failed', retry: true });
     for (const code of SKIP_CODES) this.runsOf({ outcome: 'skipped', code });
     const count = (reason: string): Count => new Count(instruments.taskProblems, { ...attributes, reason });
     this.problems = { missed: count('missed'), abandoned: count('abandoned'), exhausted: count('exhausted') };
@@ -56,7 +57,8 @@ export class TaskSeries {
     result.observe(this.instruments.taskLastSuccess, this.lastSuccess / 1_000, this.attributes);
   }
 
-  private runsOf({ outcome, code }: Omit<TaskRun, 'template'>): Count {
+  private runsOf({ outcome, code, retry }: Omit<TaskRun, 'template'>): Count {
+    if (retry) return this.runs.of('retry', () => ({ outcome, retry }));
     return this.runs.of(code ?? outcome, () => ({ outcome, ...(code !== undefined && { code }) }));
   }
 }

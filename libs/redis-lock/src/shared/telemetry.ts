@@ -143,6 +143,8 @@ export interface TaskRun {
   readonly outcome: 'run' | 'skipped' | 'failed';
   /** Why it was skipped. */
   readonly code?: LockErrorCode;
+  /** Set if it failed, and wasn't the first attempt at its tick. */
+  readonly retry?: true;
 }
 
 /** Ticks that didn't run as planned; see the events of the same names. */

@@ -53,9 +53,10 @@ export class TaskReporter {
     private readonly called: string,
   ) {}
 
-  reportRun(isSuccess: boolean): void {
+  reportRun(isSuccess: boolean, attempt = 1): void {
+    const retry = !isSuccess && attempt > 1;
     this.locks.engine.monitor.notify((all) =>
-      all.taskDue?.({ template: this.key.template, outcome: isSuccess ? 'run' : 'failed' }),
+      all.taskDue?.({ template: this.key.template, outcome: isSuccess ? 'run' : 'failed', ...(retry && { retry }) }),
     );
   }
 
