@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { CronJob } from 'cron';
 import { METRICS, METRIC_PREFIX, type Metric } from '../../libs/redis-lock/src/otel/metric-table.js';
 import { Reporter } from '../../libs/redis-lock/src/dashboard/reporting/reporter.js';
 import { sections, tableRows } from '../docs/markdown.js';
@@ -165,6 +166,18 @@ describeWithRedisServer('The metrics of locks', () => {
       expect(await sdk.value('task.removed')).toBe(1);
     },
   );
+
+  test('tell a failed retry from a failed tick', async () => {
+    const client = fixture.client({ telemetry: sdk.telemetry() });
+    const work = (): never => {
+      void job.stop();
+      throw new Error('No database');
+    };
+    const onTick = client.guard('report', work, { attempts: 2, job: () => job });
+    const job: CronJob = CronJob.from({ cronTime: '* * * * * *', onTick, start: true, errorHandler() {} });
+    await waitFor(async () => (await sdk.value('task.runs', { outcome: 'failed' })) === 2);
+    expect(await sdk.value('task.runs', { outcome: 'failed', retry: true })).toBe(1);
+  });
 
   test('record a client that cannot reach Redis', async () => {
     const { proxy, client } = await fixture.clientBehindProxy({ telemetry: sdk.telemetry() });

@@ -114,7 +114,7 @@ export class TaskRecorder {
       reporter.reportFailure(cause);
       return false;
     } finally {
-      reporter.reportRun(isSuccess);
+      reporter.reportRun(isSuccess, attempt);
     }
   }
 
