@@ -2,6 +2,8 @@
 # Some exporters append the unit to a name, so the names that can have one end in "(_seconds)?".
 groups:
   - name: nestjs-redis-lock
+    # Scrape this often too: a renewal is overdue only until its lease ends.
+    interval: 15s
     rules:
       # A template's series appear when it is first used, and increase() misses what they count before their first scrape. So a new series
       # counts in full, also if its node is gone by now. After a gap in the scrapes, that reports earlier losses once more.
@@ -55,7 +57,8 @@ groups:
           summary: 'The locks on {{ $labels.instance }} are degraded: {{ $labels.reason }}.'
           remedy: >-
             "unreachable" and "node_away": check Redis and the network. "polling": allow the Redis user to subscribe. "renewal_overdue": see
-            LockRenewalOverdue. "replicas_missing": bring the replicas back.
+            LockRenewalOverdue. "replicas_missing": bring the replicas back. "refusing": the log line REDIS_REFUSING names the cause,
+            which is memory, disk, too few replicas, permissions, a connection to a replica, or overload.
 
       # A task that isn't paused or removed was due twice, not counting retries, and no node ran it. Each of the three rules covers the
       # tasks that are due at least twice in its window: 10 minutes, 3 hours or 50 hours. New series need care:

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { CronJob } from 'cron';
 import { METRICS, METRIC_PREFIX, type Metric } from '../../libs/redis-lock/src/otel/metric-table.js';
@@ -10,7 +11,7 @@ import { untilQueued } from '../support/queue.js';
 import { describeWithRedisServer } from '../support/redis.js';
 import { deferred, waitFor } from '../support/wait-for.js';
 import { OtelSdk } from './otel-sdk.js';
-import { alertQueries } from './promql.js';
+import { ALERTS, alertQueries } from './promql.js';
 
 describeWithRedisServer('The metrics of locks', () => {
   const fixture = LockFixture.use();
@@ -247,6 +248,13 @@ describe('The page on telemetry', () => {
     const explained = rowsOf('Attributes').map(([name = '']) => name.replaceAll('`', ''));
     // Those two explain themselves: the client's name, and the name of a script.
     expect([...explained, 'client', 'script'].sort()).toEqual([...attributes].sort());
+  });
+
+  test('scrapes and evaluates often enough to see an overdue renewal', () => {
+    expect(readFileSync(new URL('../../docs/monitoring.md', import.meta.url), 'utf8')).toContain(
+      'scrape_interval: 15s',
+    );
+    expect(readFileSync(ALERTS, 'utf8')).toContain(' interval: 15s');
   });
 
   test('lists the alerts', () => {
