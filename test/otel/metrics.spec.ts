@@ -51,7 +51,7 @@ describeWithRedisServer('The metrics of locks', () => {
 
   test('mark the standby time of a candidate, which is no wait in stats() or on the dashboard', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
-    const reporter = new Reporter(client);
+    const reporter = new Reporter(client as never);
     const leader = await fixture.client().acquire('poller');
     const [elected, stopped] = [client.elect('poller', { onElected() {} }), client.elect('poller', { onElected() {} })];
     await untilIs('waiter.count', 2);
