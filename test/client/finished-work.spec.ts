@@ -91,6 +91,15 @@ describe('A store that renews leases but refuses results for good', () => {
     expect(logged(fixture, 'RESULT_NOT_RECORDED')).toEqual([expect.stringContaining('done but not recorded')]);
   });
 
+  test('has logged that the work is not recorded when close() resolves', async () => {
+    const locks = client();
+    const call = rejection(locks.idempotent('pay', () => 'done'));
+    await fixture.sleep(100);
+    await locks.close();
+    expect(logged(fixture, 'RESULT_NOT_RECORDED')).toHaveLength(1);
+    expect(await call).toMatchObject({ reason: 'shutdown', result: 'done' });
+  });
+
   test('lets a plain task run without a record', async () => {
     const { result, ms } = await timed(client().guard('report', () => 'done'));
     expect([result, ms]).toEqual(['done', 0]);
@@ -103,6 +112,24 @@ describe('A plain task whose lock was taken during its work', () => {
   test('still throws', async () => {
     const run = fixture.client().guard('report', async () => fixture.redis.del(fixture.redisKey('scheduler:report')));
     expect(await rejection(run())).toMatchObject({ code: 'LOCK_LOST', reason: 'taken' });
+  });
+});
+
+describe('A Redis at its memory limit, which accepts a command now and then', () => {
+  const fixture = VirtualFixture.use();
+
+  test('is logged once, and again only for another cause', async () => {
+    const [locks, server] = [fixture.client(), fixture.servers[0]!];
+    for (let step = 0; step < 60; step++) {
+      server.refusal = step % 2 ? 'OOM' : undefined;
+      await Promise.all([locks.tryRun('order', () => 1).catch(() => 0), fixture.sleep(700)]);
+    }
+    server.refusal = 'MISCONF';
+    await fixture.sleep(10_000);
+    expect(fixture.warnings).toEqual([
+      expect.stringContaining('out of memory'),
+      expect.stringContaining('cannot save'),
+    ]);
   });
 });
 
@@ -132,11 +159,11 @@ describe('On Redlock', () => {
     expect(reasonsOf({ problems: knownProblems(locks) })).toEqual(['node_away']);
     await fixture.sleep(5_000);
     fixture.servers[1]!.refusal = undefined;
-    await fixture.sleep(1_010);
+    await fixture.sleep(2_010);
     expect([refused, knownProblems(locks)]).toEqual([[], []]);
     expect(fixture.warnings).toEqual([
       expect.stringMatching(/^\[REDIS_REFUSING] Node 2 of 3: .*out of memory/),
-      '[REDIS_RECOVERED] Node 2 of 3: Redis accepts locks again.',
+      '[REDIS_RECOVERED] Node 2 of 3: No more commands are being refused.',
     ]);
   });
 });

@@ -20,7 +20,7 @@ describeWithRedisServer('A lasting refusal is logged once, shown, and cleared wi
     await repair();
     await waitFor(() => lines().length > 1);
     expect(knownProblems(client)).toEqual([]);
-    expect(lines().slice(1)).toEqual(['[REDIS_RECOVERED] Redis accepts locks again.']);
+    expect(lines().slice(1)).toEqual(['[REDIS_RECOVERED] No more commands are being refused.']);
     return [...reasonsOf(health), lines()[0]];
   }
 

@@ -62,15 +62,17 @@ export async function recordFinishedWork(
   const { hold } = write;
   const since = now();
   const onFailure = engine.lateWrites.watch(hold.key.text, 'record', since);
-  const outcome = await writeWhileHeld(engine, write, (error) => {
-    if (!(error instanceof LockUnavailableError)) return false;
-    onFailure(error);
-    if (engine.shutdown.hasOutlastedDrain(since)) hold.lose('shutdown');
-    return true;
-  });
-  if (outcome === 'failed') {
+  const warn = (): void => {
     const what = `The work under the lock "${hold.key.text}" is done but not recorded, so it may run again`;
     warnings.warn('RESULT_NOT_RECORDED', `${what}: the lock ended before Redis confirmed the record.`);
-  }
-  return outcome;
+  };
+  // At the moment of the loss, because after a shutdown the process may exit before the next attempt.
+  const unwatch = hold.checkLoss() ? undefined : hold.onLost(warn);
+  const shouldResend = (error: unknown): boolean => {
+    if (!(error instanceof LockUnavailableError)) return false;
+    if (!hold.isLost) onFailure(error);
+    if (engine.shutdown.hasOutlastedDrain(since)) hold.lose('shutdown');
+    return true;
+  };
+  return writeWhileHeld(engine, write, shouldResend).finally(unwatch);
 }

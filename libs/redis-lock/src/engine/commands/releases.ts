@@ -173,6 +173,9 @@ export class Releases {
     let mayHaveReleased = false;
     let isUnanswered = false;
     let failures = 0;
+    // A reply counts even after its timeout.
+    let lateStatus: ReleaseOutcome | undefined;
+    const sendAndNote = async (): Promise<ReleaseOutcome> => (lateStatus = (await send()).status);
     const backOff = async (failure: unknown): Promise<'unknown' | undefined> => {
       if (!first && isPermanent(failure)) return 'unknown';
       if (!this.stopped) onFailure?.(failure);
@@ -187,7 +190,7 @@ export class Releases {
     const attempt = async (): Promise<ReleaseOutcome | undefined> => {
       if (this.stopped || elapsedSince(since) >= leaseMs + settings.commandTimeoutMs) return 'unknown';
       try {
-        const { status } = await withCommandTimeout(key, send());
+        const status = lateStatus ?? (await withCommandTimeout(key, sendAndNote()));
         return status === 'lost' && mayHaveReleased && first?.wasRunning ? 'released' : status;
       } catch (error) {
         return backOff(error);

@@ -166,7 +166,8 @@ export class TaskRecordStore {
       if (storedAt < (runs[0]?.at ?? 0)) await deps.store.keepTrace?.(command);
     };
     deps.store.keepTrace?.(command).catch((error: unknown) => {
-      if (isRetryable(error)) engine.releases.resend(lease, { kind: 'record', error, sentAt }, resend);
+      if (error instanceof LockUnavailableError)
+        engine.releases.resend(lease, { kind: 'record', error, sentAt }, resend);
     });
   }
 }

@@ -258,6 +258,14 @@ export class RedisConnection {
     return !this.failure && toProblem(error).reason === 'refusing' ? error : 'unknown';
   };
 
+  private onErrorReply(error: LockUnavailableError): void {
+    // A ping tries only the commands of a free lock, and a permission may be missing for any other.
+    if (isDenied(error.cause)) this.refusals.onRefused(error, 'unprobed');
+    else if (error.retryable && !error.recovering && !error.mayHaveRun) this.refusals.onRefused(error, 'probed');
+    // This may concern only one key, or a slot that moves.
+    else this.refusals.onRefused();
+  }
+
   private readonly recover = async (call: ScriptCall, error: unknown, used: Capabilities): Promise<unknown> => {
     const { script, name, keys, args, stillWanted, asking } = call;
     const { adapter } = this.link;
@@ -265,8 +273,7 @@ export class RedisConnection {
       await adapter.recover(name, error, used);
       return this.run(script, name, keys, args, stillWanted, asking);
     }
-    // A ping tries only the commands of a free lock, and a permission may be missing for any other.
-    if (explainRedisError(error)) this.refusals.onRefused(isDenied(error) ? toUnavailable(name, error) : undefined);
+    if (explainRedisError(error)) this.onErrorReply(toUnavailable(name, error));
     // This script may have run in part, so it isn't resent. The probe adapts the scripts for later calls.
     if (!used.perSlot && spansSlots(error)) await adapter.probe();
     if (!mayBeForeignData(error) || script.sha === lookScript.sha)

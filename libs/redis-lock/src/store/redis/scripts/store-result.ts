@@ -15,7 +15,7 @@ export const storeResultScript = defineScript<readonly [owner: string, answer: s
 local held, voidAt = unpack(redis.call('HMGET', KEYS[lock], ARGV[1], '${UNTIL_FIELD}'))
 if not held or (voidAt and now >= voidAt * 1000) then return 0 end
 -- This changes nothing, but a server that is out of memory lets a script continue once it has written.
-redis.call('HDEL', KEYS[lock], '')
+redis.pcall('HDEL', KEYS[lock], '')
 redis.call('SET', KEYS[answer], ARGV[2], 'PX', ARGV[3])
 return 1
 `,
