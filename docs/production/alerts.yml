@@ -20,21 +20,20 @@ groups:
             flushed or evicts keys. "maxHold" and "shutdown": shorten the work, or raise the option.
 
       - alert: LockWaitLong
-        # Set the limit to the longest wait that your callers can accept. Candidates in an election are meant to wait, and
-        # LocksDegraded covers the callers that give up because Redis is unavailable.
+        # Set the limit to the longest wait that your callers can accept. Candidates in an election are meant to wait.
         expr: >-
           histogram_quantile(0.99, sum by (client, template, le) (
-          rate({__name__=~"nestjs_redis_lock_acquire_duration(_seconds)?_bucket", candidate="", error_type!="LOCK_UNAVAILABLE"}[5m]))) > 1
+          rate({__name__=~"nestjs_redis_lock_acquire_duration(_seconds)?_bucket", candidate=""}[5m]))) > 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'One in a hundred callers waits for {{ $labels.template }} for more than {{ $value | humanizeDuration }}.'
-          remedy: 'If LocksDegraded fires too, fix that first. Otherwise, shorten the work under the lock, or make its key narrower, so that fewer callers share it.'
+          remedy: 'If waits end in LOCK_UNAVAILABLE, or LocksDegraded fires too, check Redis. Otherwise, shorten the work under the lock, or make its key narrower, so that fewer callers share it.'
 
       - alert: LockWaitersRising
         expr: >-
-          sum by (client, template) (nestjs_redis_lock_waiter_count) > 10
-          and sum by (client, template) (delta(nestjs_redis_lock_waiter_count[10m])) > 0
+          sum by (client, template) (nestjs_redis_lock_waiter_count{candidate=""}) > 10
+          and sum by (client, template) (delta(nestjs_redis_lock_waiter_count{candidate=""}[10m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -70,10 +69,10 @@ groups:
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[10m])) == 0
           and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total{retry=""}[10m]))
           unless nestjs_redis_lock_task_removed == 1) > 1.5
-          and on (client, template) (nestjs_redis_lock_task_runs_total offset 10m
+          and on (client, template) (last_over_time(nestjs_redis_lock_task_runs_total[5m] offset 10m)
           or nestjs_redis_lock_task_runs_total{outcome!="run", code!~"LOCK_BUSY|LOCK_TIMEOUT"} > 0)
           unless on (client, template) (max_over_time(nestjs_redis_lock_task_runs_total{outcome="run"}[10m]) > 0
-          unless nestjs_redis_lock_task_runs_total offset 10m)
+          unless last_over_time(nestjs_redis_lock_task_runs_total[5m] offset 10m))
           unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[10m]) == 1
         for: 1m
         labels: { severity: critical, period: minutes }
@@ -87,10 +86,10 @@ groups:
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[3h])) == 0
           and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total{retry=""}[3h]))
           unless nestjs_redis_lock_task_removed == 1) > 1.5
-          and on (client, template) (nestjs_redis_lock_task_runs_total offset 3h
+          and on (client, template) (last_over_time(nestjs_redis_lock_task_runs_total[5m] offset 3h)
           or nestjs_redis_lock_task_runs_total{outcome!="run", code!~"LOCK_BUSY|LOCK_TIMEOUT"} > 0)
           unless on (client, template) (max_over_time(nestjs_redis_lock_task_runs_total{outcome="run"}[3h]) > 0
-          unless nestjs_redis_lock_task_runs_total offset 3h)
+          unless last_over_time(nestjs_redis_lock_task_runs_total[5m] offset 3h))
           unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[3h]) == 1
         for: 1m
         labels: { severity: critical, period: hours }
@@ -100,10 +99,10 @@ groups:
           sum by (client, template) (increase(nestjs_redis_lock_task_runs_total{outcome="run"}[50h])) == 0
           and max by (client, template) (sum without (outcome, code) (increase(nestjs_redis_lock_task_runs_total{retry=""}[50h]))
           unless nestjs_redis_lock_task_removed == 1) > 1.5
-          and on (client, template) (nestjs_redis_lock_task_runs_total offset 50h
+          and on (client, template) (last_over_time(nestjs_redis_lock_task_runs_total[5m] offset 50h)
           or nestjs_redis_lock_task_runs_total{outcome!="run", code!~"LOCK_BUSY|LOCK_TIMEOUT"} > 0)
           unless on (client, template) (max_over_time(nestjs_redis_lock_task_runs_total{outcome="run"}[50h]) > 0
-          unless nestjs_redis_lock_task_runs_total offset 50h)
+          unless last_over_time(nestjs_redis_lock_task_runs_total[5m] offset 50h))
           unless on (client, template) max_over_time(nestjs_redis_lock_task_paused[50h]) == 1
         for: 1m
         labels: { severity: critical, period: days }

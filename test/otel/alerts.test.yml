@@ -188,9 +188,11 @@ tests:
         exp_samples:
           - { labels: '{alertname="TaskSuccessOverdue", template="stale"}', value: 1 }
 
-  - name: a wait that times out is long, but not that of a candidate or one that ends because Redis is unavailable
+  - name: a wait that fails is long, but candidates may wait
     interval: 1m
     input_series:
+      - series: nestjs_redis_lock_waiter_count{client="default",template="poller",candidate="true"}
+        values: 10+1x20
       - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="poller",candidate="true",le="5.5"}
         values: 0+1x20
       - series: nestjs_redis_lock_acquire_duration_bucket{client="default",template="poller",candidate="true",le="+Inf"}
@@ -208,6 +210,20 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="LockWaitLong", template="busy"}', value: 1 }
+          - { labels: '{alertname="LockWaitLong", template="outage"}', value: 1 }
+
+  - name: a failed scrape doesn't make a failing task look new
+    interval: 1m
+    input_series:
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="report",outcome="run"}
+        values: 5x14 stale 5x15
+      - series: nestjs_redis_lock_task_runs_total{client="default",template="report",outcome="failed"}
+        values: 0+1x14 stale 16+1x15
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing", period="minutes"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{}', value: 1 }
 
   - name: a removed task isn't overdue while its nodes stay up, unless one of them has it again
     interval: 1h

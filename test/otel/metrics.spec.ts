@@ -55,6 +55,7 @@ describeWithRedisServer('The metrics of locks', () => {
     const leader = await fixture.client().acquire('poller');
     const [elected, stopped] = [client.elect('poller', { onElected() {} }), client.elect('poller', { onElected() {} })];
     await untilIs('waiter.count', 2);
+    expect(await sdk.value('waiter.count', { candidate: true })).toBe(2);
     await stopped.stop();
     await leader.release();
     await waitFor(() => elected.isLeader);
@@ -165,6 +166,8 @@ describeWithRedisServer('The metrics of locks', () => {
       expect(await sdk.value('task.removed')).toBe(0);
       await client.removeTask(name);
       expect(await sdk.value('task.removed')).toBe(1);
+      client.guard(name, async () => {});
+      expect(await sdk.value('task.removed')).toBe(0);
     },
   );
 

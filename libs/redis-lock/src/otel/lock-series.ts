@@ -27,6 +27,7 @@ export class LockSeries {
   private readonly candidacies: SeriesMap<Durations>;
   private readonly holds: SeriesMap<Durations>;
   private readonly attributes: Attributes;
+  private candidates: Count | undefined;
   private taskSeries: TaskSeries | undefined;
 
   constructor(
@@ -55,24 +56,29 @@ export class LockSeries {
     this.renewals.of('', none);
   }
 
-  onWaitStart(): void {
-    this.waiting.value++;
+  onWaitStart(isCandidate: boolean): void {
+    this.waiters(isCandidate).value++;
     this.contentions.value++;
   }
 
-  onWaitEnd(): void {
-    this.waiting.value--;
+  onWaitEnd(isCandidate: boolean): void {
+    this.waiters(isCandidate).value--;
+  }
+
+  private waiters(isCandidate: boolean): Count {
+    if (!isCandidate) return this.waiting;
+    return (this.candidates ??= new Count(this.instruments.waiterCount, { ...this.attributes, candidate: true }));
   }
 
   onAcquired({ path, waitedMs }: Acquired, hasWaited: boolean, isCandidate: boolean): void {
-    if (hasWaited) this.onWaitEnd();
+    if (hasWaited) this.onWaitEnd(isCandidate);
     if (path === 'handed_over') this.handOvers.value++;
     this.held.value++;
     (isCandidate ? this.candidacies : this.acquisitions).of(path, byPath).record(waitedMs);
   }
 
   onRefused({ error, waitedMs }: Refused, hasWaited: boolean, isCandidate: boolean): void {
-    if (hasWaited) this.onWaitEnd();
+    if (hasWaited) this.onWaitEnd(isCandidate);
     else if (error.code === 'LOCK_BUSY') this.contentions.value++;
     (isCandidate ? this.candidacies : this.acquisitions).of(error.code, byError).record(waitedMs);
   }
@@ -101,6 +107,7 @@ export class LockSeries {
   observe(result: BatchObservableResult): void {
     for (const each of [this.held, this.waiting, this.contentions, this.handOvers, this.coalescedCalls])
       each.observe(result);
+    this.candidates?.observe(result);
     this.taskSeries?.observe(result);
     for (const each of [this.losses, this.renewals]) {
       for (const count of each.values()) count.observe(result);

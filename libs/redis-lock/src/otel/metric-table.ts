@@ -49,7 +49,7 @@ export const METRICS = {
     name: 'waiter.count',
     kind: 'up-down counter',
     unit: '{caller}',
-    attributes: LOCK,
+    attributes: [...LOCK, 'candidate'],
     description: 'Callers that are waiting right now',
   },
   contentions: {
@@ -120,7 +120,7 @@ export const METRICS = {
     kind: 'gauge',
     unit: '{task}',
     attributes: LOCK,
-    description: '1 from the removal of the task until it is due again, else 0',
+    description: '1 from the removal of the task until it is defined or due again, else 0',
   },
   renewalLag: {
     name: 'renewal.lag',

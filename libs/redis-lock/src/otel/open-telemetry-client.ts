@@ -45,7 +45,7 @@ export class OpenTelemetryClient implements ClientTelemetry {
 
   expected(lock: ExpectedLock): void {
     const series = this.metrics?.series(lock);
-    if (lock.isTask) series?.task();
+    if (lock.isTask) series?.task().onDefined();
   }
 
   acquiring(lock: ObservedLock): AcquireTelemetry | undefined {
@@ -101,7 +101,7 @@ class Acquisition implements AcquireTelemetry {
 
   waiting(): void {
     this.hasWaited = true;
-    this.series?.onWaitStart();
+    this.series?.onWaitStart(this.isCandidate);
   }
 
   acquired(how: Acquired): HoldTelemetry {
@@ -115,7 +115,7 @@ class Acquisition implements AcquireTelemetry {
   }
 
   dropped(): void {
-    if (this.hasWaited) this.series?.onWaitEnd();
+    if (this.hasWaited) this.series?.onWaitEnd(this.isCandidate);
     this.span?.onDropped();
   }
 }

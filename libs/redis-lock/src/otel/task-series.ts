@@ -35,6 +35,10 @@ export class TaskSeries {
     this.isRemoved = false;
   }
 
+  onDefined(): void {
+    this.isRemoved = false;
+  }
+
   onRemoved(): void {
     this.isRemoved = true;
   }

@@ -28,7 +28,7 @@ export interface ObservedClient {
 
 /** Receives the events of one client's locks. Implement the methods that you need. */
 export interface ClientTelemetry {
-  /** The application has a locked method. Called once for each at startup, so that its counters can start at 0. */
+  /** Called at startup for each locked method, and by `guard`, so that the lock's counters can start at 0. */
   expected?(lock: ExpectedLock): void;
   /** A caller requests a lock. Return a listener for the outcome, or undefined to ignore this request. */
   acquiring?(lock: ObservedLock): AcquireTelemetry | undefined;
@@ -42,7 +42,7 @@ export interface ClientTelemetry {
   taskProblem?(problem: TaskProblemCount): void;
   /** This node has read or written the record of a task. */
   taskRecorded?(history: TaskHistory): void;
-  /** Some client has removed a task, which this node may never have had. It's back once it's due again. */
+  /** Some client has removed a task, which this node may never have had. It's back once it's expected or due again. */
   taskRemoved?(task: Pick<TaskRun, 'template'>): void;
   /** The store has replied to a command, or the command has failed. */
   answered?(command: StoreCommand): void;

@@ -70,6 +70,7 @@ export function guardTask<Args extends unknown[], Result>(
   const source = { called: where, job: findJob, intervalMs, work: workAsJob };
   const runner: TaskRunner = new TaskRunner(locks, task, source);
   runner.register(true);
+  locks.engine.monitor.notify((all) => all.expected?.({ template: task.key.template, mode: 'lock', isTask: true }));
 
   let isChecked = false;
   let calls = 0;

@@ -32,13 +32,13 @@ export class HolderTraces {
   /**
    * Returns the trace of the last holder of a key.
    * @param since the token of the holder that the caller first found. An earlier holder didn't cause the wait.
-   * @param waitedMs once the wait has outlasted the traces of released locks, an earlier holder counts too: it has
-   * shared the lock with the one that was found.
+   * @param sharedMs how long the caller has waited for a lock with shares. Once that outlasts the traces of released
+   * locks, an earlier holder counts too: it has shared the lock with the one that was found.
    */
-  async find(key: string, since: number, waitedMs: number): Promise<string | undefined> {
+  async find(key: string, since: number, sharedMs: number): Promise<string | undefined> {
     const text = await this.store.readTrace?.(key).catch(() => undefined);
     const [, token, trace] = TEXT.exec(text ?? '') ?? [];
-    return Number(token) >= since || waitedMs > KEEP_AFTER_RELEASE_MS ? trace : undefined;
+    return Number(token) >= since || sharedMs > KEEP_AFTER_RELEASE_MS ? trace : undefined;
   }
 }
 

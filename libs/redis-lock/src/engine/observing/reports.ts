@@ -47,7 +47,7 @@ export class AcquireReport {
   private foundToken: number | undefined;
 
   private constructor(
-    private readonly key: string,
+    private readonly lock: ObservedLock,
     private readonly telemetry: AcquireTelemetry,
     private readonly deps: ReportDeps,
   ) {}
@@ -56,7 +56,7 @@ export class AcquireReport {
   static begin(telemetry: ClientTelemetry, lock: ObservedLock, deps: ReportDeps): AcquireReport | undefined {
     try {
       const acquiring = catchRejection(telemetry.acquiring?.(lock), deps.onError);
-      return acquiring && new AcquireReport(lock.key, acquiring, deps);
+      return acquiring && new AcquireReport(lock, acquiring, deps);
     } catch (error) {
       deps.onError(error);
       return undefined;
@@ -102,13 +102,13 @@ export class AcquireReport {
    * uses it.
    */
   private withHolder<How extends Pick<Acquired, 'waitedMs'>>(details: How): How & Pick<Acquired, 'behind'> {
-    const { foundToken = 0, key } = this;
+    const { foundToken = 0, lock } = this;
     const { traces } = this.deps;
     let found: Promise<string | undefined> | undefined;
     return {
       ...details,
       get behind() {
-        return (found ??= traces.find(key, foundToken, details.waitedMs));
+        return (found ??= traces.find(lock.key, foundToken, lock.mode === 'lock' ? 0 : details.waitedMs));
       },
     };
   }

@@ -77,7 +77,8 @@ async function classify(
   const [[kind, field, ttl, isOurs] = ['', '', 0, 0] as KeyContents] = await server.run(lookScript, [name], []);
   // The key has expired or was deleted since the scan.
   if (kind === '') return;
-  const part = ours.groups?.['part'] ?? ours.groups?.['fence'];
+  // `fence:{…}` can also be a lock under a longer prefix.
+  const part = ours.groups?.['part'] ?? (kind === 'string' ? ours.groups?.['fence'] : undefined);
   if (part !== undefined) {
     if (kind !== KINDS[part]) found.foreign.push(name);
     else if (part === 'queue') found.queues.push(name);

@@ -55,7 +55,9 @@ export const NO_STATE: TaskState = { record: NO_RECORD, settings: NO_SETTINGS };
 export class TaskRecordStore {
   /** Replaces the record on stores that can't keep one. */
   private local: TaskRecord | undefined;
-  /** Whether the last {@link tryWrite} failed for good, so that the task runs without a record. */
+  /** Whether the last read found a record, which shows that the store can keep one. */
+  private hasRecord = false;
+  /** Whether the last {@link tryWrite} failed, and the store may never take one. The task then runs without a record. */
   private isRefused = false;
 
   constructor(
@@ -69,6 +71,7 @@ export class TaskRecordStore {
    */
   async read(): Promise<TaskState | undefined> {
     const [stored, settings] = await Promise.all([this.readText(taskKey(this.name)), this.readSettings()]);
+    this.hasRecord = stored !== undefined;
     const record = parseRecord(stored) ?? (await this.readHistory()) ?? this.local;
     return (record ?? settings) && { record: record ?? NO_RECORD, settings: settings ?? NO_SETTINGS };
   }
@@ -105,7 +108,7 @@ export class TaskRecordStore {
     const written = withTimeout(writing, Math.min(remainingMs / 2, 3 * deps.settings.commandTimeoutMs), late);
     this.isRefused = await written.then(
       () => false,
-      (error: unknown) => !isRetryable(error),
+      (error: unknown) => !isRetryable(error) || !this.hasRecord,
     );
   }
 
