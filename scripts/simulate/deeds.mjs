@@ -61,6 +61,7 @@ export const DEEDS = {
   },
   elect,
   idempotent: pay,
+  'slow payment': (caller, asked) => pay(caller, asked, async () => caller.world.sleep(caller.random() * 300)),
   coalesce,
   trouble: survive,
 };
@@ -108,21 +109,24 @@ async function elect({ client, world, name, random, station: { machine } }, { tt
   await election.stop();
 }
 
-/** Does something that must be done once. @param {Caller} caller @param {Asked} asked */
-async function pay(caller, { options }) {
+/** Does something that must be done once. @param {Caller} caller @param {Asked} asked @param {() => Promise<void>} [charge] */
+async function pay(caller, { options }, charge) {
   const { world, name } = caller;
   const payment = world.payments.next(caller.random());
   const { key } = payment;
   let isMine = false;
+  const call = { isSettled: false };
   const work = async (/** @type {LockHandle} */ lock) => {
     isMine = true;
     if (payment.isStored && !payment.isDoomed) {
       world.violated(new Violation('twice', `${name} does ${key} again, although its result was stored`));
     }
-    await caller.stay(lock);
+    if (!payment.isDoomed && isStillOurs(lock)) payment.forgotten?.(`${name} does ${key} again`);
+    await caller.stay(lock, ALONE, charge);
+    payment.forgotten = world.recovery.finished(name, lock, call);
     return payment.done(name);
   };
-  const result = await caller.client.idempotent(key, work, options);
+  const result = await caller.client.idempotent(key, work, options).finally(() => (call.isSettled = true));
   if (isMine) return;
   payment.isStored = true;
   world.note(7, () => `${name} hears what was answered for ${key}`);

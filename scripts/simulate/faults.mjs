@@ -16,6 +16,7 @@ const LONGEST = {
   stallOne: 8_000,
   serverStop: 2_500,
   serverDown: 1_500,
+  refusal: 12_000,
   lag: 500,
   clock: 5_000,
 };
@@ -99,6 +100,18 @@ const FAULTS = {
     return `${server.machine.name} stops for ${ms(share * LONGEST.serverStop)}`;
   },
   'server restarts': (world, { pick, share }) => restart(world, serverOf(world, pick), share * LONGEST.serverDown),
+  'server refuses'(world, { pick, share, refusal }) {
+    const server = serverOf(world, pick);
+    if (server.refusal) return `${server.machine.name} refuses writes already`;
+    server.refusal = refusal;
+    const forMs = share * LONGEST.refusal;
+    world.ledger.refusedUntil = world.scheduler.now + forMs;
+    later(world, forMs, () => {
+      server.refusal = undefined;
+      world.recovery.refusalEnded();
+    });
+    return `${server.machine.name} refuses writes with ${refusal} for ${ms(forMs)}`;
+  },
   'server forgets scripts'(world, { pick }) {
     const server = serverOf(world, pick);
     server.scripts.clear();
@@ -143,6 +156,7 @@ export function inject(world) {
   for (const fault of world.plan.faults) {
     later(world, fault.at, () => {
       if (world.isOver || world.stations.length === 0) return;
+      world.faultAt = world.scheduler.now;
       const what = FAULTS[fault.kind](world, fault);
       world.note(5, () => `FAULT: ${what}`);
     });

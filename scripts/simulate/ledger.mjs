@@ -51,6 +51,8 @@ export class Ledger {
    * jumped over their leases. See docs/guarantees.md.
    */
   doomedBelow = 0;
+  /** When the latest refusal of writes ends, in ms of the true time. */
+  refusedUntil = -Infinity;
   /** @type {Map<string, KeyRecord>} */
   #keys = new Map();
 
@@ -80,7 +82,7 @@ export class Ledger {
   /** Somebody has waited in vain. @param {string} who @param {string} key @param {number} waitedMs */
   timedOut(who, key, waitedMs) {
     const { inside, leftAt } = this.#of(key);
-    const freeMs = Math.min(waitedMs, this.scheduler.now - leftAt);
+    const freeMs = Math.min(waitedMs, this.scheduler.now - Math.max(leftAt, this.refusedUntil));
     if (inside.length > 0 || freeMs < FREE_MS) return;
     this.found(new Violation('liveness', `${who} waited for "${key}", which nobody had for ${freeMs.toFixed(0)} ms`));
   }
@@ -154,7 +156,12 @@ function nameOf({ who, token }) {
 
 /** What `held` says, but without losing the lock if its lease has ended. @param {import('nestjs-redis-lock').LockHandle} lock */
 export function isStillOurs(lock) {
-  return /** @type {{ remainingMs: number }} */ (/** @type {unknown} */ (lock)).remainingMs > 0;
+  return remainingMsOf(lock) > 0;
+}
+
+/** Likewise for `remaining`. @param {import('nestjs-redis-lock').LockHandle} lock */
+export function remainingMsOf(lock) {
+  return /** @type {{ remainingMs: number }} */ (/** @type {unknown} */ (lock)).remainingMs;
 }
 
 /** @param {unknown} error */

@@ -6,6 +6,8 @@ class Payment {
   isDoomed = false;
   /** What those who did it have returned. @type {Set<string>} */
   results = new Set();
+  /** Set once its work has ended. @type {import('./recovery-rules.mjs').Forgotten | undefined} */
+  forgotten;
 
   /** @param {string} key */
   constructor(key) {

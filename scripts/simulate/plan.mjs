@@ -1,4 +1,5 @@
 import { randomOf } from '../lib/campaign/plan.mjs';
+import { REFUSALS } from '../lib/campaign/refusals.mjs';
 
 export const TOPOLOGIES = /** @type {const} */ (['single', 'redlock', 'memory']);
 
@@ -61,11 +62,12 @@ const CYCLE = 8;
 
 /**
  * @typedef {typeof TOPOLOGIES[number]} Topology
- * @typedef {typeof DEEDS[number] | 'coalesce' | 'trouble'} Deed
+ * @typedef {typeof DEEDS[number] | 'coalesce' | 'trouble' | 'slow payment'} Deed
  *
  * @typedef {object} Fault
  * @property {number} at in ms
- * @property {typeof FAULTS[number] | 'deployment' | 'outage'} kind
+ * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server refuses'} kind
+ * @property {import('../lib/campaign/refusals.mjs').Refusal} [refusal] what a server that refuses replies
  * @property {number} pick whom it hits, from 0 to 1
  * @property {number} share of the longest time that it may take, from 0 to 1
  *
@@ -135,7 +137,25 @@ export function planOf(seed, topology = topologyOf(seed)) {
   // Drawn last, so that it doesn't change the rest of the plans whose seeds the tests name.
   if (random() < 0.25) plan.deeds.push('coalesce');
   if (faults.length === 0 && plan.slow === 0 && random() < 0.5) plan.deeds.push('trouble');
+  else if (topology !== 'memory' && random() < 0.25) {
+    addRefusals(plan.faults, [from(0, ms), from(0, ms)], random);
+    if (isPossible('idempotent')) plan.deeds.push('slow payment');
+  }
   return plan;
+}
+
+/**
+ * Lets one server refuse writes, for the same cause each time: a client logs only the first cause of refusals that
+ * follow each other closely.
+ *
+ * @param {Fault[]} faults
+ * @param {number[]} times in ms
+ * @param {() => number} random
+ */
+export function addRefusals(faults, times, random) {
+  const [pick, refusal] = [random(), REFUSALS[Math.floor(random() * REFUSALS.length)]];
+  for (const at of times) faults.push({ at, kind: 'server refuses', refusal, pick, share: random() });
+  faults.sort((one, other) => one.at - other.at);
 }
 
 /** @param {number} seed @returns {Topology} */

@@ -65,6 +65,7 @@ async function finish(world) {
     }
   }
   if (violations.length > 0) return;
+  world.isClosing = true;
   let closed = 0;
   for (const { machine, client } of all) {
     world.on(machine, () => void client.close().then(() => closed++));

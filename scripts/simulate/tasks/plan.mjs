@@ -1,5 +1,5 @@
 import { randomOf } from '../../lib/campaign/plan.mjs';
-import { planOf } from '../plan.mjs';
+import { addRefusals, planOf } from '../plan.mjs';
 import { deploymentPlanOf } from './deployment-plan.mjs';
 
 /**
@@ -74,10 +74,18 @@ export function taskPlanOf(seed) {
     pick: random(),
     share: random(),
   }));
+  const slowMs = oneOf([20, 300]);
+  if (random() < 0.3) {
+    const times = Array.from(
+      { length: 8 },
+      () => Math.floor(random() * TICKS) * period + random() * oneOf([4, workMs, period]),
+    );
+    addRefusals(faults, times, random);
+  }
   return {
     ...base,
     ms: TICKS * period,
-    slowMs: oneOf([20, 300]),
+    slowMs,
     faults: faults.sort((one, other) => one.at - other.at),
     task: { period, workMs, throws, options, actions: actions.sort((one, other) => one.at - other.at) },
   };

@@ -4,6 +4,7 @@ import { EPOCH_MS, World } from '../world/world.mjs';
 import { TickLedger } from './tick-ledger.mjs';
 
 /** @typedef {import('../world/world.mjs').Station} Station */
+/** @typedef {import('../recovery-rules.mjs').Call} Call */
 
 const NAME = 'export';
 const RECORD = `lock:{scheduler:${NAME}}:answer`;
@@ -57,9 +58,7 @@ export class TaskWorld extends World {
     events.on('acquired', () => void this.#pausesAtGrant.set(station.name, this.ticks.pauses));
     events.on('missed', ({ firstTick, tick }) => this.ticks.missed(firstTick, tick, this.library.time.wallNow()));
     events.on('exhausted', ({ tick, attempt }) => this.ticks.exhausted(tick, attempt));
-    events.on('abandoned', ({ tick }) => {
-      if (this.ticks.isPlain) this.ticks.of(tick).reported ??= 'abandoned';
-    });
+    events.on('abandoned', ({ tick, attempt }) => this.ticks.abandoned(tick, attempt));
     events.on('skipped', ({ tick, code }) => {
       const { period } = this.task;
       const latest = Math.floor(this.library.time.wallNow() / period) * period;
@@ -76,7 +75,7 @@ export class TaskWorld extends World {
     const silent = () => (violations.length > 0 ? undefined : results().find(({ result }) => result === 'silent'));
     heal(this);
     // A deployment or an outage may outlast the plan.
-    const isDown = () => this.stations.length === 0 || this.servers.some(({ isUp }) => !isUp);
+    const isDown = () => this.stations.length === 0 || this.servers.some(({ isUp, refusal }) => !isUp || refusal);
     while ((silent() || !ticks.record || isDown()) && scheduler.now < this.plan.ms + SETTLE_MS)
       await scheduler.run(scheduler.now + LOOK_MS);
     if (!ticks.record) this.violated(new Violation('silent', 'the task never got a record'));
@@ -105,12 +104,14 @@ export class TaskWorld extends World {
         return isOn();
       },
     };
-    const guarded = station.client.guard(NAME, async () => this.#work(station), { ...options, job: () => job });
+    const work = async (/** @type {Call | undefined} */ call) => this.#work(station, call);
+    const guarded = station.client.guard(NAME, work, { ...options, job: () => job });
     for (let next = after(wallNow()); isActive();) {
       if (wallNow() >= next) {
         next = after(wallNow());
         this.ticks.firedAt = Math.max(this.ticks.firedAt, wallNow());
-        if (isOn()) this.#expect(guarded.call(job));
+        const call = { isSettled: false };
+        if (isOn()) this.#expect(guarded.call(job, call).finally(() => (call.isSettled = true)));
         else this.ticks.switchedOff(wallNow());
       }
       // In steps, so that no timer outlives the world.
@@ -123,9 +124,9 @@ export class TaskWorld extends World {
     call.catch((/** @type {unknown} */ error) => {
       // A node whose job is switched off asks the others to run a tick, and they may be stopped.
       if (String(error).includes('no node that has the task')) return;
-      // The error of a run on another node is a copy.
-      if (String(error) === String(FAILURE) || (this.library.isLockError(error) && error.code !== 'LOCK_ARGUMENT'))
-        return;
+      // The error of a run on another node is a copy, with only its name and text.
+      if (String(error) === String(FAILURE) || /^Lock(Unavailable|Lost)Error: /.test(String(error))) return;
+      if (this.library.isLockError(error) && error.code !== 'LOCK_ARGUMENT') return;
       this.violated(new Violation('unexpected', describe(error)));
     });
   }
@@ -153,6 +154,7 @@ export class TaskWorld extends World {
         if (kind === 'pause') return client.pauseTask(NAME);
         if (kind === 'pause until') return client.pauseTask(NAME, { until: `${Math.ceil(share * 5 * period) + 1}ms` });
         const tick = (Math.floor(wallNow() / period) - Math.floor(share * 3)) * period;
+        if (kind === 'run a tick') ticks.of(tick).isAskedFor = true;
         return client.runTask(NAME, kind === 'run' ? {} : { tick });
       });
     }
@@ -162,8 +164,8 @@ export class TaskWorld extends World {
     }
   }
 
-  /** @param {Station} station */
-  async #work({ name, machine, busy }) {
+  /** @param {Station} station @param {Call} [call] */
+  async #work({ name, machine, busy }, call) {
     const { tick = NaN, attempt } = this.library.currentTask();
     const lock = this.library.currentLock();
     const who = `${name}, attempt ${attempt} of tick ${tick}`;
@@ -186,7 +188,9 @@ export class TaskWorld extends World {
     this.ledger.leave(stay);
     const throws = this.random() < this.task.throws;
     this.note(Number(throws), () => `${who} ${throws ? 'throws' : 'returns'}`);
+    const forgotten = this.recovery.finished(who, lock, call);
     if (throws) throw FAILURE;
+    this.ticks.of(tick).finished = { attempt, forgotten };
     this.ticks.of(tick).returned.add(attempt);
   }
 
@@ -202,7 +206,7 @@ export class TaskWorld extends World {
       const isDue = tick >= ticks.first && tick > (ticks.record?.tick ?? 0);
       const isYoung = Math.max(...clocks) - tick < options.catchUp;
       // A fault may leave a lease behind.
-      const isCalm = !fault || now > fault.at + FAULT_MS + options.ttl;
+      const isCalm = !fault || now > Math.max(fault.at + FAULT_MS, this.ledger.refusedUntil) + options.ttl;
       const isUp = stations.length > 0 && servers.every((server) => server.isUp);
       const since = Math.max(possibleSince, now - (Math.min(...clocks) - tick));
       const isPaused = [tick, ...clocks].some((at) => ticks.isPaused(at));

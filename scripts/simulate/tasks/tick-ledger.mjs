@@ -7,6 +7,8 @@ import { Violation } from '../ledger.mjs';
  * @typedef {object} Fate what became of a tick
  * @property {number} attempt the highest that began with a valid lease
  * @property {Set<number>} returned the attempts whose work returned
+ * @property {{ attempt: number, forgotten: import('../recovery-rules.mjs').Forgotten }} [finished] the latest of those
+ * @property {boolean} [isAskedFor] by hand, so that an attempt's number may not identify its run
  * @property {string} [completed] the run that Redis has recorded as successful
  * @property {'missed' | 'exhausted' | 'abandoned' | 'failed' | 'paused'} [reported]
  * @property {'overlapped' | 'switched off'} [explained] by the record
@@ -95,7 +97,15 @@ export class TickLedger {
     if (attempt <= fate.attempt || attempt > (this.task.options.attempts ?? 1)) {
       this.broken('attempts', tick, `has attempt ${attempt} after attempt ${fate.attempt}`);
     }
+    if (!fate.isAskedFor) fate.finished?.forgotten('the tick runs again');
     fate.attempt = attempt;
+  }
+
+  /** A node reports a run as abandoned. @param {number} tick @param {number} attempt */
+  abandoned(tick, attempt) {
+    const fate = this.of(tick);
+    if (this.isPlain) fate.reported ??= 'abandoned';
+    if (!fate.isAskedFor && fate.finished?.attempt === attempt) fate.finished.forgotten('it is reported as abandoned');
   }
 
   /** Redis stores a record. @param {TaskRecord} record */

@@ -33,6 +33,8 @@ export class Network {
 
   /** @type {import('../story.mjs').Story | undefined} */
   story;
+  /** Sees each reply that reaches a client. @type {((line: Line, reply: unknown) => void) | undefined} */
+  onReply;
 
   /** @param {Scheduler} scheduler @param {() => number} random */
   constructor(scheduler, random) {
@@ -133,7 +135,10 @@ export class Line {
         answer = error;
       }
       this.network.story?.answered(this, name, args, answer);
-      this.#toClient(() => answered(answer));
+      this.#toClient(() => {
+        this.network.onReply?.(this, answer);
+        answered(answer);
+      });
     });
   }
 

@@ -4,6 +4,7 @@ import { RedisServer } from '../redis/server.mjs';
 import { Caller } from '../callers.mjs';
 import { describe, Ledger, Violation } from '../ledger.mjs';
 import { Payments } from '../payments.mjs';
+import { RecoveryRules } from '../recovery-rules.mjs';
 import { Story } from '../story.mjs';
 import { install } from './install.mjs';
 import { Machine } from './machine.mjs';
@@ -44,6 +45,11 @@ export class World {
   /** Tells two histories apart. */
   digest = 0x811c9dc5;
   isOver = false;
+  /** Whether all clients have been told to close. */
+  isClosing = false;
+  /** When the latest fault began, in ms of the true time. */
+  faultAt = 0;
+  recovery = new RecoveryRules(this);
   isFailingOver = false;
   /** No caller causes trouble before this, in ms of the true time. */
   troubledUntil = 0;
@@ -66,6 +72,7 @@ export class World {
     this.network.slow = { share: plan.slow, ms: plan.slowMs };
     this.network.deaf = plan.deaf;
     this.network.story = this.story;
+    this.network.onReply = (line, reply) => this.recovery.received(line, reply);
     this.ledger = new Ledger(this.scheduler, (violation) => this.violated(violation));
     this.scheduler.failed = (error) => this.violated(new Violation('uncaught', describe(error)));
     this.uninstall = install(library.time, this.scheduler, this.random);
@@ -121,7 +128,12 @@ export class World {
   #connect(name) {
     const options = {
       shutdown: { drain: 2_000 },
-      logger: { warn: (/** @type {string} */ message) => this.story?.tell(`${name} logs: ${message}`) },
+      logger: {
+        warn: (/** @type {string} */ message) => {
+          this.recovery.logged(message);
+          this.story?.tell(`${name} logs: ${message}`);
+        },
+      },
     };
     if (this.store) return this.library.createLockClient({ ...options, store: this.store });
     const addresses = this.servers.map(

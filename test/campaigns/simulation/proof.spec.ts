@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { PatchedCopy } from '../history/patched-copy.js';
+import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 import { RULES, type Rule } from '../history/rules.js';
 import { simulateSeeds } from './simulate.js';
 
@@ -7,6 +8,8 @@ interface Proof extends Rule {
   readonly topology?: 'single' | 'redlock';
   /** The first seed, if those before the one that finds it take seconds. @default 1 */
   readonly seed?: number;
+  /** Part of the message, if it matters which rule is broken. */
+  readonly violation?: string;
 }
 
 const proofs: Proof[] = [
@@ -76,18 +79,21 @@ const proofs: Proof[] = [
     rule: 'the callers that joined a run are rejected when it loses its lock',
     patch: { find: 'unwatchLock = run.onLost(reject)', put: 'unwatchLock = undefined' },
   },
+  { rule: 'a full Redis stores a result', patch: REFUSAL_MUTANTS.noResultWhenFull, seed: 108, violation: ': hangs: ' },
+  { rule: 'a refused result is resent', patch: REFUSAL_MUTANTS.resultSentOnce, seed: 172, violation: ': unrecorded: ' },
+  { rule: 'a lasting refusal is logged', patch: REFUSAL_MUTANTS.nothingLogged, seed: 10, violation: ': unlogged: ' },
 ];
 
 describe('Within 300 seeds, the simulation detects a library that lacks this rule:', () => {
   test.each(proofs)(
     '$rule',
-    async ({ patch, topology = 'single', seed = 1 }) => {
+    async ({ patch, topology = 'single', seed = 1, violation = '' }) => {
       const copy = await PatchedCopy.make([patch]);
       const args = ['--topology', topology, '--json', '--library', copy.folder];
       const { code, err, figures } = await simulateSeeds(seed, 300, ...args);
       await copy.remove();
       const { details = [] } = figures['broken rules'] ?? {};
-      expect({ code, err, count: details.length }).toEqual({ code: 1, err: '', count: 1 });
+      expect({ code, err, details }).toEqual({ code: 1, err: '', details: [expect.stringContaining(violation)] });
     },
     600_000,
   );

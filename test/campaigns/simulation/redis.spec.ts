@@ -151,7 +151,7 @@ describeWithRedis('The simulated Redis', () => {
     };
     const ping = async (): Promise<unknown> => compare('eval', pingScript.lua, '2', 'ping', 'fence');
     try {
-      const recover = await refuseWrites(async (name, ...args) => redis.call(name, ...args), refusal);
+      const recover = await refuseWrites(redis, refusal);
       simulated.refusal = refusal;
       expect(await ping()).toBe(refusal);
       await compare('PING');

@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { CAMPAIGN_SEED } from '../../support/seed.js';
 import { PatchedCopy, type Patch } from '../history/patched-copy.js';
+import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 import { simulate, type Outcome } from './simulate.js';
 
 async function simulateTicks(seed: number, ...args: string[]): Promise<Outcome> {
@@ -40,6 +41,11 @@ describe('The simulation of a scheduled task', () => {
     const patch = { find: 'initialMs: 500, maxMs: 5_000', put: 'initialMs: 50_000, maxMs: 50_000' };
     // Few plans leave a tick to a later check, because a call outlasts most faults. This one does.
     expect(await simulateWith(patch, 884)).toEqual([1, [expect.stringMatching(/could have begun/)]]);
+  }, 600_000);
+
+  test('fails if the end of a run is not resent', async () => {
+    const violation = expect.stringMatching(/: unrecorded: .* abandoned/);
+    expect(await simulateWith(REFUSAL_MUTANTS.endOfRunSentOnce, 4)).toEqual([1, [violation]]);
   }, 600_000);
 
   // A seed is given where few plans can show the fault.

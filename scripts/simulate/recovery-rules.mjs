@@ -1,0 +1,133 @@
+import { isStillOurs, remainingMsOf, Violation } from './ledger.mjs';
+import { PHASE } from './world/scheduler.mjs';
+
+/**
+ * @typedef {import('./world/machine.mjs').Machine} Machine
+ * @typedef {{ isSettled: boolean }} Call
+ * @typedef {(what: string) => void} Forgotten to call when finished work runs again or is reported as abandoned
+ */
+
+const POLL_MS = 100;
+
+/** Time enough to reconnect, resend a write and release a lock, in ms. */
+const RECOVERY_MS = 2_500;
+
+/** A refusal must be in the log after this, in ms. */
+const LOGGED_MS = 4_000;
+
+/** The default command timeout, in ms. */
+const TIMEOUT_MS = 1_000;
+
+/** Checks that finished work settles and is recorded, and that a lasting refusal is logged. */
+export class RecoveryRules {
+  /** The refusal that each process has logged, until it logs its end. @type {Map<Machine, string>} */
+  #logged = new Map();
+  /** The processes that have met the current refusal. @type {Set<Machine>} */
+  #refused = new Set();
+
+  /** @param {import('./world/world.mjs').World} world */
+  constructor(world) {
+    this.world = world;
+  }
+
+  /**
+   * The work of a call has ended in the current process.
+   *
+   * @param {string} who
+   * @param {import('nestjs-redis-lock').LockHandle} lock
+   * @param {Call} [call] absent if nobody awaits the work
+   * @returns {Forgotten}
+   */
+  finished(who, lock, call) {
+    const { world } = this;
+    const { scheduler, machine, servers } = world;
+    const isWritable = () => servers.every(({ refusal }) => !refusal || refusal === 'OOM');
+    const isHeld = () => scheduler.as(machine, () => isStillOurs(lock));
+    this.#after(RECOVERY_MS, machine, {
+      applies: () => call?.isSettled === false,
+      counts: () => isWritable() || !isHeld(),
+      due: () => world.violated(new Violation('hangs', `the work of ${who} has ended, but its call doesn't settle`)),
+    });
+
+    // Goes by the lease as it is now, so that giving the lock up is no excuse. A jump of the clock may end it early.
+    const [leaseEnd, { wallMs }] = [scheduler.now + remainingMsOf(lock), machine];
+    let [wasRecordable, forgotten] = [false, ''];
+    const check = () => {
+      if (!wasRecordable || !forgotten) return;
+      world.violated(new Violation('unrecorded', `${who} finished and had time to record it, but ${forgotten}`));
+    };
+    this.#after(RECOVERY_MS, machine, {
+      applies: () => scheduler.now < leaseEnd && machine.wallMs === wallMs,
+      counts: isWritable,
+      due: () => {
+        wasRecordable = true;
+        check();
+      },
+    });
+    return (what) => {
+      forgotten = what;
+      check();
+    };
+  }
+
+  /** A process receives a reply. @param {import('./world/network.mjs').Line} line @param {unknown} reply */
+  received({ machine, server }, reply) {
+    const { refusal } = server;
+    if (!refusal || this.#refused.has(machine) || !String(reply).includes(`${refusal} `)) return;
+    const refused = this.#refused.add(machine);
+    this.#after(LOGGED_MS, machine, {
+      applies: () =>
+        refused === this.#refused &&
+        this.world.servers.includes(server) &&
+        !this.#logged.get(machine)?.includes(refusal),
+      due: () => this.world.violated(new Violation('unlogged', `${machine.name} doesn't log a lasting ${refusal}`)),
+    });
+  }
+
+  refusalEnded() {
+    this.#refused = new Set();
+  }
+
+  /** The current process logs a line. @param {string} message */
+  logged(message) {
+    const { machine } = this.world;
+    if (message.startsWith('[REDIS_REFUSING]')) this.#logged.set(machine, message);
+    if (/^\[REDIS_RECOVERED].* accepts /.test(message)) this.#logged.delete(machine);
+  }
+
+  /**
+   * Calls `due` once a process has been able to reach Redis for `ms` on end, with `counts` true throughout. Gives up
+   * when the process ends or `applies` turns false.
+   *
+   * @param {number} ms
+   * @param {Machine} machine
+   * @param {{ applies: () => boolean, counts?: () => boolean, due: () => void }} rule
+   */
+  #after(ms, machine, { applies, counts = () => true, due }) {
+    const { world } = this;
+    const { scheduler, plan, stations } = world;
+    const roundTripMs = plan.slow > 0 ? 2 * plan.slowMs : 0;
+    // Where any command may time out, no deadline holds.
+    if (world.store || roundTripMs > TIMEOUT_MS) return;
+    let since = scheduler.now;
+    const poll = () => {
+      const { now } = scheduler;
+      if (world.isClosing || !stations.some((each) => each.machine === machine) || !applies()) return;
+      since = counts() && this.#canReachRedis(machine) ? Math.max(since, world.faultAt) : now;
+      if (now - since > ms + 2 * roundTripMs) due();
+      else scheduler.schedule(world.nature, PHASE.arrival, now + POLL_MS, poll);
+    };
+    poll();
+  }
+
+  /** @param {Machine} machine */
+  #canReachRedis(machine) {
+    const { scheduler, servers, network, troubledUntil } = this.world;
+    const { now } = scheduler;
+    return (
+      Math.max(machine.stoppedUntil, troubledUntil) <= now &&
+      servers.every((server) => server.isUp && server.machine.stoppedUntil <= now) &&
+      ![...network.lines].some((line) => line.machine === machine && line.heldUntil > now)
+    );
+  }
+}
