@@ -10,7 +10,8 @@ import { checkHistory } from '../lib/history/history.mjs';
  * @property {readonly HoldRecord[]} holds
  * @property {Record<string, number>} counters what the counter of each key has at the end
  * @property {Record<string, number>} faults how many were injected, by their kind
- * @property {number} ms for how long faults were injected
+ * @property {number} ms for how long faults were injected, without the refusals, whose length depends on the library
+ * @property {readonly string[]} mishandled the rules that were broken when Redis refused writes
  * @property {number} asked for how long they were to be, in ms
  * @property {readonly string[]} leftovers keys that are still there
  * @property {readonly string[]} crashes what processes have died of
@@ -28,12 +29,12 @@ export function leastContended(ms) {
 const LONGEST_BETWEEN_FAULTS_MS = 5_000;
 
 /**
- * The eight figures of a run.
+ * The nine figures of a run.
  *
  * @param {Run} run
  * @returns {import('../lib/campaign/figures.mjs').Figure[]}
  */
-export function figuresOf({ holds, counters, faults, ms, asked, leftovers, crashes }) {
+export function figuresOf({ holds, counters, faults, ms, asked, mishandled, leftovers, crashes }) {
   const violations = checkHistory(holds, counters);
   const of = (/** @type {string} */ kind) => violations.flatMap((one) => (one.kind === kind ? [one.what] : []));
   const contended = contendedOf(holds);
@@ -44,6 +45,7 @@ export function figuresOf({ holds, counters, faults, ms, asked, leftovers, crash
     zero('tokens out of order', of('order')),
     zero('lost updates behind the fence', of('lost update')),
     { name: 'longest time nobody could lock', value: `${Math.round(longestGap(holds))} ms`, good: true, details: [] },
+    zero('mishandled refusals', mishandled),
     zero('keys left over', leftovers),
     zero('unhandled rejections', crashes),
   ];

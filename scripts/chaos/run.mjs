@@ -7,8 +7,9 @@ import { startRedis } from '../lib/servers.mjs';
 import { ask } from '../lib/topologies/ask.mjs';
 import { natBefore, rotatingUser } from './access.mjs';
 import { LEASES_MS, LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
+import { refuseDuringWork } from './refusal.mjs';
 import { contendedOf, leastContended } from './report.mjs';
-import { start } from './topologies.mjs';
+import { at, start } from './topologies.mjs';
 import { Workers } from './workers.mjs';
 
 /** @typedef {import('./topologies.mjs').Servers} Servers */
@@ -61,6 +62,9 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   cleanup.add(() => workers.kill());
   await workers.untilAllWork();
 
+  /** @type {string[]} */
+  const mishandled = [];
+  let refusedMs = 0;
   /** @type {Record<string, import('../lib/campaign/inject.mjs').Fault>} */
   const faults = {
     ...servers.faults,
@@ -69,6 +73,11 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
     'process stopped': (pick, share) => workers.stop(pick, 100 + share * STOPPED_MS),
     'event loop blocked': (pick, share) => workers.block(pick, (0.5 + 2.5 * share) * LONGEST_LEASE_MS),
     'process killed': async (pick) => workers.replace(pick),
+    'writes refused': async (pick) => {
+      const began = clock();
+      mishandled.push(...(await refuseDuringWork(servers, at(servers.refusals, pick), library)));
+      refusedMs += clock() - began;
+    },
   };
   said(`   0.0 s  (${clock().toFixed(0)} ms on the clock of the holds)`);
   const isOver = (/** @type {number} */ elapsed) =>
@@ -79,7 +88,9 @@ export async function run({ ms, topology, seed }, cleanup, { library, said = () 
   return {
     holds: workers.holds,
     counters: await valuesOf(judge.url, keys),
-    ...injected,
+    faults: injected.faults,
+    ms: injected.ms - refusedMs,
+    mishandled,
     asked: ms,
     leftovers: await leftoversOf(servers, prefix),
     crashes: workers.crashes,

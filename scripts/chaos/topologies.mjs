@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { REFUSALS } from '../lib/campaign/refusals.mjs';
 import { findFaketime, startRedis } from '../lib/servers.mjs';
 import { ask, isInSync } from '../lib/topologies/ask.mjs';
 import { startCluster, startSentinelGroup } from '../lib/topologies/index.mjs';
@@ -16,6 +17,7 @@ import { LONGEST_LEASE_MS, PLAIN, SHARED } from './locks.mjs';
  * @property {(natMap: Record<string, { host: string, port: number }>) => Servers['options']} behind the same through a NAT
  * @property {readonly RedisServer[]} nodes all that may hold locks
  * @property {Record<string, Fault>} faults
+ * @property {readonly import('../lib/campaign/refusals.mjs').Refusal[]} refusals those that cause no failover
  * @property {boolean} shares whether there are semaphores and read/write locks
  * @property {() => Promise<void>} stop
  */
@@ -49,7 +51,7 @@ export const start = { single, sentinel, cluster, redlock };
  * @param {readonly T[]} items
  * @param {number} pick from 0 to 1
  */
-function at(items, pick) {
+export function at(items, pick) {
   return /** @type {T} */ (items[Math.floor(pick * items.length)]);
 }
 
@@ -106,6 +108,7 @@ async function single(args) {
     options: { connection: server.url },
     behind: (natMap) => ({ connection: { ...Object.values(natMap)[0], keepAlive } }),
     nodes: [server],
+    refusals: REFUSALS,
     shares: true,
     faults: {
       ...common([server]),
@@ -131,6 +134,7 @@ async function sentinel(args) {
     options: { connection },
     behind: (natMap) => ({ connection: { ...connection, natMap, keepAlive } }),
     nodes,
+    refusals: ['OOM', 'NOREPLICAS'],
     shares: true,
     faults: {
       ...common(nodes),
@@ -177,6 +181,7 @@ async function cluster(args) {
     options: { connection: { cluster: seeds } },
     behind: (natMap) => ({ connection: { cluster: seeds, options: { natMap, redisOptions: { keepAlive } } } }),
     nodes,
+    refusals: ['OOM', 'NOREPLICAS'],
     shares: true,
     faults: {
       ...common(nodes),
@@ -216,6 +221,7 @@ async function redlock(args) {
     options: { nodes: nodes.map(({ url }) => url) },
     behind: (natMap) => ({ nodes: Object.values(natMap).map((address) => ({ ...address, keepAlive })) }),
     nodes,
+    refusals: REFUSALS,
     shares: false,
     faults: {
       ...common(nodes),

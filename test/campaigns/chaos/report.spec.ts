@@ -22,6 +22,7 @@ const good: Run = {
   faults: { 'server hangs': 4, 'process killed': 2 },
   ms: 30_000,
   asked: 30_000,
+  mishandled: [],
   leftovers: [],
   crashes: [],
 };
@@ -29,7 +30,7 @@ const good: Run = {
 const figure = (run: Run, name: string): Figure | undefined => figuresOf(run).find((each) => each.name === name);
 
 describe('The report of a chaos run', () => {
-  test('has its eight figures', () => {
+  test('has its nine figures', () => {
     const figures = figuresOf(good);
     expect(figures.map(({ name, value }) => [name, value])).toEqual([
       ['contended acquisitions', 1_000],
@@ -38,6 +39,7 @@ describe('The report of a chaos run', () => {
       ['tokens out of order', 0],
       ['lost updates behind the fence', 0],
       ['longest time nobody could lock', '10 ms'],
+      ['mishandled refusals', 0],
       ['keys left over', 0],
       ['unhandled rejections', 0],
     ]);
@@ -58,6 +60,7 @@ describe('The report of a chaos run', () => {
     ['overlaps of valid holds', { holds: [...holds(1_001), { ...holds(1)[0], until: 12 } as HoldRecord] }],
     ['tokens out of order', { holds: holds(1_001).map((hold, index) => (index === 9 ? { ...hold, token: 1 } : hold)) }],
     ['lost updates behind the fence', { counters: { order: 1 } }],
+    ['mishandled refusals', { mishandled: ['OOM: the payment runs twice'] }],
     ['keys left over', { leftovers: ['chaos:{order}'] }],
     ['unhandled rejections', { crashes: ['Error: nobody caught it'] }],
   ])('fails on a bad value for "%s"', (name, change) => {

@@ -1,0 +1,64 @@
+import { randomUUID } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
+import { Redis } from 'ioredis';
+import { refuseWrites } from '../lib/campaign/refusals.mjs';
+import { until } from '../lib/until.mjs';
+
+/** How long a busy machine may take for what is due, in ms. */
+const PATIENCE_MS = 15_000;
+
+/** Outlasts every wait below. */
+const ttl = 8 * PATIENCE_MS;
+
+/**
+ * Makes all servers refuse writes just before a payment and a task's run end, until that is logged. Those two have a
+ * client of their own, because the workers' leases are too short to outlast it.
+ *
+ * @param {Pick<import('./topologies.mjs').Servers, 'options' | 'nodes'>} servers
+ * @param {import('../lib/campaign/refusals.mjs').Refusal} refusal
+ * @param {string} [library] the path of another copy
+ * @returns {Promise<string[]>} the broken rules
+ */
+export async function refuseDuringWork({ options, nodes }, refusal, library = 'nestjs-redis-lock') {
+  /** @type {typeof import('nestjs-redis-lock')} */
+  const { createLockClient } = await import(library);
+  let log = '';
+  const logger = { warn: (/** @type {string} */ line) => void (log += `${line}\n`) };
+  const locks = createLockClient({ ...options, prefix: randomUUID(), commandTimeout: PATIENCE_MS / 3, logger });
+  const admins = nodes.map(({ url }) => new Redis(url));
+  /** @type {string[]} */
+  const broken = [];
+  const expectSoon = async (/** @type {() => boolean} */ holds, /** @type {string} */ otherwise) =>
+    until(otherwise, async () => holds(), PATIENCE_MS).catch(() => broken.push(otherwise));
+  const gate = new EventEmitter();
+  const work = async () => void (await once(gate, 'end'));
+  // Redlock stores neither results nor records.
+  const isRecording = !options.nodes;
+  try {
+    await until('the servers have recovered from the last fault', async () => (await locks.health()).status === 'up');
+    const calls = isRecording
+      ? [locks.idempotent('payment', work, { ttl, wait: PATIENCE_MS }), locks.guard('task', work, { ttl })()]
+      : [];
+    let isSettled = false;
+    void Promise.allSettled(calls).then(() => (isSettled = true));
+    await until('the work has begun', async () => gate.listenerCount('end') === calls.length);
+
+    const recoveries = await Promise.all(admins.map(async (admin) => refuseWrites(admin, refusal)));
+    gate.emit('end');
+    void locks.run('new work', () => undefined, { wait: 0 }).catch(() => undefined);
+    await expectSoon(() => new RegExp(`REDIS_REFUSING.*${refusal}`).test(log), 'the refusal is not logged');
+    if (refusal === 'OOM') await expectSoon(() => isSettled, 'a call hangs while Redis is full');
+    await Promise.all(recoveries.map(async (recover) => recover()));
+    await expectSoon(() => isSettled, 'a call hangs after the refusal');
+
+    if (isRecording && isSettled) {
+      await locks.idempotent('payment', () => broken.push('the payment runs twice'), { wait: PATIENCE_MS });
+      const [task] = await locks.listTasks();
+      if (!task?.lastSuccess) broken.push('the finished run is not recorded');
+    }
+    return broken.map((what) => `${refusal}: ${what}`);
+  } finally {
+    for (const admin of admins) admin.disconnect();
+    await locks.close();
+  }
+}

@@ -1,0 +1,36 @@
+import { expect, test } from '@jest/globals';
+import { refuseDuringWork } from '../../../scripts/chaos/refusal.mjs';
+import { start } from '../../../scripts/chaos/topologies.mjs';
+import { REFUSALS, type Refusal } from '../../../scripts/lib/campaign/refusals.mjs';
+import { describeWithRedisServer } from '../../support/redis.js';
+import { PatchedCopy } from '../history/patched-copy.js';
+import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
+
+async function brokenRules(refusal: Refusal, library?: string): Promise<string[]> {
+  const servers = await start.single([]);
+  return refuseDuringWork(servers, refusal, library).finally(servers.stop);
+}
+
+describeWithRedisServer('Refused writes in chaos', () => {
+  test.each(REFUSALS)(
+    'break no rule: %s',
+    async (refusal) => {
+      expect(await brokenRules(refusal)).toEqual([]);
+    },
+    120_000,
+  );
+
+  test.each([
+    ['OOM', 'a call hangs while Redis is full', REFUSAL_MUTANTS.noResultWhenFull],
+    ['NOREPLICAS', 'the finished run is not recorded', REFUSAL_MUTANTS.endOfRunSentOnce],
+    ['NOREPLICAS', 'the payment runs twice', REFUSAL_MUTANTS.resultSentOnce],
+    ['MISCONF', 'the refusal is not logged', REFUSAL_MUTANTS.nothingLogged],
+  ] as const)(
+    'detect a faulty library: %s, %s',
+    async (refusal, what, patch) => {
+      const copy = await PatchedCopy.make([patch]);
+      expect(await brokenRules(refusal, copy.path).finally(async () => copy.remove())).toContain(`${refusal}: ${what}`);
+    },
+    120_000,
+  );
+});
