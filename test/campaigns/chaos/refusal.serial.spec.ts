@@ -8,7 +8,11 @@ import { REFUSAL_MUTANTS } from '../history/refusal-mutants.js';
 
 async function brokenRules(refusal: Refusal, library?: string): Promise<string[]> {
   const servers = await start.single([]);
-  return refuseDuringWork(servers, refusal, library).finally(servers.stop);
+  try {
+    return await refuseDuringWork(servers, refusal, library);
+  } finally {
+    await servers.stop();
+  }
 }
 
 describeWithRedisServer('Refused writes in chaos', () => {
@@ -29,7 +33,11 @@ describeWithRedisServer('Refused writes in chaos', () => {
     'detect a faulty library: %s, %s',
     async (refusal, what, patch) => {
       const copy = await PatchedCopy.make([patch]);
-      expect(await brokenRules(refusal, copy.path).finally(async () => copy.remove())).toContain(`${refusal}: ${what}`);
+      try {
+        expect(await brokenRules(refusal, copy.path)).toContain(`${refusal}: ${what}`);
+      } finally {
+        await copy.remove();
+      }
     },
     120_000,
   );
