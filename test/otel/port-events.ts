@@ -40,6 +40,7 @@ export function everythingOnce(telemetry: LockTelemetry): void {
   client.expected?.({ ...order, isTask: false });
   oneLock(client);
   oneLock(client, { ...order, isCandidate: true });
+  client.acquiring?.({ ...order, isCandidate: true })?.waiting?.();
   startAcquire(client).refused?.({ ...busy, isExpected: false });
   acquire(client).ended?.({ outcome: 'lost', heldMs: 5, loss: new LockLostError('order:7', 'expired', 9) });
   for (const error of [undefined, new Error('No reply')]) {

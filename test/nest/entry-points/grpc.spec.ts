@@ -73,7 +73,7 @@ describeWithRedis('A locked @GrpcStreamMethod', () => {
           [
             'subscribes, and resolves to a Subject later',
             'promise',
-            async (rows) => (await Promise.all([throughSubject(rows), fixture.redis.ping()]))[0],
+            async (rows) => Promise.resolve(throughSubject(rows)).finally(async () => fixture.redis.ping()),
           ],
           ['drains the buffer and awaits them all', 'promise', awaitAll],
         ])('and it %s', async (_, returns, handler) => {

@@ -245,12 +245,11 @@ export class LockEngine {
   }
 
   /** Applies this client's own `forceRelease` to its members, since its inbox may not be open yet. */
-  onForced(key: string, by: string, reply: ForceReply): ForceReply {
-    const isOwn = (member: string): boolean => clientOf(member) === this.instance;
-    const tell = (member: string, wasQueued: boolean): void => this.deps.inbox.forced({ key, member, by, wasQueued });
-    for (const member of reply.removed) if (isOwn(member)) tell(member, true);
-    for (const { member } of reply.released) if (isOwn(member)) tell(member, false);
-    return { ...reply, released: reply.released.map((each) => ({ ...each, told: each.told || isOwn(each.member) })) };
+  onForced(key: string, by: string, { released, removed }: ForceReply): void {
+    for (const member of [...removed, ...released.map((holder) => holder.member)]) {
+      if (clientOf(member) === this.instance)
+        this.deps.inbox.forced({ key, member, by, wasQueued: removed.includes(member) });
+    }
   }
 
   /** This client's holds on a key. */

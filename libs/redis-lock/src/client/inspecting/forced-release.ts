@@ -1,6 +1,7 @@
 import type { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import type { ForceReply } from '../../store/lock-store.js';
+import { clientOf } from '../../store/layout.js';
 import { toLockHolding } from './lock-details.js';
 import type { LockHolding } from '../../shared/lock-members.js';
 import { listFirst } from '../../shared/printable.js';
@@ -26,27 +27,29 @@ export interface ForcedHolder extends LockHolding {
 }
 
 /**
- * Logs a warning and emits `forced`, unless the command changed nothing.
+ * Logs a warning, emits `forced` and tells this client's own members, unless the command changed nothing.
  * @internal
  */
 export function reportForcedRelease(
-  { events, warnings }: Pick<LockRunner, 'events' | 'warnings'>,
+  { engine, events, warnings }: Pick<LockRunner, 'engine' | 'events' | 'warnings'>,
   { text, template }: LockKey,
   by: string,
   reply: ForceReply,
 ): ForcedRelease {
-  const forced = toForcedRelease(reply);
+  const forced = toForcedRelease(reply, engine.instance);
   const { removed } = forced;
   const released = forced.released.map(({ member }) => member);
   if (released.length > 0 || removed.length > 0 || reply.reopened) {
     warnings.warn('FORCE_RELEASED', formatWarning(text, by, forced));
     events.emitSafely('forced', { key: text, template, by, released, removed });
   }
+  engine.onForced(text, by, reply);
   return forced;
 }
 
-function toForcedRelease({ released, removed, limit }: ForceReply): ForcedRelease {
-  const holders = released.map(({ told, ...holder }) => {
+function toForcedRelease({ released, removed, limit }: ForceReply, ownClient: string): ForcedRelease {
+  const holders = released.map(({ told: wasSent, ...holder }) => {
+    const told = wasSent || clientOf(holder.member) === ownClient;
     const holding = toLockHolding(holder, limit);
     return { ...holding, told, noticesWithinMs: told ? 0 : holding.remainingMs };
   });

@@ -73,7 +73,7 @@ export abstract class LockInspector extends LockRunner {
     const admin = requireAdmin(this.deps.store, name.text);
     // Never retried: a second command could take the lock from the next holder.
     const reply = await this.callStore(name.text, async () => admin.force({ key: name.text, member, by }), true);
-    return reportForcedRelease(this, name, by, this.engine.onForced(name.text, by, reply));
+    return reportForcedRelease(this, name, by, reply);
   }
 
   /**
