@@ -73,7 +73,11 @@ describeWithRedis('A locked @GrpcStreamMethod', () => {
           [
             'subscribes, and resolves to a Subject later',
             'promise',
-            async (rows) => Promise.resolve(throughSubject(rows)).finally(async () => fixture.redis.ping()),
+            async (rows) => {
+              const replies = throughSubject(rows);
+              await fixture.redis.ping();
+              return replies;
+            },
           ],
           ['drains the buffer and awaits them all', 'promise', awaitAll],
         ])('and it %s', async (_, returns, handler) => {
