@@ -10,16 +10,27 @@ import { Redis } from 'ioredis';
  * @param {...(string | number)} command
  * @returns {Promise<unknown>} rejects when it does not answer within a second, or answers with an error
  */
-export async function ask(server, ...command) {
-  const [name = '', ...args] = command;
+export function ask(server, ...command) {
+  return send(server, command, 1000);
+}
+
+/**
+ * Like `ask`, for a server that is up, and a command that isn't repeated. A busy machine can take over a second.
+ *
+ * @type {typeof ask}
+ */
+export const askPatiently = (server, ...command) => send(server, command, 20_000);
+
+/** @param {ServerProcess} server @param {(string | number)[]} command @param {number} timeoutMs */
+async function send(server, [name = '', ...args], timeoutMs) {
   const redis = new Redis({
     host: '127.0.0.1',
     port: server.port,
     lazyConnect: true,
     enableReadyCheck: false,
     disableClientInfo: true,
-    connectTimeout: 1000,
-    commandTimeout: 1000,
+    connectTimeout: timeoutMs,
+    commandTimeout: timeoutMs,
     disconnectTimeout: 50,
     retryStrategy: () => null,
   });

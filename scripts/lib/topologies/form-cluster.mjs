@@ -1,5 +1,5 @@
 import { until } from '../until.mjs';
-import { all, ask, isInSync } from './ask.mjs';
+import { all, ask, askPatiently, isInSync } from './ask.mjs';
 import { idOf, viewOf } from './cluster-view.mjs';
 
 /** @typedef {import('../server-process.mjs').ServerProcess} ServerProcess */
@@ -27,14 +27,16 @@ async function isOk(node) {
  */
 export async function formCluster(masters, replicas) {
   const nodes = [...masters, ...replicas];
-  await Promise.all(nodes.map((node, i) => ask(node, 'CLUSTER', 'SET-CONFIG-EPOCH', i + 1)));
+  await Promise.all(nodes.map((node, i) => askPatiently(node, 'CLUSTER', 'SET-CONFIG-EPOCH', i + 1)));
   const start = (/** @type {number} */ i) => Math.round((i * slotCount) / masters.length);
   // Redis 6.2 has no ADDSLOTSRANGE.
   const slots = (/** @type {number} */ i) => [...Array(start(i + 1)).keys()].slice(start(i));
-  await Promise.all(masters.map((master, i) => ask(master, 'CLUSTER', 'ADDSLOTS', ...slots(i))));
+  await Promise.all(masters.map((master, i) => askPatiently(master, 'CLUSTER', 'ADDSLOTS', ...slots(i))));
   // Gossip alone would tell everybody of everybody some time: this is faster.
   await Promise.all(
-    nodes.flatMap((node, i) => nodes.slice(i + 1).map(({ port }) => ask(node, 'CLUSTER', 'MEET', '127.0.0.1', port))),
+    nodes.flatMap((node, i) =>
+      nodes.slice(i + 1).map(({ port }) => askPatiently(node, 'CLUSTER', 'MEET', '127.0.0.1', port)),
+    ),
   );
   await until('all nodes know all', () =>
     allSee(
@@ -46,7 +48,7 @@ export async function formCluster(masters, replicas) {
   );
   const masterIds = await Promise.all(masters.map(idOf));
   await Promise.all(
-    replicas.map((replica, i) => ask(replica, 'CLUSTER', 'REPLICATE', masterIds[i % masters.length] ?? '')),
+    replicas.map((replica, i) => askPatiently(replica, 'CLUSTER', 'REPLICATE', masterIds[i % masters.length] ?? '')),
   );
   await until('the replicas are in sync', () => all(replicas, isInSync));
   await until('all nodes know the replicas', () =>

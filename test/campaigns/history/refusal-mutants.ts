@@ -2,7 +2,7 @@ import type { Patch } from './patched-copy.js';
 
 /** Faults that show when Redis refuses writes. Both the simulation and chaos must detect them. */
 export const REFUSAL_MUTANTS = {
-  noResultWhenFull: { find: "redis.call('HDEL', KEYS[lock], '')", put: '' },
+  noResultWhenFull: { find: "redis.pcall('HDEL', KEYS[lock], '')", put: '' },
   resultSentOnce: { find: 'return shouldResend(error) ?', put: 'return false ?' },
   endOfRunSentOnce: { find: 'deps.store.answers && !this.isRefused', put: 'false' },
   nothingLogged: { find: "this.warnings.warn('REDIS_REFUSING',", put: 'void (' },

@@ -47,10 +47,11 @@ describe.each(TYPES)('Calls for %s that keep arriving', (_, backend, call) => {
     return traffic;
   }
 
-  async function expectRecovery(traffic: Traffic, rate = CALM_RATE): Promise<void> {
-    await traffic.offer(rate, RECOVERY_MS);
-    const { errors } = await traffic.offer(rate, 2_000);
+  async function expectRecovery(traffic: Traffic, warningMs = 0): Promise<void> {
+    await traffic.offer(CALM_RATE, RECOVERY_MS);
+    const { errors } = await traffic.offer(CALM_RATE, 2_000);
     expect(await errors).toEqual([]);
+    await fixture.sleep(warningMs);
     await fixture.expectNothingLeft();
   }
 
@@ -70,7 +71,9 @@ describe.each(TYPES)('Calls for %s that keep arriving', (_, backend, call) => {
     for (const server of fixture.servers) server.argumentMs = backend === 'redlock' ? 0.2 : 1;
     const { errors } = await traffic.offer(backend === 'redlock' ? 400 : 150, 8_000);
     await traffic.offer(CALM_RATE, RECOVERY_MS);
-    await expectRecovery(traffic);
+    // The report of the overload ends 10 s after the last call that was shed.
+    await expectRecovery(traffic, 10_000);
+    expect(fixture.warnings).toContainEqual(expect.stringMatching(/REDIS_REFUSING.*overloaded/));
     expect(await errors).not.toEqual([]);
   });
 
