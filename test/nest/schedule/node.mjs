@@ -42,7 +42,7 @@ const app = await NestFactory.createApplicationContext(
   {
     logger: {
       log() {},
-      warn: (message) => say('warned', { message }),
+      warn: (message) => say('warned', { message, at: second() }),
       error: (message) => process.stderr.write(`${message}\n`),
     },
   },

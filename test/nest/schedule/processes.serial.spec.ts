@@ -38,11 +38,17 @@ class Nodes {
     return events.filter((event) => event.task === task);
   }
 
+  /** The first tick at which the last node to start has reached Redis. */
+  joinedAt(): number {
+    const firsts = this.all.map((node) =>
+      node.events.find((each) => 'tick' in each && each['code'] !== 'LOCK_UNAVAILABLE'),
+    );
+    return Math.max(...firsts.map((event) => Number(event?.['tick'] ?? Infinity)));
+  }
+
   /** The ticks since all nodes started, except the latest ones, which may not have reached every node yet. */
   ticks(task: string): number[] {
-    const first = Math.max(
-      ...this.all.map((node) => Number(node.events.find((event) => 'tick' in event)?.['tick'] ?? Infinity)),
-    );
+    const first = this.joinedAt();
     const ticks = [...new Set(this.fired(task).map(({ tick }) => tick))].sort((one, other) => one - other);
     return ticks.filter((tick) => tick > first && tick < Number(ticks.at(-1)) - 2);
   }
@@ -53,17 +59,18 @@ class Nodes {
     return stalls.some(({ from, to }) => Number(from) - 2 < tick && tick < Number(to) + 2);
   }
 
-  /** The warnings, except those about a tick that really didn't run: a node whose clock is ahead can cost one as it joins. */
-  falseWarnings(): string[] {
+  /**
+   * The warnings, except those about a tick at which nodes were joining or stalled. A node whose clock is ahead then
+   * reports a tick that one whose clock is behind may still run.
+   */
+  falseWarnings(): unknown[] {
     const warned = this.all.flatMap((node) => node.events.filter(({ event }) => event === 'warned'));
-    return warned
-      .map((event) => String(event['message']))
-      .filter((message) => {
-        const [, task, missed = ''] = /TASK_MISSED] Tasks\.(\w+) missed its tick.* (\S+Z):/.exec(message) ?? [];
-        return (
-          !task || this.fired(task).some(({ event, tick }) => event === 'ran' && tick * 1_000 === Date.parse(missed))
-        );
-      });
+    return warned.filter(({ message, at }) => {
+      const missed = /TASK_MISSED].* (\S+Z):/.exec(String(message))?.[1];
+      const tick = missed ? Date.parse(missed) / 1_000 : Number(at);
+      const isAboutTick = /TASK_(MISSED|SKIPPED)]/.test(String(message));
+      return !isAboutTick || (tick > this.joinedAt() && !this.isNearStall(tick));
+    });
   }
 
   end(): void {
