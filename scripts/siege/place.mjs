@@ -21,7 +21,8 @@ const MARIADB = { durable: true, args: ['--loose-idle-write-transaction-timeout=
 export async function buildPlace({ fsync, break: part, restarts }, nodes, cleanup) {
   const redis = await DurableRedis.start(fsync, `${NAME}:{sale}:reserved`);
   cleanup.add(() => redis.stop());
-  const mariadb = await startMariadb(MARIADB);
+  // In rolling restarts, no server crashes and no node hangs.
+  const mariadb = await startMariadb(restarts ? {} : MARIADB);
   cleanup.add(() => mariadb.stop());
   const database = await createDatabase(mariadb.url, NAME, cleanup);
   const patches = [

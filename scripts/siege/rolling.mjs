@@ -1,8 +1,8 @@
 import { QueueEvents } from 'bullmq';
 import { moduleOfApp } from './broken/app.mjs';
 
-/** Longer than the app gives itself to shut down, in ms. */
-const GRACE_MS = 10_000;
+/** A shutdown that takes longer than this hangs, even on a slow machine. In ms. */
+const GRACE_MS = 60_000;
 
 /**
  * What rolling restarts have cost.

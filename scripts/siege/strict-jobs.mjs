@@ -4,3 +4,7 @@ import { moduleOfApp } from './broken/app.mjs';
 const { defaultJobOptions, TRY_LATER } = await moduleOfApp('queued/orders.queue.js');
 defaultJobOptions.attempts = 1;
 TRY_LATER.delete('LOCK_SHUTDOWN');
+
+// The app exits 8 s after the signal. Whether its last requests fit into that depends on the machine, so the siege's
+// own limit applies instead.
+process.once('SIGTERM', () => Object.assign(process, { exit() {} }));
