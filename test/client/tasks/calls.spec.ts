@@ -192,3 +192,38 @@ test('tasks with one schedule share its calculations, and do not block the event
   // Each job makes one itself.
   expect(calculations).toBeLessThan(2 * jobs.length);
 });
+
+test.each(BOTH)('a tick with %j has all of its 30 s if an outage delays both of its locks', async (options) => {
+  const { link } = nodes.start({ ...options, catchUp: undefined });
+  await nodes.until(-1);
+  link.isDown = true;
+  await nodes.until(20_000);
+  let acquires = 0;
+  link.before = (command) => (link.isDown = command !== 'acquire' || ++acquires > 1);
+  await nodes.until(22_000);
+  Object.assign(link, { isDown: false, before: undefined });
+  await nodes.until(MINUTE);
+  expect([nodes.runs, codes().includes('TASK_SKIPPED')]).toEqual([[[TICK, 1]], false]);
+});
+
+describe("the client's default minHold", () => {
+  const defaults = { minHold: '90m', warnings: 'throw' } as const;
+
+  test('explains the ticks that it skips, and logs a warning', async () => {
+    nodes.start({ defaults });
+    await nodes.until(2 * HOUR + 5 * MINUTE);
+    expect([nodes.runs.length, nodes.problems, codes()]).toEqual([2, [], ['MIN_HOLD_TOO_LONG']]);
+  });
+
+  test("gives way to the task's own", async () => {
+    nodes.start({ defaults, minHold: 0 });
+    await nodes.until(HOUR + MINUTE);
+    expect([nodes.runs.length, codes()]).toEqual([2, []]);
+  });
+
+  test('never makes a warning throw, and counts for a task without a schedule', async () => {
+    const locks = nodes.client(undefined, defaults);
+    locks.guard('poll', () => 1, { every: '1m' });
+    expect([await locks.guard('seed', () => 1)(), codes()]).toEqual([1, ['MIN_HOLD_TOO_LONG']]);
+  });
+});

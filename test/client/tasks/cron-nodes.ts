@@ -8,6 +8,7 @@ import {
   MemoryLockStore,
   type GuardOptions,
   type LockClient,
+  type LockClientOptions,
 } from 'nestjs-redis-lock';
 import { advanceUntilSettled } from '../../support/no-time.js';
 
@@ -27,6 +28,7 @@ export interface CronNode {
 }
 
 interface NodeOptions extends GuardOptions {
+  readonly defaults?: Pick<LockClientOptions, 'minHold' | 'warnings'>;
   readonly cronTime?: string | Date;
   readonly timeZone?: string;
   readonly work?: () => unknown;
@@ -56,8 +58,9 @@ export class CronNodes {
   }
 
   /** A client without the task, as on the command line. */
-  client(link: CronNode['link'] = { isDown: false }): LockClient {
+  client(link: CronNode['link'] = { isDown: false }, defaults: NodeOptions['defaults'] = {}): LockClient {
     const locks = createLockClient({
+      ...defaults,
       store: behind(link, () => this.store),
       shutdown: { drain: '1s' },
       logger: { warn: (message) => this.warnings.push(message) },
@@ -66,9 +69,9 @@ export class CronNodes {
     return locks;
   }
 
-  start({ cronTime = '0 * * * *', timeZone = 'UTC', work, ...options }: NodeOptions): CronNode {
+  start({ cronTime = '0 * * * *', timeZone = 'UTC', work, defaults, ...options }: NodeOptions): CronNode {
     const link: CronNode['link'] = { isDown: false };
-    const locks = this.client(link);
+    const locks = this.client(link, defaults);
     for (const kind of ['missed', 'abandoned', 'exhausted'] as const) {
       locks.events.on(kind, (event: object) => void this.problems.push({ kind, ...event }));
     }
@@ -103,7 +106,8 @@ export class CronNodes {
   }
 }
 
-function behind<T extends object>(link: CronNode['link'], target: () => T): T {
+/** A store that fails while its link is down. */
+export function behind<T extends object>(link: CronNode['link'], target: () => T): T {
   return new Proxy(target(), {
     get(_, name: string): unknown {
       const member: unknown = Reflect.get(target(), name);

@@ -100,6 +100,36 @@ describe('runTask in a listener', () => {
     expect([successes, results]).toMatchObject([1, [attempts === 2 ? { ran: false, reason: 'busy' } : { ran: true }]]);
   });
 
+  test.each(['running', 'stopped'])(
+    'redoes a tick once if each run is abandoned and the job is %s, unlike an operator',
+    async (state) => {
+      const { locks, job } = nodes.start({ catchUp: '1h', maxHold: '3s', work: async () => sleep(4_000) });
+      const redo = async (tick: number): Promise<unknown> => locks.runTask('export', { tick }).catch(() => 'lost');
+      const results: unknown[] = [];
+      locks.events.on('abandoned', ({ tick }) => void redo(tick).then((result) => results.push(result)));
+      locks.events.on('exhausted', ({ tick }) => void redo(tick));
+      await nodes.until(1_000);
+      if (state === 'stopped') await job.stop();
+      await nodes.until(10 * MINUTE);
+      expect(ran()).toEqual([TICK, TICK]);
+      expect(results).toContainEqual({ ran: false, reason: 'busy' });
+      void redo(TICK);
+      await nodes.until(20 * MINUTE);
+      expect(ran()).toEqual([TICK, TICK, TICK]);
+    },
+  );
+
+  test("redoes an operator's abandoned run, and more ticks than the record lists, once each", async () => {
+    const { locks } = nodes.start({ catchUp: '1h', maxHold: 500, work: async () => sleep(600) });
+    const ticks = Array.from({ length: 25 }, (_, index) => TICK - (index + 1) * HOUR);
+    const redo = (tick: number): void => void locks.runTask('export', { tick }).catch(() => undefined);
+    locks.events.on('abandoned', ({ tick }) => (nodes.runs.length === 1 ? ticks.forEach(redo) : redo(tick)));
+    await nodes.until(-55_000);
+    redo(TICK - HOUR);
+    await nodes.until(-1_000);
+    expect(ran()).toEqual([TICK - HOUR, ...ticks]);
+  });
+
   test('does not wait for a run that the listener has started by a call', async () => {
     const first = nodes.start({});
     await nodes.until(-1_000);

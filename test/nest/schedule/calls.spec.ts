@@ -1,9 +1,10 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { Global, Inject, Injectable, Module, type Provider, type Type } from '@nestjs/common';
-import { Cron, Interval, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
+import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { Test, type TestingModule } from '@nestjs/testing';
 import { CronJob } from 'cron';
 import { CronLocked, currentTask, LockService, MemoryLockStore, RedisLockModule } from 'nestjs-redis-lock';
+import { behind } from '../../client/tasks/cron-nodes.js';
 import { advanceUntilSettled } from '../../support/no-time.js';
 
 const TICK = Date.UTC(2026, 0, 5, 2);
@@ -172,4 +173,27 @@ test('a tick that passes during a slow start counts as a call of the scheduler',
   apps.push(await app.init());
   await jest.advanceTimersByTimeAsync(1_000);
   expect([ticks, skipped, warnings]).toEqual([[TICK], [TICK], []]);
+});
+
+test.each([
+  [{ minHold: '1m' }, 29_000, 1],
+  [{ wait: '2s' }, 29_000, 1],
+  [{ minHold: '1m' }, 31_000, 0],
+] as const)('a @Timeout task with %j keeps trying for 30 s: an outage of %i ms', async (options, outageMs, runs) => {
+  @Injectable()
+  class Startup {
+    @Timeout(1_000)
+    @CronLocked('seed', options)
+    async seed(): Promise<void> {
+      ticks.push('seed');
+    }
+  }
+  const [link, real] = [{ isDown: false }, store];
+  store = behind(link, () => real);
+  await start(Startup);
+  link.isDown = true;
+  await jest.advanceTimersByTimeAsync(1_000 + outageMs);
+  link.isDown = false;
+  await jest.advanceTimersByTimeAsync(10_000);
+  expect([ticks.length, warnings.includes('TASK_SKIPPED')]).toEqual([runs, runs === 0]);
 });

@@ -126,6 +126,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
    * Runs a scheduled task now, unless it's running anywhere, and waits until it ends. It runs on this node if the task
    * is registered here, and otherwise on one live node. It runs while the task is paused too, and isn't retried.
    * In a listener of the task's `missed`, `abandoned` or `exhausted` event, it waits until the task's lock is free.
+   * Listeners redo a tick only once.
    * @param name the name that was passed to `@CronLocked` or {@link guard}.
    * @param options `tick`: the past tick to run, for `currentTask().tick`. `by`: the operator's name, for the task's
    * record.

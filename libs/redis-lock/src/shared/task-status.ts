@@ -63,6 +63,8 @@ export interface RecordedRun {
   readonly error?: string;
   /** Who started the run manually. */
   readonly by?: string;
+  /** Whether a listener of the task's events started it, to redo its tick. */
+  readonly byListener?: boolean;
   /** Absent for a run that belongs to no tick, as is `attempt`. */
   readonly tick?: number;
   readonly attempt?: number;

@@ -10,6 +10,7 @@ import { isCronTime, Schedule } from './ticks/schedule.js';
 import { TaskDefinition } from './task-definition.js';
 import { warnOfUnreadableJob, type CronJobLike } from './ticks/job-tracker.js';
 import { needsCronMessage, type TaskOptions } from './task-options.js';
+import { warnOfSkippedTicks } from './task-policy.js';
 import { TaskRunner } from './task-runner.js';
 import { catchRejection } from '../../shared/catch-rejection.js';
 
@@ -64,11 +65,12 @@ export function guardTask<Args extends unknown[], Result>(
   // Once the task has been replaced, the job with its name belongs to its successor.
   const findJob = (): CronJobLike | undefined =>
     locks.tasks.find(task.key.text) === runner ? (tryGetJob(job) ?? firedBy ?? registeredJob()) : firedBy;
-  const tooLong = task.warnOfSkippedTicks(locks.warnings, where, () => intervalMs);
-  if (tooLong) throw tooLong;
   const workAsJob = (): unknown => Reflect.apply(work, findJob()?.context ?? findJob(), []);
   const source = { called: where, job: findJob, intervalMs, work: workAsJob };
   const runner: TaskRunner = new TaskRunner(locks, task, source);
+  const { policy } = runner;
+  const tooLong = warnOfSkippedTicks(locks.warnings, policy, where, () => intervalMs);
+  if (tooLong) throw tooLong;
   runner.register(true);
   locks.engine.monitor.notify((all) => all.expected?.({ template: task.key.template, mode: 'lock', isTask: true }));
 
@@ -82,13 +84,13 @@ export function guardTask<Args extends unknown[], Result>(
     const { warnings } = locks;
     const cron = found?.cronTime;
     if (isCronTime(cron)) {
-      task.warnOfSkippedTicks(warnings, where, () => Schedule.of(cron).shortestPeriod(time.wallNow()));
+      warnOfSkippedTicks(warnings, policy, where, () => Schedule.of(cron).shortestPeriod(time.wallNow()));
       if (wasKnown || !task.recovery) return;
       const message = `${where} can't recover after a restart, because it doesn't know its CronJob. Set the option "job".`;
       warnings.warn('TASK_JOB_UNKNOWN', message);
     } else if (cron) {
       warnOfUnreadableJob(warnings);
-    } else if (task.recovery || (every === undefined && options.minHold === undefined)) {
+    } else if (task.recovery || (every === undefined && !policy.minHoldFrom)) {
       warnings.warn(
         'TASK_JOB_UNKNOWN',
         `${where} doesn't know its CronJob, so several nodes can run it for the same tick. Set the option "job", or ` +

@@ -1,4 +1,3 @@
-import type { Warnings } from '../../shared/warnings.js';
 import { LockKey } from '../key/lock-key.js';
 import type { LockOptions } from '../options/lock-options.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../options/lock-settings.js';
@@ -14,6 +13,8 @@ export interface TaskSource {
   readonly job: () => CronJobLike | undefined;
   /** The period of a task that runs at intervals. */
   readonly intervalMs: number | undefined;
+  /** Whether the task is due once, after each node has started. */
+  readonly isTimeout?: boolean;
   readonly work: () => unknown;
   /** A time before the job was created, if that may have been before the task was. */
   readonly since?: number;
@@ -27,7 +28,8 @@ export class TaskDefinition {
   readonly options: LockOptions;
   /** The options as they were passed, including `catchUp` and `attempts`. */
   readonly given: TaskOptions;
-  readonly minHoldMs: number;
+  /** Undefined if the client's default applies; see `TaskPolicy`. */
+  readonly ownMinHoldMs: number | undefined;
   readonly waitMs: number;
 
   /**
@@ -49,24 +51,8 @@ export class TaskDefinition {
     const { catchUp, attempts, retryDelay, ...lockOptions } = options;
     this.options = lockOptions;
     this.given = options;
-    this.minHoldMs = settings.minHoldMs;
+    this.ownMinHoldMs = lockOptions.minHold === undefined ? undefined : settings.minHoldMs;
     this.waitMs = options.wait === undefined ? 0 : settings.waitMs;
-    this.recovery = resolveRecovery({ catchUp, attempts, retryDelay }, Math.max(RETRY_MS, settings.waitMs), where);
-  }
-
-  /**
-   * Warns if `minHold` is longer than the shortest time between two ticks, because then ticks are skipped.
-   * @param shortestPeriod returns that time in ms, or undefined if it's unknown. It's only called with a `minHold`,
-   * because it's slow.
-   * @returns the error to throw if the warning is set to `'throw'`.
-   */
-  warnOfSkippedTicks(warnings: Warnings, called: string, shortestPeriod: () => number | undefined): Error | undefined {
-    const periodMs = this.minHoldMs > 0 ? shortestPeriod() : undefined;
-    if (periodMs === undefined || this.minHoldMs <= periodMs) return undefined;
-    return warnings.report(
-      'MIN_HOLD_TOO_LONG',
-      `${called}: "minHold" is ${this.minHoldMs} ms, and the next tick comes after ${periodMs} ms: ` +
-        'some ticks will be skipped. Make "minHold" shorter than the period, or remove it.',
-    );
+    this.recovery = resolveRecovery({ catchUp, attempts, retryDelay }, Math.max(RETRY_MS, this.waitMs), where);
   }
 }

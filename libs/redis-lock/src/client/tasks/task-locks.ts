@@ -1,7 +1,7 @@
 import { isRetryable, retry } from '../../engine/commands/retries.js';
 import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
 import type { LockSettings } from '../../engine/model/settings.js';
-import type { Moment } from '../../shared/clock.js';
+import { elapsedSince, type Moment } from '../../shared/clock.js';
 import { COOLDOWN_HOLDER, type LockHolder } from '../../shared/holder-messages.js';
 import { LockBusyError } from '../../shared/lock.errors.js';
 import type { LockState } from '../../store/lock-store.js';
@@ -11,6 +11,7 @@ import type { LockRunner } from '../running/lock-runner.js';
 import { TICK_WINDOW_MS } from './ticks/schedule.js';
 import { retryOnSplitVote } from './split-vote.js';
 import type { TaskDefinition } from './task-definition.js';
+import type { TaskPolicy } from './task-policy.js';
 import { tickKey } from './task-keys.js';
 import { BRIEF_LOCK, TaskRecordStore } from './record/record-store.js';
 import { isRunning } from './record/task-record.js';
@@ -23,6 +24,8 @@ const BUSY_RETRY_MS = 50;
 export interface DueRun extends Timing {
   /** The operator's name, for a run by hand. */
   readonly by?: string | undefined;
+  /** Set if a listener of the task's problems has started it by hand. */
+  readonly byListener?: true | undefined;
   /** Set if the node starts it by itself, for `catchUp` or `attempts`. */
   readonly attempt?: number | undefined;
   /** The deadline for retries while Redis is unavailable, in ms since 1970. */
@@ -49,15 +52,15 @@ export class TaskLocks {
   constructor(
     private readonly locks: LockRunner,
     private readonly task: TaskDefinition,
-    /** Whether other nodes take a tick over if this one dies before it has started it. */
-    private readonly recovers: boolean,
+    private readonly policy: TaskPolicy,
   ) {}
 
   /** @throws LockBusyError if the tick is taken, and the other errors of `acquire`. */
   async acquireTick(tick: number, due: DueRun): Promise<ScopeHandle> {
     const { locks } = this;
     const key = LockKey.of(tickKey(this.task.name, tick));
-    const lease = this.recovers ? BRIEF_LOCK : { ...BRIEF_LOCK, ttlMs: TICK_WINDOW_MS };
+    // With recovery, other nodes take the tick over if this one dies before it has started it.
+    const lease = this.policy.recovery ? BRIEF_LOCK : { ...BRIEF_LOCK, ttlMs: TICK_WINDOW_MS };
     return retryOnSplitVote(locks, key, async () => locks.acquireInternal(key, { ...lease, ...requestOf(due) }));
   }
 
@@ -66,7 +69,7 @@ export class TaskLocks {
    * it from repeating the tick.
    */
   async startTickCooldown(tickLock: ScopeHandle): Promise<void> {
-    if (this.recovers) await tickLock.extend(TICK_WINDOW_MS).catch(() => undefined);
+    if (this.policy.recovery) await tickLock.extend(TICK_WINDOW_MS).catch(() => undefined);
     tickLock.hold.minHoldMs = TICK_WINDOW_MS;
     await tickLock.release();
   }
@@ -121,7 +124,7 @@ export class TaskLocks {
   private async trimCooldown(found: LockHolder | undefined, due: Timing): Promise<boolean> {
     const { locks, task } = this;
     const key = task.key.text;
-    const ownMs = task.options.minHold === undefined ? locks.deps.settings.lock.minHoldMs : task.minHoldMs;
+    const ownMs = this.policy.minHoldMs;
     const minHoldMs = cooldownFor(ownMs, due);
     const isTooLong = ({ holder, remainingMs }: LockHolder): boolean =>
       holder === COOLDOWN_HOLDER && remainingMs > Math.max(ownMs, minHoldMs);
@@ -156,10 +159,9 @@ export function canRetry(due: DueRun, error: unknown): boolean {
 }
 
 function requestOf(due: DueRun): Partial<LockSettings> {
-  return {
-    retryMs: remainingRetryMs(due),
-    ...(due.claimedAt && { firstRequestedAt: due.claimedAt, outlastsDrain: true }),
-  };
+  const [{ claimedAt }, retryMs] = [due, remainingRetryMs(due)];
+  if (!claimedAt) return { retryMs };
+  return { retryMs: (retryMs ?? 0) + elapsedSince(claimedAt), firstRequestedAt: claimedAt, outlastsDrain: true };
 }
 
 function remainingRetryMs({ retryUntil }: DueRun): number | undefined {

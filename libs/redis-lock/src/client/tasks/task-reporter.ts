@@ -32,8 +32,8 @@ const SKIP_CODES: readonly LockErrorCode[] = [
   'LOCK_LOST',
 ];
 
-/** In the listeners of a task's problems, and whatever they start: the task's key. */
-export const reportedTask = new AsyncLocalStorage<string | undefined>();
+/** In the listeners of a task's problems, and whatever they start: the task's key and its record. */
+export const currentReport = new AsyncLocalStorage<{ readonly key: string; readonly record: TaskRecord } | undefined>();
 
 /** Whether an error means that this node can't have the task's lock now. */
 export function isReasonToSkip(error: unknown): error is LockError {
@@ -94,7 +94,7 @@ export class TaskReporter {
     locks.events.emitSafely('skipped', { key: text, template, code, tick, ...(isPaused && { paused: true }) });
   }
 
-  reportProblems(problems: readonly TaskProblem[]): void {
+  reportProblems(problems: readonly TaskProblem[], record: TaskRecord): void {
     const { locks, reported } = this;
     const { text, template } = this.key;
     this.reported = new Set(problems.map(describe));
@@ -105,7 +105,9 @@ export class TaskReporter {
         all.taskProblem?.({ template, kind, count: problem.kind === 'missed' ? problem.count : 1 }),
       );
       if (tick === undefined) continue;
-      reportedTask.run(text, () => locks.events.emitSafely(kind, { key: text, template, tick, ...details }));
+      currentReport.run({ key: text, record }, () =>
+        locks.events.emitSafely(kind, { key: text, template, tick, ...details }),
+      );
     }
   }
 

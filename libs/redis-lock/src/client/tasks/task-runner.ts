@@ -18,10 +18,11 @@ import { JobTracker, type CronJobLike, type ScheduleView, type TaskCall } from '
 import { BRIEF_LOCK } from './record/record-store.js';
 import { isScheduled, TaskLocks, type DueRun } from './task-locks.js';
 import type { Recovery } from './task-options.js';
+import { resolvePolicy, type TaskPolicy } from './task-policy.js';
 import { chooseRun, planTask } from './checks/next-run.js';
 import { TaskRecorder } from './record/task-recorder.js';
-import { hasStarted, withStart } from './record/recorded-runs.js';
-import { isReasonToSkip, reportedTask, TaskReporter, type Skipped } from './task-reporter.js';
+import { hasStarted, wasRedone, withStart } from './record/recorded-runs.js';
+import { currentReport, isReasonToSkip, TaskReporter, type Skipped } from './task-reporter.js';
 import { isSameRecord, type Declared, type TaskRecord } from './record/task-record.js';
 import { LONGEST_PERIOD_MS, retryDeadline } from './ticks/tick-timing.js';
 import { CheckTimer } from './checks/check-timer.js';
@@ -39,6 +40,7 @@ interface Started {
  * end.
  */
 export class TaskRunner {
+  readonly policy: TaskPolicy;
   private readonly recovery: Recovery | undefined;
   private readonly job: JobTracker;
   private readonly recorder: TaskRecorder;
@@ -61,16 +63,17 @@ export class TaskRunner {
     private readonly task: TaskDefinition,
     private readonly source: TaskSource,
   ) {
-    const { settings, store } = locks.deps;
+    this.policy = resolvePolicy(task, locks.deps);
     this.job = new JobTracker(locks.tasks.createdAt, source.since);
-    this.recovery = settings.enabled && store.answers ? task.recovery : undefined;
-    this.taskLocks = new TaskLocks(locks, task, this.recovery !== undefined);
+    this.recovery = this.policy.recovery;
+    this.taskLocks = new TaskLocks(locks, task, this.policy);
     this.reporter = new TaskReporter(locks, task.key, source.called);
     this.declaration = new ScheduleDeclaration(locks.warnings, task.name, source, this.job);
     const { recovery, reporter, declaration, taskLocks } = this;
     const staysRemoved = (): boolean => this.staysRemoved();
     this.recorder = new TaskRecorder(locks, task.name, { recovery, reporter, declaration, staysRemoved });
     this.recordCheck = new RecordCheck(locks, task, {
+      policy: this.policy,
       taskLocks,
       hasPendingCall: () => this.pendingCalls > 0,
       isRunningHere: ({ at }) => this.current?.record.runs[0]?.at === at && this.current.lock.held,
@@ -149,18 +152,21 @@ export class TaskRunner {
    * Starts a run outside the schedule, also while the task is paused. It isn't retried.
    * @throws LockArgumentError if the task has no such tick, and what `acquire` throws.
    */
-  async startByHand(
-    tick: number | undefined,
-    by: string,
-    wait?: number,
-  ): Promise<{ readonly ended: Promise<unknown> }> {
+  async startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }> {
+    const key = this.task.key.text;
+    const busy = (): Error => new LockBusyError(key, 'its tick has just run', undefined);
+    const start = async (due: DueRun): Promise<{ readonly ended: Promise<unknown> }> => {
+      if (tick !== undefined) await this.assertKnownTick(tick);
+      const started = await this.start(due, undefined);
+      if (!('lock' in started)) throw busy();
+      return { ended: this.runToEnd(started, this.source.work) };
+    };
+    const report = currentReport.getStore();
+    if (report?.key !== key) return start({ tick, by });
+    // By the time the lock is free, other runs may have pushed this one out of the record.
+    if (wasRedone(report.record, tick)) throw busy();
     // A problem is reported under the task's lock, often just before a run, so a listener would always find it busy.
-    if (!wait && reportedTask.getStore() === this.task.key.text)
-      return runOutsideContext(async () => this.startByHand(tick, by, Infinity));
-    if (tick !== undefined) await this.assertKnownTick(tick);
-    const started = await this.start({ tick, by, wait }, undefined);
-    if (!('lock' in started)) throw new LockBusyError(this.task.key.text, 'its tick has just run', undefined);
-    return { ended: this.runToEnd(started, this.source.work) };
+    return runOutsideContext(async () => start({ tick, by, byListener: true, wait: Infinity }));
   }
 
   /** The schedule that this node follows; undefined if it follows none. */
@@ -197,7 +203,10 @@ export class TaskRunner {
     this.pendingCalls++;
     try {
       const claimedAt = recovery || tick === undefined ? undefined : now();
-      const started = await this.start({ ...call, retryUntil: retryDeadline(call), claimedAt }, view);
+      const started = await this.start(
+        { ...call, retryUntil: retryDeadline(call, this.source.isTimeout), claimedAt },
+        view,
+      );
       if (!('lock' in started) && recovery) this.checkTimer?.checkSoon();
       return started;
     } catch (error) {
@@ -246,7 +255,7 @@ export class TaskRunner {
     const { recovery, reporter } = this;
     const hasRecord = this.locks.deps.store.answers !== undefined;
     const state = await this.recorder.readForRun(due ?? {});
-    const plan = planTask(state, view, { recovery, minHoldMs: this.task.minHoldMs }, time.wallNow(), due?.tick);
+    const plan = planTask(state, view, this.policy, time.wallNow(), due?.tick);
     const run = due ? chooseRun(due, state, plan, { recovery, hasRecord, now: time.wallNow() }) : {};
     const isLate = (): boolean => due !== undefined && this.leavesToOthers(due);
     const record =
@@ -254,7 +263,7 @@ export class TaskRunner {
     lock.assertHeld();
     tickLock?.assertHeld();
     // Before the write, so that a crash in between repeats a report instead of losing it.
-    reporter.reportProblems(plan.problems);
+    reporter.reportProblems(plan.problems, plan.record);
     const written = isSameRecord(record, state.record) ? undefined : await this.recorder.write(lock, record);
     lock.assertHeld();
     if (isLate()) {
@@ -292,7 +301,7 @@ export class TaskRunner {
       try {
         lock.assertHeld();
         // The work of a run that a listener has started must not wait for itself.
-        result = await reportedTask.run(undefined, work);
+        result = await currentReport.run(undefined, work);
         onWorkReturned(lock.scope);
       } catch (cause) {
         await end({ cause });
@@ -316,7 +325,7 @@ export class TaskRunner {
 
   /** See {@link CheckedTask.check}. */
   private async check(view: ScheduleView | undefined): Promise<boolean> {
-    const { locks, task, source, job, recovery, recordCheck } = this;
+    const { locks, source, job, recovery, recordCheck } = this;
     const wasStopped = !view && this.wasStopped();
     const audited = !recovery && locks.deps.store.answers ? view : undefined;
     try {
@@ -326,7 +335,9 @@ export class TaskRunner {
       if (recovery && (view ?? wasStopped) && !(await recordCheck.recover(state, view))) return false;
       if (audited && !(await recordCheck.audit(state, audited, at))) return false;
       // An interval that its own `minHold` skips has no run for periods on end, which mustn't look overdue.
-      const isDue = audited ? hasPassedTicks(state, audited, at) : task.minHoldMs > (source.intervalMs ?? Infinity);
+      const isDue = audited
+        ? hasPassedTicks(state, audited, at)
+        : this.policy.minHoldMs > (source.intervalMs ?? Infinity);
       await this.recorder.declare(state, at, isDue, wasStopped ? job.view?.stoppedAt : undefined);
       return true;
     } catch (error) {

@@ -36,7 +36,7 @@ export interface LockSettings {
   readonly firstRequestedAt?: Moment;
   /** Whether a drain gives this request the time of one command, unless it has found the lock taken. */
   readonly outlastsDrain?: boolean;
-  /** How long a caller that doesn't queue resends a failed command, in ms; see `RetryPolicy`. */
+  /** How long a caller that doesn't queue resends a failed command, in ms from its first request; see `RetryPolicy`. */
   readonly retryMs?: number | undefined;
 }
 

@@ -3,6 +3,7 @@ import type { ModulesContainer } from '@nestjs/core';
 import { isCronTime, Schedule } from '../../client/tasks/ticks/schedule.js';
 import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { needsCronMessage } from '../../client/tasks/task-options.js';
+import { warnOfSkippedTicks } from '../../client/tasks/task-policy.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import { injectedService } from '../locked/wrap-method.js';
@@ -71,16 +72,16 @@ export class ScheduledTasks {
   }
 
   private checkSchedule(method: TaskMethod): void {
-    const { task, called, schedule } = method;
+    const { task, policy, called, schedule } = method;
     const { warnings } = this.locks;
     const cron = method.job()?.cronTime;
     if (task.recovery && !schedule.cron && !cron) throw new LockArgumentError(needsCronMessage(called), task.key.text);
     if (cron && !isCronTime(cron)) warnOfUnreadableJob(warnings);
     const shortestPeriod = (): number | undefined =>
       isCronTime(cron) ? Schedule.of(cron).shortestPeriod(time.wallNow()) : schedule.intervalMs;
-    const tooLong = task.warnOfSkippedTicks(warnings, called, shortestPeriod);
+    const tooLong = warnOfSkippedTicks(warnings, policy, called, shortestPeriod);
     if (tooLong) throw tooLong;
-    if (task.options.minHold !== undefined || cron) return;
+    if (policy.minHoldFrom || cron) return;
     if (!schedule.decorator) {
       warnings.warn(
         'TASK_NOT_SCHEDULED',

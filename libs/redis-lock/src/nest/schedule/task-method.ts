@@ -1,6 +1,7 @@
 import { currentTask, findTask, runsByLock, type CurrentTask } from '../../client/tasks/current-task.js';
 import type { TaskDefinition } from '../../client/tasks/task-definition.js';
 import type { CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
+import type { TaskPolicy } from '../../client/tasks/task-policy.js';
 import { TaskRunner } from '../../client/tasks/task-runner.js';
 import { markWorkReturned } from '../../transactions/holding/after-commit.js';
 import { findScope } from '../../engine/holding/scope-context.js';
@@ -20,6 +21,7 @@ export class TaskMethod {
   /** The class and method name, such as `Jobs.report`. */
   readonly called: string;
   readonly schedule: MethodSchedule;
+  readonly policy: TaskPolicy;
   private readonly runner: TaskRunner;
   private owner: object | undefined;
   private isDelayed: boolean;
@@ -47,10 +49,12 @@ export class TaskMethod {
       called: this.called,
       job,
       intervalMs,
+      isTimeout: this.schedule.decorator === '@Timeout',
       work: async () => this.invoke(),
       // The scheduler may have started the job long before this module's turn came.
       since: locks.tasks.createdAt,
     });
+    this.policy = this.runner.policy;
   }
 
   static of(locks: LockService, task: TaskDefinition, prototype: object, name: PropertyKey): TaskMethod {

@@ -5,7 +5,7 @@ import type { DueRun } from '../task-locks.js';
 import type { Recovery } from '../task-options.js';
 import type { Skipped, TaskProblem } from '../task-reporter.js';
 import { isRunning, markAbandoned, type TaskRecord, type Attempt } from '../record/task-record.js';
-import { hasStarted, isAttempt, type NewRun } from '../record/recorded-runs.js';
+import { hasStarted, isAttempt, wasRedone, type NewRun } from '../record/recorded-runs.js';
 import { currentPause, isPausedTick, spansOutside, type TaskSettings } from '../record/task-settings.js';
 import { RETRY_MS } from '../ticks/tick-timing.js';
 import { unexplainedTicks, WRONG_CLOCK_MS, switchedOffUntil } from './missed-ticks.js';
@@ -74,7 +74,7 @@ export function planTask(
 
 /** Chooses the run that a call starts once it holds the task's lock, or the reason to skip the call. */
 export function chooseRun(
-  { tick, by, wait, attempt = 1 }: DueRun,
+  { tick, by, byListener, attempt = 1 }: DueRun,
   { record, settings }: TaskState,
   { run }: Plan,
   { recovery, hasRecord, now }: { recovery: Recovery | undefined; hasRecord: boolean; now: number },
@@ -82,7 +82,10 @@ export function chooseRun(
   // While a listener's run waited, a retry or a late call may have done its tick.
   const isDone =
     tick !== undefined && record.runs.some((each) => each.tick === tick && !each.failed && !isRunning(each));
-  if (by) return wait && isDone ? { takenTick: tick } : { tick, by, attempt: 1 };
+  if (by)
+    return byListener && (isDone || wasRedone(record, tick))
+      ? { takenTick: tick }
+      : { tick, by, byListener, attempt: 1 };
   if (currentPause(settings, now)) return { isPaused: true };
   if (tick === undefined) return { attempt: 1 };
   // A retry comes first. Any other tick needs its own lock.

@@ -10,10 +10,12 @@ import { BRIEF_LOCK, type TaskState } from '../record/record-store.js';
 import type { TaskDefinition } from '../task-definition.js';
 import type { DueRun, TaskLocks } from '../task-locks.js';
 import { unexplainedTicks, hasPassedTicks } from './missed-ticks.js';
+import type { TaskPolicy } from '../task-policy.js';
 import { planTask } from './next-run.js';
 import { isRunning, isSameRecord, type TaskRecord } from '../record/task-record.js';
 
 interface RecordCheckDeps {
+  readonly policy: TaskPolicy;
   readonly taskLocks: TaskLocks;
   /** Whether a call of the task's function is trying to start its run on this node. */
   hasPendingCall(): boolean;
@@ -42,7 +44,7 @@ export class RecordCheck {
   async recover(state: TaskState, view: ScheduleView | undefined): Promise<boolean> {
     const { task, deps } = this;
     if (view) await this.noteStarted(state.record, view);
-    const { run, record, isSettled } = planTask(state, view, task, time.wallNow());
+    const { run, record, isSettled } = planTask(state, view, deps.policy, time.wallNow());
     if (!run && isSameRecord(record, state.record)) return isSettled;
     // Requesting a busy lock every few seconds would count as contention. And the scheduler's call comes first: it has
     // the arguments, and waits for the result or the error.
@@ -62,7 +64,7 @@ export class RecordCheck {
   async audit(state: TaskState, view: ScheduleView, now: number): Promise<boolean> {
     const { record } = state;
     const findLast = (): number | undefined =>
-      unexplainedTicks(state, view, { until: now, minHoldMs: this.task.minHoldMs, now }).at(-1)?.tick;
+      unexplainedTicks(state, view, { until: now, minHoldMs: this.deps.policy.minHoldMs, now }).at(-1)?.tick;
     const isElsewhere = record.runs.some((run) => isRunning(run) && !this.deps.isRunningHere(run));
     // Only its own node knows that a run is still going, so that node accounts for the ticks which it outlasts.
     const isOwed = isElsewhere && hasPassedTicks(state, view, now);

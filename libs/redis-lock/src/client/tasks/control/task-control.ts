@@ -15,6 +15,7 @@ import {
 } from './control-options.js';
 import { historyKey, parseTaskNames, settingsKey, TASK_KEYS, TASK_PREFIX, taskKey } from '../task-keys.js';
 import { BRIEF_LOCK, TaskRecordStore } from '../record/record-store.js';
+import { currentReport } from '../task-reporter.js';
 import { TaskPeers, type StartedTask } from './task-peers.js';
 import { withPause, withResume, type TaskSettings } from '../record/task-settings.js';
 import { readStatus } from './read-status.js';
@@ -76,9 +77,10 @@ export class TaskControl {
     const { tick, by } = resolveRunOptions(options, key);
     const local = this.locks.tasks.find(key);
     if (!local) await this.requireTask('runTask', name);
-    // Only a node with the job can tell whether a time is one of its ticks.
+    // Only a node with the job can tell whether a time is one of its ticks, unless this one has reported it.
+    const needsJob = tick !== undefined && currentReport.getStore()?.key !== key;
     const isLocal =
-      local && (tick === undefined || local.declaredSchedule() || !this.keepsRecords || !this.locks.deps.store.peers);
+      local && (!needsJob || local.declaredSchedule() || !this.keepsRecords || !this.locks.deps.store.peers);
     const started = isLocal
       ? await catchNotAcquired(local.startByHand(tick, by))
       : await this.peers.startOnOtherNode({ name, tick, by });

@@ -9,6 +9,7 @@ export interface NewRun {
   readonly attempt: number;
   /** The operator's name, for a run by hand. */
   readonly by?: string | undefined;
+  readonly byListener?: true | undefined;
 }
 
 /** Whether a run is the given attempt, and wasn't started by hand. */
@@ -21,17 +22,22 @@ export function hasStarted(record: TaskRecord, tick: number): boolean {
   return record.tick === tick || record.runs.some((run) => run.tick === tick);
 }
 
+/** Whether a listener has run a tick, with any outcome. */
+export function wasRedone({ runs }: TaskRecord, tick: number | undefined): boolean {
+  return runs.some((run) => run.tick === tick && run.byListener);
+}
+
 /**
  * Adds a run that starts now.
  * @param attempts set if the tick stays open until an attempt succeeds, or until this many have failed.
  */
 export function withStart(
   record: TaskRecord,
-  { tick, attempt, by }: NewRun,
+  { tick, attempt, by, byListener }: NewRun,
   attempts: number | undefined,
   now: number,
 ): TaskRecord {
-  const ofTick = tick === undefined ? {} : { tick, attempt };
+  const ofTick = tick === undefined ? {} : { tick, attempt, ...(byListener && { byListener }) };
   const run = { at: now, failed: false, host: hostname(), pid: process.pid, ...ofTick, ...(by && { by }) };
   const runs = [run, ...record.runs].slice(0, KEPT_RUNS);
   if (tick === undefined || by) return { ...record, runs };

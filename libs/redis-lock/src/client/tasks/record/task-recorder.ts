@@ -100,7 +100,7 @@ export class TaskRecorder {
       const retryAt = lock.lost ? time.wallNow() : Math.max(ended.open?.retryAt ?? 0, at + lock.hold.minHoldMs);
       reporter.reportFailure(failure.cause, { tick, attempt }, exhausted ? undefined : retryAt);
       if (exhausted && !lock.lost)
-        reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause: failure.cause }]);
+        reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause: failure.cause }], ended);
     }
     let isSuccess = !failure;
     try {

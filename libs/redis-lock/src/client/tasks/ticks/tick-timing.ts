@@ -36,8 +36,9 @@ export function nextDueAt({ at, schedule, nextTick }: Declared): number | undefi
  * The deadline for retrying a run while Redis is unavailable, in ms since 1970. Undefined for a call outside of a
  * schedule. An interval that started any later would still be locked when it's due again.
  */
-export function retryDeadline({ tick, periodMs }: Timing): number | undefined {
+export function retryDeadline({ tick, periodMs }: Timing, isTimeout = false): number | undefined {
   if (tick !== undefined) return tick + Math.min(RETRY_MS, (periodMs ?? Infinity) * (1 - FREE_SHARE));
+  if (isTimeout) return time.wallNow() + RETRY_MS;
   return periodMs === undefined ? undefined : time.wallNow() + Math.min(RETRY_MS, periodMs * FREE_SHARE);
 }
 

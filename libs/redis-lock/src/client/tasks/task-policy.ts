@@ -1,0 +1,52 @@
+import type { Warnings } from '../../shared/warnings.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import type { TaskDefinition } from './task-definition.js';
+import type { Recovery } from './task-options.js';
+
+/** The options of a task as they apply on one client, with its defaults and its store. */
+export interface TaskPolicy {
+  /** Whether the store keeps records of tasks. */
+  readonly hasRecord: boolean;
+  /** Undefined for a *plain* task, which has neither `catchUp` nor `attempts`. */
+  readonly recovery: Recovery | undefined;
+  readonly minHoldMs: number;
+  /** Where `minHold` is set; undefined if nowhere. */
+  readonly minHoldFrom: 'task' | 'client' | undefined;
+}
+
+export function resolvePolicy(task: TaskDefinition, { settings, store }: LockRunner['deps']): TaskPolicy {
+  const hasRecord = store.answers !== undefined;
+  const minHoldMs = task.ownMinHoldMs ?? settings.lock.minHoldMs;
+  return {
+    hasRecord,
+    recovery: settings.enabled && hasRecord ? task.recovery : undefined,
+    minHoldMs,
+    minHoldFrom: task.ownMinHoldMs !== undefined ? 'task' : minHoldMs > 0 ? 'client' : undefined,
+  };
+}
+
+/**
+ * Warns if `minHold` is longer than the shortest time between two ticks, because then ticks are skipped.
+ * @param shortestPeriod returns that time in ms, or undefined if it's unknown. It's only called with a `minHold`,
+ * because it's slow.
+ * @returns the error to throw if the warning is set to `'throw'`. A default of the client never stops a program.
+ */
+export function warnOfSkippedTicks(
+  warnings: Warnings,
+  { minHoldMs, minHoldFrom }: TaskPolicy,
+  called: string,
+  shortestPeriod: () => number | undefined,
+): Error | undefined {
+  const periodMs = minHoldMs > 0 ? shortestPeriod() : undefined;
+  if (periodMs === undefined || minHoldMs <= periodMs) return undefined;
+  const isOwn = minHoldFrom === 'task';
+  const advice = isOwn
+    ? 'Make "minHold" shorter than the period, or remove it.'
+    : 'That is the default of the module or client, so give the task a shorter "minHold".';
+  const error = warnings.report(
+    'MIN_HOLD_TOO_LONG',
+    `${called}: "minHold" is ${minHoldMs} ms, and the next tick comes after ${periodMs} ms: ` +
+      `some ticks will be skipped. ${advice}`,
+  );
+  return isOwn ? error : undefined;
+}
