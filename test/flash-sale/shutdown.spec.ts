@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect, type AddressInfo } from 'node:net';
 import { expect, jest, test } from '@jest/globals';
 import { OrderWorker } from '../../apps/flash-sale/src/queued/order.worker.js';
 import { ProcessLocks } from '../../apps/flash-sale/src/seckill/process-locks.js';
@@ -8,7 +10,7 @@ import { QueuedSale } from './support/queued-sale.js';
 describeWithMariadb('A node that shuts down', () => {
   const sale = QueuedSale.use();
 
-  test('keeps its locks, database and Redis available for the last request and the last job', async () => {
+  test('serves its last request and its last job, and drops a connection that was never used', async () => {
     const voucherId = await sale.newVoucher();
     await sale.app.app.get(OrderWorker).worker.pause();
     const node = sale.other.app;
@@ -27,11 +29,14 @@ describeWithMariadb('A node that shuts down', () => {
       return run(key, work);
     });
 
+    const unused = connect((node.getHttpServer().address() as AddressInfo).port, '127.0.0.1');
+    const dropped = once(unused, 'close');
+
     await sale.buy(voucherId, 7);
     await waitFor(() => job.mock.calls.length > 0);
     const response = sale.other.buy(voucherId, '/in-process', 8);
     await waitFor(() => request.mock.calls.length > 0);
-    await sale.other.stop();
+    await Promise.all([sale.other.stop(), dropped]);
     expect((await response).status).toBe(201);
     expect(await sale.books(voucherId)).toMatchObject({ orders: 2, reserved: 0 });
     expect(await sale.app.redis.zcard('sale:{sale}:reserved')).toBe(0);
