@@ -34,6 +34,9 @@ export class TaskWorld extends World {
   /** Until when the application has stopped its jobs, in the scheduler's time. */
   #offUntil = 0;
 
+  /** Whether Redis knows the task. */
+  #isStored = false;
+
   /** @param {ConstructorParameters<typeof World>} args */
   constructor(...args) {
     super(...args);
@@ -43,6 +46,7 @@ export class TaskWorld extends World {
     for (const { data } of this.servers) {
       const set = data.SET.bind(data);
       data.SET = (key, value, ...options) => {
+        if (key === RECORD || key === SETTINGS) this.#isStored = true;
         if (key === RECORD) this.ticks.stored(JSON.parse(String(value)));
         if (key === SETTINGS) this.ticks.configured(JSON.parse(String(value)));
         return set(key, value, ...options);
@@ -121,7 +125,10 @@ export class TaskWorld extends World {
 
   /** Only the work and the faults may make a call fail. @param {Promise<unknown>} call */
   #expect(call) {
+    const wasStored = this.#isStored;
     call.catch((/** @type {unknown} */ error) => {
+      // Until a task is stored, only the nodes whose job is on know it.
+      if (!wasStored && String(error).includes('there is no task named')) return;
       // A node whose job is switched off asks the others to run a tick, and they may be stopped.
       if (String(error).includes('no node that has the task')) return;
       // The error of a run on another node is a copy, with only its name and text.
