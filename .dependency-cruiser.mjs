@@ -51,6 +51,16 @@ export default {
       to: { path: `${src}(cli|core|dashboard|otel|terminus|testing|typeorm)/` },
     },
     {
+      name: 'the-rules-of-tasks-use-no-clock-and-no-store',
+      severity: error,
+      from: { path: `${src}client/tasks/rules/` },
+      to: {
+        dependencyTypesNot: ['type-only'],
+        pathNot:
+          'tasks/rules/|(record/(task-(record|settings|state)|recorded-runs)|ticks/tick-timing|shared/backoff)[.]ts',
+      },
+    },
+    {
       name: 'only-nest-knows-nest',
       severity: error,
       from: { path: src, pathNot: `${src}((nest|terminus|dashboard/module)/|compat/(status-code|nest-10))` },

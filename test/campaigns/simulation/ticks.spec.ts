@@ -58,12 +58,7 @@ describe('The simulation of a scheduled task', () => {
       'return { ...settings, pauses: [], declared',
       /despite a pause|although it was paused/,
     ],
-    [
-      'a plain task hides its misses',
-      'accounted !== undefined && schedule.next(accounted) > until',
-      'true',
-      /: silent: /,
-    ],
+    ['a plain task hides its misses', 'cursor !== undefined && schedule.next(cursor) > until', 'true', /: silent: /],
     ['a shutdown gives a claimed tick back', '!due.claimedAt ||', 'true ||', /: dropped: /],
     [
       'a report stops a late call',

@@ -3,7 +3,7 @@ import type { LockOptions } from '../options/lock-options.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../options/lock-settings.js';
 import { taskKey, tickKey } from './task-keys.js';
 import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } from './task-options.js';
-import { RETRY_MS } from './ticks/tick-timing.js';
+import { LATE_START_MS } from './rules/durations.js';
 import type { CronJobLike } from './ticks/job-tracker.js';
 
 /** How a client reaches a task without a call from the scheduler. */
@@ -53,6 +53,6 @@ export class TaskDefinition {
     this.given = options;
     this.ownMinHoldMs = lockOptions.minHold === undefined ? undefined : settings.minHoldMs;
     this.waitMs = options.wait === undefined ? 0 : settings.waitMs;
-    this.recovery = resolveRecovery({ catchUp, attempts, retryDelay }, Math.max(RETRY_MS, this.waitMs), where);
+    this.recovery = resolveRecovery({ catchUp, attempts, retryDelay }, Math.max(LATE_START_MS, this.waitMs), where);
   }
 }

@@ -8,7 +8,8 @@ import type { LockState } from '../../store/lock-store.js';
 import { time } from '../../shared/time.js';
 import { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import { TICK_WINDOW_MS } from './ticks/schedule.js';
+import { TICK_COOLDOWN_MS } from './rules/durations.js';
+import type { RunRequest } from './rules/model.js';
 import { retryOnSplitVote } from './split-vote.js';
 import type { TaskDefinition } from './task-definition.js';
 import type { TaskPolicy } from './task-policy.js';
@@ -21,13 +22,7 @@ import { cooldownFor, type Timing } from './ticks/tick-timing.js';
 const BUSY_RETRY_MS = 50;
 
 /** A run that this node tries to start. */
-export interface DueRun extends Timing {
-  /** The operator's name, for a run by hand. */
-  readonly by?: string | undefined;
-  /** Set if a listener of the task's problems has started it by hand. */
-  readonly byListener?: true | undefined;
-  /** Set if the node starts it by itself, for `catchUp` or `attempts`. */
-  readonly attempt?: number | undefined;
+export interface DueRun extends RunRequest {
   /** The deadline for retries while Redis is unavailable, in ms since 1970. */
   readonly retryUntil?: number | undefined;
   /** Set if no other node would take the tick over, so that a shutdown has to wait for it. */
@@ -41,6 +36,11 @@ export interface DueRun extends Timing {
 /** Whether a run belongs to a tick or an interval of the schedule. */
 export function isScheduled({ tick, periodMs, by }: DueRun): boolean {
   return by === undefined && (tick ?? periodMs) !== undefined;
+}
+
+/** Whether a run is the first attempt at a scheduled tick. */
+export function needsTickLock(due: DueRun): due is DueRun & { readonly tick: number } {
+  return isScheduled(due) && due.tick !== undefined && (due.attempt ?? 1) === 1;
 }
 
 /**
@@ -59,18 +59,19 @@ export class TaskLocks {
   async acquireTick(tick: number, due: DueRun): Promise<ScopeHandle> {
     const { locks } = this;
     const key = LockKey.of(tickKey(this.task.name, tick));
-    // With recovery, other nodes take the tick over if this one dies before it has started it.
-    const lease = this.policy.recovery ? BRIEF_LOCK : { ...BRIEF_LOCK, ttlMs: TICK_WINDOW_MS };
+    // A brief lease lets other nodes take the tick over if this one dies before it has started it.
+    const lease = this.policy.ownsClaimedTick ? { ...BRIEF_LOCK, ttlMs: TICK_COOLDOWN_MS } : BRIEF_LOCK;
     return retryOnSplitVote(locks, key, async () => locks.acquireInternal(key, { ...lease, ...requestOf(due) }));
   }
 
   /**
    * Releases the lock of a started tick into its cooldown. If that fails, the record still stops every node that reads
-   * it from repeating the tick.
+   * it from repeating the tick. Another node may still run a tick that hasn't started.
    */
-  async startTickCooldown(tickLock: ScopeHandle): Promise<void> {
-    if (this.policy.recovery) await tickLock.extend(TICK_WINDOW_MS).catch(() => undefined);
-    tickLock.hold.minHoldMs = TICK_WINDOW_MS;
+  async releaseTick(tickLock: ScopeHandle, hasStarted: boolean): Promise<void> {
+    if (!hasStarted) return void (await tickLock.releaseUnused());
+    if (!this.policy.ownsClaimedTick) await tickLock.extend(TICK_COOLDOWN_MS).catch(() => undefined);
+    tickLock.hold.minHoldMs = TICK_COOLDOWN_MS;
     await tickLock.release();
   }
 

@@ -1,6 +1,6 @@
 import type { Warnings } from '../../shared/warnings.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import type { TaskDefinition } from './task-definition.js';
+import type { TaskDefinition, TaskSource } from './task-definition.js';
 import type { Recovery } from './task-options.js';
 
 /** The options of a task as they apply on one client, with its defaults and its store. */
@@ -9,17 +9,31 @@ export interface TaskPolicy {
   readonly hasRecord: boolean;
   /** Undefined for a *plain* task, which has neither `catchUp` nor `attempts`. */
   readonly recovery: Recovery | undefined;
+  /** Whether a run fails if it can't be recorded. */
+  readonly needsRecord: boolean;
+  /** Whether a tick stays with the node that has got its lock, because no other would take it over. */
+  readonly ownsClaimedTick: boolean;
+  /** The period of a task that runs at intervals. */
+  readonly intervalMs: number | undefined;
   readonly minHoldMs: number;
   /** Where `minHold` is set; undefined if nowhere. */
   readonly minHoldFrom: 'task' | 'client' | undefined;
 }
 
-export function resolvePolicy(task: TaskDefinition, { settings, store }: LockRunner['deps']): TaskPolicy {
+export function resolvePolicy(
+  task: TaskDefinition,
+  { intervalMs }: TaskSource,
+  { settings, store }: LockRunner['deps'],
+): TaskPolicy {
   const hasRecord = store.answers !== undefined;
+  const recovery = settings.enabled && hasRecord ? task.recovery : undefined;
   const minHoldMs = task.ownMinHoldMs ?? settings.lock.minHoldMs;
   return {
     hasRecord,
-    recovery: settings.enabled && hasRecord ? task.recovery : undefined,
+    recovery,
+    needsRecord: recovery !== undefined,
+    ownsClaimedTick: recovery === undefined,
+    intervalMs,
     minHoldMs,
     minHoldFrom: task.ownMinHoldMs !== undefined ? 'task' : minHoldMs > 0 ? 'client' : undefined,
   };

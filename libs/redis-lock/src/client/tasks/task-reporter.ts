@@ -4,23 +4,9 @@ import { isLockError, type LockError, type LockErrorCode } from '../../shared/lo
 import { time } from '../../shared/time.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import type { TickRange } from './ticks/schedule.js';
+import type { Skipped, TaskProblem } from './rules/model.js';
 import type { Attempt, TaskRecord } from './record/task-record.js';
 import { currentPause, type TaskSettings } from './record/task-settings.js';
-
-/** A tick that didn't run as planned. */
-export type TaskProblem =
-  | (TickRange & { readonly kind: 'missed' })
-  | { readonly kind: 'abandoned'; readonly tick: number | undefined; readonly attempt: number }
-  | (Attempt & { readonly kind: 'exhausted'; readonly cause: unknown });
-
-/** Why a node doesn't start a run. If no field is set, another run has priority. */
-export interface Skipped {
-  readonly error?: LockError;
-  /** The tick, if some node has it or has had it. */
-  readonly takenTick?: number | undefined;
-  readonly isPaused?: true;
-}
 
 const CODES = { missed: 'TASK_MISSED', abandoned: 'TASK_ABANDONED', exhausted: 'TASK_EXHAUSTED' } as const;
 

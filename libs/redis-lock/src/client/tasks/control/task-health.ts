@@ -1,5 +1,5 @@
 import type { TaskHealth, TaskStatus } from '../../../shared/task-status.js';
-import { latestDeclared, type TaskState } from '../record/record-store.js';
+import { latestDeclared, type TaskState } from '../record/task-state.js';
 import { isRunning, isTime, KEPT_RUNS, type Declared } from '../record/task-record.js';
 import { currentPause, isPausedTick } from '../record/task-settings.js';
 import { intervalOf, nextDueAt } from '../ticks/tick-timing.js';

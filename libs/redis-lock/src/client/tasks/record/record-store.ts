@@ -16,16 +16,9 @@ import {
 } from '../../idempotency/record-writer.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import { historyKey, settingsKey, taskKey } from '../task-keys.js';
-import {
-  isRunning,
-  KEPT_MS,
-  NO_RECORD,
-  parseHistory,
-  parseRecord,
-  type Declared,
-  type TaskRecord,
-} from './task-record.js';
+import { isRunning, KEPT_MS, NO_RECORD, parseHistory, parseRecord, type TaskRecord } from './task-record.js';
 import { NO_SETTINGS, parseSettings, type TaskSettings } from './task-settings.js';
+import type { TaskState } from './task-state.js';
 
 /**
  * The settings of a lock that is held for only a few commands. A node that dies delays the task by this lease at most.
@@ -39,14 +32,6 @@ export const BRIEF_LOCK = {
   silent: true,
   internal: true,
 } satisfies Partial<LockSettings>;
-
-/** Everything that is stored about a task. */
-export interface TaskState {
-  readonly record: TaskRecord;
-  readonly settings: TaskSettings;
-}
-
-export const NO_STATE: TaskState = { record: NO_RECORD, settings: NO_SETTINGS };
 
 /**
  * Reads and writes the stored state of one task. Like the result of an idempotent call, the state is written under a
@@ -173,14 +158,6 @@ export class TaskRecordStore {
         engine.releases.resend(lease, { kind: 'record', error, sentAt }, resend);
     });
   }
-}
-
-/** Returns the newest schedule that any node has declared. Nodes of earlier releases only set `record.schedule`. */
-export function latestDeclared({ record, settings }: TaskState): Declared | undefined {
-  const [one, other] = [record.declared, settings.declared];
-  const latest = (one?.at ?? 0) >= (other?.at ?? 0) ? one : other;
-  const isOutdated = record.schedule && record.schedule !== latest?.schedule && record.since > (latest?.at ?? 0);
-  return isOutdated ? { at: record.since, schedule: record.schedule } : latest;
 }
 
 function toWrite({ hold }: ScopeHandle, record: TaskRecord, neededMs: number): RecordWrite {

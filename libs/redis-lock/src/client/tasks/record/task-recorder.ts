@@ -4,9 +4,10 @@ import { time } from '../../../shared/time.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import type { ScheduleDeclaration } from '../ticks/schedule-declaration.js';
 import { NO_SETTINGS } from './task-settings.js';
-import { latestDeclared, NO_STATE, TaskRecordStore, type TaskState } from './record-store.js';
+import { TaskRecordStore } from './record-store.js';
+import { latestDeclared, NO_STATE, type TaskState } from './task-state.js';
 import { canRetry, type DueRun } from '../task-locks.js';
-import type { Recovery } from '../task-options.js';
+import type { TaskPolicy } from '../task-policy.js';
 import type { TaskRecord } from './task-record.js';
 import type { TaskReporter } from '../task-reporter.js';
 import { LONGEST_PERIOD_MS } from '../ticks/tick-timing.js';
@@ -17,7 +18,7 @@ import { withEnd } from './recorded-runs.js';
 const READ_RETRY_MS = 50;
 
 interface RecorderDeps {
-  readonly recovery: Recovery | undefined;
+  readonly policy: TaskPolicy;
   readonly reporter: TaskReporter;
   readonly declaration: ScheduleDeclaration;
   readonly staysRemoved: () => boolean;
@@ -51,12 +52,12 @@ export class TaskRecorder {
    * Reads the state before a run. It retries during an outage until the run's deadline, because the task may be paused.
    * @throws LockUnavailableError
    */
-  async readForRun(due: DueRun): Promise<TaskState> {
+  async readForRun(due: DueRun = {}): Promise<TaskState> {
     for (;;) {
       try {
         return await this.read();
       } catch (error) {
-        if (!this.deps.recovery && !isRetryable(error)) return NO_STATE;
+        if (!this.deps.policy.needsRecord && !isRetryable(error)) return NO_STATE;
         if (!canRetry(due, error)) throw error;
         await time.pause(READ_RETRY_MS);
       }
@@ -66,7 +67,7 @@ export class TaskRecorder {
   /** Writes the record, with this node's schedule. */
   async write(lock: ScopeHandle, changed: TaskRecord): Promise<TaskRecord> {
     const { record, neededMs } = this.withSchedule(changed);
-    if (this.deps.recovery) await this.recordStore.write(lock, record, neededMs);
+    if (this.deps.policy.needsRecord) await this.recordStore.write(lock, record, neededMs);
     else await this.recordStore.tryWrite(lock, record, neededMs);
     this.onWritten(lock, record);
     return record;
@@ -74,7 +75,8 @@ export class TaskRecorder {
 
   /** Adds this node's schedule, and returns for how long the record is needed, in ms. */
   private withSchedule(changed: TaskRecord): { record: TaskRecord; neededMs: number } {
-    const { recovery, declaration } = this.deps;
+    const { declaration } = this.deps;
+    const { recovery } = this.deps.policy;
     const record = { ...changed, declared: declaration.active() ?? changed.declared };
     const periodMs = record.declared && Math.max(0, (record.declared.nextTick ?? 0) - time.wallNow());
     return { record, neededMs: recovery ? recovery.catchUpMs + (periodMs ?? LONGEST_PERIOD_MS) : (periodMs ?? 0) };
@@ -91,17 +93,10 @@ export class TaskRecorder {
    * @throws what the write throws, if the run has succeeded and the task depends on its record.
    */
   async writeEnd(lock: ScopeHandle, record: TaskRecord, failure?: { readonly cause: unknown }): Promise<boolean> {
-    const { recovery, reporter } = this.deps;
+    const { policy, reporter } = this.deps;
     const error = failure ? formatError(failure.cause) : lock.lost && formatError(lock.lost);
-    const ended = withEnd(record, error, time.wallNow(), recovery);
-    const { at = 0, tick, attempt = 1, exhausted, by } = ended.runs[0] ?? {};
-    if (tick !== undefined && recovery && !by && failure) {
-      // If the lock is lost, this end isn't recorded, and the next node that looks retries at once.
-      const retryAt = lock.lost ? time.wallNow() : Math.max(ended.open?.retryAt ?? 0, at + lock.hold.minHoldMs);
-      reporter.reportFailure(failure.cause, { tick, attempt }, exhausted ? undefined : retryAt);
-      if (exhausted && !lock.lost)
-        reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause: failure.cause }], ended);
-    }
+    const ended = withEnd(record, error, time.wallNow(), policy.recovery);
+    if (failure && policy.recovery) this.reportFailedAttempt(lock, ended, failure.cause);
     let isSuccess = !failure;
     try {
       const { record: scheduled, neededMs } = this.withSchedule(ended);
@@ -109,28 +104,40 @@ export class TaskRecorder {
       this.onWritten(lock, scheduled);
       return outcome === 'stored' || outcome === 'failed';
     } catch (cause) {
-      if (recovery) isSuccess = false;
-      if (recovery && !failure) throw cause;
+      if (policy.needsRecord) isSuccess = false;
+      if (policy.needsRecord && !failure) throw cause;
       reporter.reportFailure(cause);
       return false;
     } finally {
-      reporter.reportRun(isSuccess, attempt);
+      reporter.reportRun(isSuccess, ended.runs[0]?.attempt);
     }
+  }
+
+  private reportFailedAttempt(lock: ScopeHandle, ended: TaskRecord, cause: unknown): void {
+    const { reporter } = this.deps;
+    const { at = 0, tick, attempt = 1, exhausted, by } = ended.runs[0] ?? {};
+    if (tick === undefined || by) return;
+    // If the lock is lost, this end isn't recorded, and the next node that looks retries at once.
+    const retryAt = lock.lost ? time.wallNow() : Math.max(ended.open?.retryAt ?? 0, at + lock.hold.minHoldMs);
+    reporter.reportFailure(cause, { tick, attempt }, exhausted ? undefined : retryAt);
+    if (exhausted && !lock.lost) reporter.reportProblems([{ kind: 'exhausted', tick, attempt, cause }], ended);
   }
 
   /**
    * Stores this node's schedule in the settings if it's newer. Writing the record instead would need the task's lock,
    * which could make a node skip its run.
    * @param at the time up to which the ticks have been checked.
-   * @param isDue stores it even if it isn't newer.
+   * @param mustDeclare stores it even if it isn't newer.
    * @param stoppedAt when this node last saw that its job had been stopped, if the others need to know.
    * @throws LockBusyError, and the other errors of `acquire`.
    */
-  async declare(state: TaskState, at: number, isDue: boolean, stoppedAt = 0): Promise<void> {
-    const { declaration, staysRemoved } = this.deps;
-    const declared = (isDue || declaration.isNewerThan(latestDeclared(state), at)) && { declared: declaration.own(at) };
+  async declare(state: TaskState, at: number, mustDeclare: boolean, stoppedAt = 0): Promise<void> {
+    const { policy, declaration, staysRemoved } = this.deps;
+    const declared = (mustDeclare || declaration.isNewerThan(latestDeclared(state), at)) && {
+      declared: declaration.own(at),
+    };
     const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
-    if (!this.locks.deps.store.answers || !(declared || stopped) || (state === NO_STATE && staysRemoved())) return;
+    if (!policy.hasRecord || !(declared || stopped) || (state === NO_STATE && staysRemoved())) return;
     await this.recordStore.changeSettings((settings) => {
       // The task was removed since the state was read.
       if (settings === NO_SETTINGS && state.settings !== NO_SETTINGS && staysRemoved()) return settings;

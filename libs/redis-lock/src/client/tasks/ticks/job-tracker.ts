@@ -1,7 +1,9 @@
 import { runOutsideContext } from '../../../shared/async-context.js';
 import { time } from '../../../shared/time.js';
 import type { Notices } from '../../../shared/warnings.js';
-import { isCronTime, Schedule, TICK_WINDOW_MS } from './schedule.js';
+import { RECENT_TICK_MS } from '../rules/durations.js';
+import type { ScheduleView } from '../rules/model.js';
+import { isCronTime, Schedule } from './schedule.js';
 import type { Timing } from './tick-timing.js';
 
 /** The part of a `CronJob` that the library reads. */
@@ -19,24 +21,13 @@ export interface CronJobLike {
   readonly lastExecution?: Date | null;
 }
 
-/** What one node has observed of a schedule. Times are in ms since 1970. */
-export interface ScheduleView {
-  readonly schedule: Schedule;
-  /** The job got that schedule at some time between these two. */
+type WritableView = { -readonly [Name in keyof ScheduleView]: ScheduleView[Name] };
+
+interface TrackedView extends WritableView {
+  /** The job got its schedule between this time and `noticedAt`. */
   readonly knownSince: number;
-  readonly noticedAt: number;
-  /** When the node's lock client was created. */
-  readonly upSince: number;
-  /** The upcoming tick at the node's last check, and the one that was upcoming before it. */
-  next: number;
+  /** The tick that was upcoming before `next`. */
   last?: number;
-  /** The first and last tick that fired here and aren't in the record yet. The last may start until `startBy`. */
-  fired?: { readonly firstTick: number; readonly tick: number; readonly startBy: number } | undefined;
-  /** The latest tick that some node is known to have started, even without a record. */
-  started: number;
-  /** When the job was last seen stopped or deleted, and when a tick last passed in that state. */
-  stoppedAt: number;
-  skippedUntil: number;
 }
 
 /** The tick and the origin of one call of a task's function. */
@@ -58,11 +49,10 @@ const detached = new WeakSet<object>();
 
 /** Tracks a task's cron job on this node, and distinguishes the job's calls from the application's. */
 export class JobTracker {
-  /** Undefined until a job has been observed. */
-  view: ScheduleView | undefined;
   /** Distinguishes a job that was stopped on purpose from a job that hasn't been started yet. */
   hasBeenActive = false;
-  private previous: ScheduleView | undefined;
+  private current: TrackedView | undefined;
+  private previous: TrackedView | undefined;
   /** The firings that have been matched to a call. `cron` makes a new `Date` for each. */
   private readonly claimed = new WeakSet<Date>();
 
@@ -72,18 +62,23 @@ export class JobTracker {
     private observedAt = time.wallNow(),
   ) {}
 
+  /** Undefined until a job has been observed. */
+  get view(): ScheduleView | undefined {
+    return this.current;
+  }
+
   /** Updates the view from the job's current schedule. Returns undefined if the job has no schedule. */
-  observe(job: CronJobLike | undefined): ScheduleView | undefined {
+  observe(job: CronJobLike | undefined): Readonly<TrackedView> | undefined {
     if (!isCronTime(job?.cronTime)) return undefined;
     detach(job);
     const schedule = Schedule.of(job.cronTime);
     const [knownSince, now] = [this.observedAt, time.wallNow()];
     this.observedAt = now;
     // The clock was set back.
-    if (this.view && now < knownSince) this.view.next = -Infinity;
-    if (this.view?.schedule.text === schedule.text) return this.view;
-    this.previous = this.view;
-    return (this.view = {
+    if (this.current && now < knownSince) this.current.next = -Infinity;
+    if (this.current?.schedule.text === schedule.text) return this.current;
+    this.previous = this.current;
+    return (this.current = {
       schedule,
       knownSince,
       noticedAt: now,
@@ -101,7 +96,7 @@ export class JobTracker {
    */
   observeActive(job: CronJobLike | undefined): ScheduleView | undefined {
     const isActive = job !== undefined && this.observe(job) !== undefined && !isStopped(job);
-    const { view } = this;
+    const view = this.current;
     if (!view) return undefined;
     const now = time.wallNow();
     const hasPassed = view.next > -Infinity && view.next <= now;
@@ -115,11 +110,28 @@ export class JobTracker {
     return undefined;
   }
 
+  /** Notes a call for a tick, and returns the view that it belongs to. */
+  noteFired(tick: number): ScheduleView | undefined {
+    const view = this.current;
+    if (view) view.fired = { firstTick: view.fired?.firstTick ?? tick, tick, calledAt: time.wallNow() };
+    return view;
+  }
+
+  /** Notes that some node has started a tick. The job may have got another schedule since `view` was current. */
+  noteStarted(view: WritableView, tick: number): void {
+    view.started = Math.max(view.started, tick);
+  }
+
+  /** Forgets the calls for ticks that the record has reached. */
+  noteRecorded(view: WritableView, tick: number): void {
+    if (view.fired && view.fired.tick <= tick && tick <= time.wallNow()) view.fired = undefined;
+  }
+
   /** The first tick after a time; undefined if there is none. */
   upcoming(now: number): number | undefined {
-    if (!this.view) return undefined;
-    const { schedule } = this.view;
-    let { next } = this.view;
+    if (!this.current) return undefined;
+    const { schedule } = this.current;
+    let { next } = this.current;
     // The tick after the last one is known already, and is usually the upcoming one.
     if (next <= now && next > -Infinity) next = schedule.next(next);
     if (next <= now) next = schedule.next(now);
@@ -128,7 +140,7 @@ export class JobTracker {
 
   /** Whether the job has fired for no tick, but only because of a clock change. */
   isExtraFiring(firedAt: number): boolean {
-    const { view } = this;
+    const view = this.current;
     return (
       view !== undefined && view.schedule.recent(firedAt, view.next) === undefined && view.schedule.isExtra(firedAt)
     );
@@ -157,7 +169,7 @@ export class JobTracker {
     if (firedAt && this.previous && firedAt <= view.noticedAt) fired ??= tickOfFiring(this.previous, firedAt);
     const tick = fired ?? view.schedule.recent(now, view.next);
     // An old firing may have led to no call at all.
-    const isOwn = firedAt && fired ? now - firedAt < TICK_WINDOW_MS : mayBeCalling(job, now) && !firedAt;
+    const isOwn = firedAt && fired ? now - firedAt < RECENT_TICK_MS : mayBeCalling(job, now) && !firedAt;
     const periodMs = tick && view.schedule.periodAfter(tick);
     return { tick, periodMs, isDirect: !isOwn, isFromSchedule: tick !== undefined && (isOwn || fired !== undefined) };
   }
@@ -196,7 +208,7 @@ export function warnOfUnreadableJob(warnings: Notices): void {
  * Finds the tick that a firing belongs to. A tick from before the job had this schedule doesn't count: `runOnInit`
  * fires a job too.
  */
-function tickOfFiring({ schedule, knownSince, next, last }: ScheduleView, firedAt: number): number | undefined {
+function tickOfFiring({ schedule, knownSince, next, last }: TrackedView, firedAt: number): number | undefined {
   const after = Math.min(knownSince, firedAt - STARTUP_FIRING_MS);
   const tick = schedule.recent(firedAt, next <= firedAt ? next : last) ?? schedule.last(after, firedAt);
   return tick !== undefined && tick > after ? tick : undefined;

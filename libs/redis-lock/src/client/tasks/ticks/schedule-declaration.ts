@@ -1,9 +1,10 @@
 import { time } from '../../../shared/time.js';
 import type { Warnings } from '../../../shared/warnings.js';
 import { isStopped, type JobTracker } from './job-tracker.js';
-import { latestDeclared, type TaskState } from '../record/record-store.js';
-import { isRunning, type Declared } from '../record/task-record.js';
-import { TICK_WINDOW_MS } from './schedule.js';
+import type { TaskState } from '../record/task-state.js';
+import type { Declared } from '../record/task-record.js';
+import { MAX_CLOCK_SKEW_MS } from '../rules/durations.js';
+import { otherSchedulesDue } from '../rules/next-check.js';
 import { nextDueAt } from './tick-timing.js';
 import type { TaskSource } from '../task-definition.js';
 
@@ -56,28 +57,19 @@ export class ScheduleDeclaration {
     this.calls++;
   }
 
-  /**
-   * Call it with every state that is read. If the nodes of another schedule are gone when it's due, as after a
-   * deployment, this node has to look and declare its own, or the task would count as overdue.
-   */
+  /** Call it with every state that is read. */
   noteExpected(state: TaskState): void {
-    const { record, settings } = state;
-    const [own, latest, now] = [this.active(), latestDeclared(state), time.wallNow()];
+    const own = this.active();
     if (!own) this.expected.clear();
-    // A node whose job is stopped says so once the stored tick has passed.
-    const isOwed = own !== undefined || (this.job.hasBeenActive && (latest?.nextTick ?? 0) > (settings.stoppedAt ?? 0));
-    const dueAt = latest && nextDueAt(latest);
-    if (isOwed && latest?.schedule && dueAt) this.expected.set(latest.schedule, Math.max(now, dueAt));
-    // A run declares its node's schedule again when it ends, which can be at any moment.
-    if (own && record.declared?.schedule && record.runs.some(isRunning))
-      this.expected.set(record.declared.schedule, now);
+    const due = otherSchedulesDue(state, { own, hasBeenActive: this.job.hasBeenActive }, time.wallNow());
+    for (const [schedule, at] of due) this.expected.set(schedule, at);
     this.expected.delete(own?.schedule ?? '');
   }
 
   /** When to look next. That time stays for a minute after it has passed, because the other clock may be behind. */
   otherDueAt(): number {
     for (const [schedule, at] of this.expected)
-      if (at + TICK_WINDOW_MS < time.wallNow()) this.expected.delete(schedule);
+      if (at + MAX_CLOCK_SKEW_MS < time.wallNow()) this.expected.delete(schedule);
     return Math.min(...this.expected.values());
   }
 
@@ -90,7 +82,7 @@ export class ScheduleDeclaration {
     const own = this.expected.size > 0 ? this.active() : undefined;
     if (!own) return false;
     this.told = own;
-    return !told || told.schedule !== own.schedule || own.at > (nextDueAt(told) ?? Infinity) + TICK_WINDOW_MS / 2;
+    return !told || told.schedule !== own.schedule || own.at > (nextDueAt(told) ?? Infinity) + MAX_CLOCK_SKEW_MS / 2;
   }
 
   /** Warns if other nodes keep declaring a different schedule or method. */

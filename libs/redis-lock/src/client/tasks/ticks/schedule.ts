@@ -1,3 +1,5 @@
+import { RECENT_TICK_MS } from '../rules/durations.js';
+
 /** A luxon date, which the `cron` package calculates with. */
 interface DateLike {
   readonly hour?: number;
@@ -29,9 +31,6 @@ export interface TickRange {
   /** How many there are, up to 100. */
   readonly count: number;
 }
-
-/** The cooldown of a tick's lock, in ms. It exceeds the expected clock skew and timer delay. */
-export const TICK_WINDOW_MS = 60_000;
 
 /** A time at which `cron` fires. */
 interface Firing {
@@ -94,7 +93,7 @@ export class Schedule {
 
   /** Whether `cron` has fired in the minute up to a time, but for no tick. */
   isExtra(now: number): boolean {
-    const firing = this.time.realDate ? undefined : this.firingAfter(now - TICK_WINDOW_MS);
+    const firing = this.time.realDate ? undefined : this.firingAfter(now - RECENT_TICK_MS);
     return firing !== undefined && firing.at <= now && !firing.isTick;
   }
 
@@ -126,10 +125,10 @@ export class Schedule {
    * @param expected the tick that was due next, if the caller knows it. That saves calculations.
    */
   recent(now: number, expected = Infinity): number | undefined {
-    const isRecent = (tick: number): boolean => tick <= now && now - tick < TICK_WINDOW_MS;
+    const isRecent = (tick: number): boolean => tick <= now && now - tick < RECENT_TICK_MS;
     if (isRecent(expected) && this.next(expected) > now) return expected;
     // Nearly every call comes within a second, which leaves few ticks to search even if there's one every second.
-    const tick = this.last(now - 1_000, now) ?? this.last(now - TICK_WINDOW_MS, now);
+    const tick = this.last(now - 1_000, now) ?? this.last(now - RECENT_TICK_MS, now);
     if (tick !== undefined || this.time.realDate) return tick;
     // A tick that a clock change has moved, such as a skipped 02:30 that fires at 03:30, is only found by a search that
     // starts just before the change. Clocks change on a quarter hour, by two hours at most.

@@ -1,6 +1,6 @@
 import { time } from '../../../shared/time.js';
 import type { Declared } from '../record/task-record.js';
-import { TICK_WINDOW_MS } from './schedule.js';
+import { OUTAGE_RETRY_MS } from '../rules/durations.js';
 
 /** Where a run stands in its schedule. */
 export interface Timing {
@@ -9,9 +9,6 @@ export interface Timing {
   /** The time from this run to the next, in ms; undefined if unknown. */
   readonly periodMs?: number | undefined;
 }
-
-/** How long a tick is retried at most, in ms. The other half of its window is for clocks that differ. */
-export const RETRY_MS = TICK_WINDOW_MS / 2;
 
 /** The period of a yearly task, in ms. */
 export const LONGEST_PERIOD_MS = 366 * 24 * 3_600_000;
@@ -37,9 +34,9 @@ export function nextDueAt({ at, schedule, nextTick }: Declared): number | undefi
  * schedule. An interval that started any later would still be locked when it's due again.
  */
 export function retryDeadline({ tick, periodMs }: Timing, isTimeout = false): number | undefined {
-  if (tick !== undefined) return tick + Math.min(RETRY_MS, (periodMs ?? Infinity) * (1 - FREE_SHARE));
-  if (isTimeout) return time.wallNow() + RETRY_MS;
-  return periodMs === undefined ? undefined : time.wallNow() + Math.min(RETRY_MS, periodMs * FREE_SHARE);
+  if (tick !== undefined) return tick + Math.min(OUTAGE_RETRY_MS, (periodMs ?? Infinity) * (1 - FREE_SHARE));
+  if (isTimeout) return time.wallNow() + OUTAGE_RETRY_MS;
+  return periodMs === undefined ? undefined : time.wallNow() + Math.min(OUTAGE_RETRY_MS, periodMs * FREE_SHARE);
 }
 
 /**

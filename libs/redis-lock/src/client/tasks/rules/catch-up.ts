@@ -1,0 +1,82 @@
+// Of the ticks after a recovering task's cursor, the latest runs if it's young enough. All others were missed, unless
+// they were paused or the job was switched off. A run that was still going is no explanation here.
+import { currentPause, isPausedTick, spansOutside } from '../record/task-settings.js';
+import { latestDeclared } from '../record/task-state.js';
+import type { Recovery } from '../task-options.js';
+import { MAX_CLOCK_SKEW_MS, START_MS } from './durations.js';
+import { reportMissed, switchedOffUntil, unexplainedTicks } from './missed-ticks.js';
+import type { Facts, ScheduleView } from './model.js';
+import type { Finding, RuleFacts } from './plan.js';
+
+/**
+ * Moves the cursor past the ticks that aren't caught up: those from before the task had these options or this schedule,
+ * and those of a stopped job. The former are reported as a plain task's would be.
+ */
+export function followSchedule(facts: RuleFacts): Finding {
+  const { view, now } = facts;
+  if (!view) return {};
+  const trusted = facts.isClockWrong ? { ...facts, record: { ...facts.record, since: now, tick: 0 } } : facts;
+  const since = Math.max(followedSince(trusted, view), switchedOffUntil(trusted, view));
+  const tick = Math.max(trusted.record.tick, view.started);
+  const record = { ...facts.record, schedule: view.schedule.text, since, tick };
+  if (record.schedule === facts.record.schedule) return { record };
+  return reportMissed(record, unexplainedTicks(facts, view, Math.min(since, now - START_MS)));
+}
+
+/** Finds the latest tick that no node has started, and reports the missed ones. */
+export function catchUp(facts: Facts): Finding {
+  const { record, settings, policy, view, now } = facts;
+  if (!view || !policy.recovery) return {};
+  const cursor = recoveringCursor(facts, view);
+  const tick = latestUnpausedTick(facts, view, cursor);
+  if (tick <= cursor) return passPausedTicks(facts, view, cursor);
+
+  const state = stateOfTick(facts, policy.recovery, tick);
+  const spans = spansOutside(settings.pauses, cursor, state === 'missed' ? tick : tick - 1);
+  const missed = spans.flatMap((span) => view.schedule.between(...span) ?? []);
+  return {
+    ...reportMissed({ ...record, tick: state === 'done' ? tick : (missed.at(-1)?.tick ?? record.tick) }, missed),
+    due: state === 'due' && !currentPause(settings, now) ? { tick, attempt: 1 } : undefined,
+    isPending: state === 'due' || state === 'left-to-others',
+  };
+}
+
+function recoveringCursor({ record }: Facts, { fired }: ScheduleView): number {
+  // A tick that has fired is real, whatever the record says about the schedule.
+  return Math.max(record.tick, Math.min(record.since, (fired?.firstTick ?? Infinity) - 1));
+}
+
+/** Returns 0 if there is none. */
+function latestUnpausedTick({ settings, now }: Facts, { schedule, fired }: ScheduleView, cursor: number): number {
+  const ticks = spansOutside(settings.pauses, cursor, now).map((span) => schedule.last(...span) ?? 0);
+  return Math.max(0, ...ticks, fired && !isPausedTick(settings, fired.tick) ? fired.tick : 0);
+}
+
+/** The cursor stays before the latest of them, because a node whose clock is behind may still end the pause earlier. */
+function passPausedTicks({ record, now }: Facts, { schedule }: ScheduleView, cursor: number): Finding {
+  return { record: { ...record, tick: schedule.last(cursor, now - MAX_CLOCK_SKEW_MS) ?? record.tick } };
+}
+
+function stateOfTick(
+  { record, view, now }: Facts,
+  { catchUpMs, graceMs }: Recovery,
+  tick: number,
+): 'done' | 'due' | 'left-to-others' | 'missed' {
+  if (record.runs.some((run) => run.tick === tick && run.by !== undefined && !run.failed)) return 'done';
+  const ageMs = now - tick;
+  if (ageMs < catchUpMs) return 'due';
+  // A node on which the tick has fired may start it during the grace period, or right after a call that came later.
+  if (view?.fired?.tick === tick && (ageMs < graceMs || now < view.fired.calledAt + START_MS)) return 'due';
+  return ageMs < graceMs ? 'left-to-others' : 'missed';
+}
+
+/** Since when the record's ticks have been those of this node's schedule. */
+function followedSince(facts: Facts, { schedule, noticedAt }: ScheduleView): number {
+  const { schedule: text, since, declared } = facts.record;
+  // Plain tasks leave `text` alone, so after a rollback it can be ours although another has applied.
+  if (text === schedule.text)
+    return (latestDeclared(facts)?.schedule ?? text) === text ? since : Math.max(since, noticedAt);
+  // Another spelling, or another schedule with the same next tick, still owes that tick.
+  const isSameTick = declared?.schedule === text && declared.nextTick === schedule.next(declared.at);
+  return isSameTick ? Math.max(since, declared.at) : facts.now;
+}

@@ -1,0 +1,220 @@
+import { describe, expect, test } from '@jest/globals';
+import { CronTime } from 'cron';
+import type { RecordedRun } from '../../../shared/task-status.js';
+import type { TaskRecord } from '../record/task-record.js';
+import type { TaskSettings } from '../record/task-settings.js';
+import type { Recovery } from '../task-options.js';
+import type { TaskPolicy } from '../task-policy.js';
+import { Schedule } from '../ticks/schedule.js';
+import { decide, decideCheck, decideInspection } from './decide.js';
+import type { CheckFacts, RunRequest, ScheduleView } from './model.js';
+
+const [MINUTE, HOUR] = [60_000, 3_600_000];
+const schedule = Schedule.of(new CronTime('0 * * * *', 'UTC'));
+const at = (time: string): number => Date.parse(`2026-01-05T${time}Z`);
+const clock = (ms = 0): string => new Date(ms).toISOString().slice(11, 16);
+const [TWO, THREE] = [at('02:00'), at('03:00')];
+
+interface Given extends Partial<Pick<CheckFacts, 'lock' | 'wasStopped' | 'ownRunAt' | 'watchUntil'>> {
+  record?: Partial<TaskRecord>;
+  settings?: Partial<TaskSettings>;
+  view?: Partial<ScheduleView> | null;
+  policy?: Partial<TaskPolicy>;
+  recovery?: Partial<Recovery>;
+  request?: RunRequest;
+}
+
+/** An hourly task that is settled up to its tick of 01:00, on a node that has just started. */
+function facts(time: string, { record, settings, view, policy, recovery, ...rest }: Given): CheckFacts {
+  const now = at(time);
+  const seen = { schedule, noticedAt: now, upSince: now, next: schedule.next(now) };
+  return {
+    now,
+    readAt: now,
+    wasStopped: false,
+    ownRunAt: undefined,
+    watchUntil: 0,
+    record: { schedule: recovery ? schedule.text : '', since: 0, tick: at('01:00'), runs: [], ...record },
+    settings: { pauses: [], declared: { at: at('01:01'), schedule: schedule.text, nextTick: TWO }, ...settings },
+    view: view === null ? undefined : { ...seen, started: 0, stoppedAt: 0, skippedUntil: 0, ...view },
+    policy: {
+      hasRecord: true,
+      minHoldMs: 0,
+      recovery: recovery && { catchUpMs: 0, attempts: 1, retryDelayMs: 1_000, graceMs: 30_000, ...recovery },
+      ...policy,
+    } as TaskPolicy,
+    ...rest,
+  };
+}
+
+/** A record whose only run is that of a tick. Without `ms`, it has no end. */
+function ran(time: string, run: Partial<RecordedRun>, more?: Partial<TaskRecord>): Given {
+  const tick = at(time);
+  const runs = [{ at: tick, tick, attempt: 1, failed: false, host: 'web', pid: 1, ...run }];
+  return { record: { runs, ...(!run.by && { tick }), ...more } };
+}
+
+const paused = (since: string, until?: string): Given => ({
+  settings: { pauses: [{ since: at(since), until: until ? at(until) : undefined, by: 'ops' }] },
+});
+const fired = (time: string): Given => ({ view: { fired: { firstTick: TWO, tick: TWO, calledAt: at(time) } } });
+const call = (tick: number): Given => ({ request: { tick } });
+const catchUp = { recovery: { catchUpMs: 30 * MINUTE } };
+const twice = { recovery: { attempts: 2 } };
+const open = { tick: TWO, attempt: 1, attempts: 2 };
+const crashed = ran('02:00', {}, { open });
+const failed = ran('02:00', { ms: 1, failed: true }, { open: { ...open, retryAt: at('02:10') } });
+const otherSchedule = { settings: { declared: { at: at('01:01'), schedule: 'other', nextTick: at('01:30') } } };
+
+type Row<Expected> = [rule: string, now: string, given: Given[], expected: Expected];
+const merge = (given: Given[]): Given => Object.assign({}, ...given);
+
+/** What the holder of the lock does, for a request or else for the run that a check asks for. */
+function outcome(now: string, given: Given): string {
+  const known = facts(now, given);
+  const before = JSON.stringify([known.record, known.settings]);
+  const check = decideCheck(known);
+  const { problems, run } = decide(known, given.request ?? (check.action === 'lock' ? check.run : undefined));
+  expect(JSON.stringify([known.record, known.settings])).toBe(before);
+  const reports = problems.map(
+    (each) => `${each.kind} ${'count' in each && each.count > 1 ? `${clock(each.firstTick)}-` : ''}${clock(each.tick)}`,
+  );
+  const start =
+    'attempt' in run ? `run ${clock(run.tick)} #${run.attempt}` : run.isPaused ? 'paused' : run.takenTick && 'taken';
+  return [...reports, start].filter(Boolean).join(', ');
+}
+
+const listener = { request: { tick: TWO, by: 'web', byListener: true } } as const;
+const operator = { request: { tick: TWO, by: 'ops' } };
+const lost = { failed: true, abandoned: true };
+const redone = ran('02:00', { ...lost, by: 'web', byListener: true });
+
+describe.each<[string, Row<string>[]]>([
+  [
+    'Missed ticks',
+    [
+      ['a tick is reported once it is a minute old', '02:01', [], 'missed 02:00'],
+      ['but no sooner', '02:00:59', [], ''],
+      ['or at the next run', '03:00', [call(THREE)], 'missed 02:00, run 03:00 #1'],
+      ['consecutive ticks are one report', '04:30', [], 'missed 02:00-04:00'],
+      ['a report is not repeated', '02:30', [{ record: { missed: { tick: TWO, count: 1 } } }], ''],
+      ['a pause explains a tick', '04:30', [paused('02:30', '04:00')], 'missed 02:00, missed 04:00'],
+      ['so does a stopped job', '03:30', [{ settings: { stoppedAt: at('02:01') } }], 'missed 03:00'],
+      ['so does a long run', '03:30', [ran('01:00', { ms: 90 * MINUTE })], 'missed 03:00'],
+      ['so does a long cooldown', '02:30', [ran('01:00', { ms: 1 }), { policy: { minHoldMs: HOUR + 1 } }], ''],
+      ['but none of one period', '02:30', [ran('01:00', { ms: 1 }), { policy: { minHoldMs: HOUR } }], 'missed 02:00'],
+      ['nor a run that was abandoned', '02:30', [ran('01:00', {})], 'abandoned 01:00, missed 02:00'],
+      ['a start without a record counts', '02:30', [{ view: { started: TWO } }], ''],
+      ['of a replaced schedule, the next tick is known', '04:30', [otherSchedule], 'missed 01:30'],
+      ['a node without the job reports none', '04:30', [{ view: null }], ''],
+      ['a late call still runs', '02:30', [{ record: { missed: { tick: TWO, count: 1 } } }, call(TWO)], 'run 02:00 #1'],
+      ['unless someone has run it by hand', '02:30', [ran('02:00', { ms: 1, by: 'ops' }), call(TWO)], 'taken'],
+    ],
+  ],
+  [
+    'Catch-up',
+    [
+      ['a young tick runs', '02:29:59', [catchUp], 'run 02:00 #1'],
+      ['an older one is missed', '02:30', [catchUp], 'missed 02:00'],
+      ['of several, the latest runs', '04:10', [catchUp], 'missed 02:00-03:00, run 04:00 #1'],
+      ['none from before the option', '02:10', [catchUp, { record: { schedule: '' } }], 'missed 02:00'],
+      ['none of a stopped job', '02:10', [catchUp, { settings: { stoppedAt: at('02:01') } }], ''],
+      ['none that was paused', '02:10', [catchUp, paused('01:30', '02:05')], ''],
+      ['none during a pause', '02:10', [catchUp, paused('02:05')], ''],
+      ['none that was done by hand', '02:10', [catchUp, ran('02:00', { ms: 1, by: 'ops' })], ''],
+      ['a long run explains nothing', '02:40', [catchUp, ran('01:00', { ms: 95 * MINUTE })], 'missed 02:00'],
+      ['a reported tick only runs by hand', '02:40', [catchUp, { record: { tick: TWO } }, call(TWO)], 'taken'],
+      ['a skipped tick may start 30 s late', '02:00:29', [twice, fired('02:00')], 'run 02:00 #1'],
+      ['but not on another node', '02:00:29', [twice], ''],
+      ['and no later', '02:00:30', [twice, fired('02:00')], 'missed 02:00'],
+      ['unless its call has just come', '02:05:03', [twice, fired('02:05')], 'run 02:00 #1'],
+      [
+        'a wrong clock stops nothing',
+        '02:00',
+        [twice, fired('02:00'), { record: { tick: at('09:00') } }],
+        'run 02:00 #1',
+      ],
+    ],
+  ],
+  [
+    'Retries',
+    [
+      ['a failed attempt waits for its delay', '02:09', [twice, failed], ''],
+      ['and is then retried', '02:10', [twice, failed], 'run 02:00 #2'],
+      ['an abandoned one is retried at once', '02:01', [twice, crashed], 'abandoned 02:00, run 02:00 #2'],
+      ['a retry comes before newer ticks', '03:00', [twice, failed, call(THREE)], 'run 02:00 #2'],
+      ['it waits for the end of a pause', '02:20', [twice, failed, paused('02:05')], ''],
+      ['it runs after the job has stopped', '02:10', [twice, failed, { view: null, wasStopped: true }], 'run 02:00 #2'],
+      ['but not where the job never ran', '02:10', [twice, failed, { view: null }], ''],
+      [
+        'the last attempt exhausts the tick',
+        '02:01',
+        [twice, ran('02:00', { attempt: 2 }, { open: { ...open, attempt: 2 } })],
+        'abandoned 02:00, exhausted 02:00',
+      ],
+      ['a node with fewer attempts leaves it to others', '02:10:29', [failed], ''],
+      ['for 30 s', '02:10:30', [failed], 'exhausted 02:00'],
+    ],
+  ],
+  [
+    'Runs by hand and pauses',
+    [
+      ['a pause skips a call', '02:00', [paused('01:30'), call(TWO)], 'paused'],
+      ['also a late one', '02:06', [paused('01:30', '02:05'), call(TWO)], 'paused'],
+      ['a tick at its end runs', '02:00', [paused('01:30', '02:00'), call(TWO)], 'run 02:00 #1'],
+      ['an operator can run during a pause', '02:10', [paused('01:30'), operator], 'run 02:00 #1'],
+      ['a listener redoes a tick', '02:10', [ran('02:00', lost), listener], 'run 02:00 #1'],
+      ['unless it is done', '02:10', [ran('02:00', { ms: 1 }), listener], 'taken'],
+      ['and only once', '02:10', [redone, listener], 'taken'],
+      ['an operator always can', '02:10', [redone, operator], 'run 02:00 #1'],
+    ],
+  ],
+])('%s:', (_section, rows) => {
+  test.each(rows)('%s', (_rule, now, given, expected) => {
+    expect(outcome(now, merge(given))).toBe(expected);
+  });
+});
+
+describe('A check', () => {
+  const [done, running] = [ran('02:00', { ms: 1 }), ran('02:00', {})];
+  const held = { lock: { status: 'held', remainingMs: MINUTE } } as Given;
+  const free = { lock: { status: 'free' } } as Given;
+  const atStartup = { watchUntil: undefined };
+
+  test.each<Row<object>>([
+    ['nothing if the tick has run', '02:01', [done], {}],
+    ['a tick that has left no trace', '02:01', [], { tick: TWO }],
+    ['also before a catch-up', '02:01', [catchUp], { tick: TWO }],
+    ['unless its lock is gone', '02:02', [], {}],
+    ['the lock of a run that it finds at startup', '02:01', [running, atStartup], { lock: true }],
+    ['or that has outlasted a tick', '03:01', [running], { lock: true }],
+    ['but not of its own run', '03:01', [running, { ownRunAt: TWO }], {}],
+  ])('inspects %s', (_rule, now, given, expected) => {
+    expect({ lock: false, ...decideInspection(facts(now, merge(given))) }).toEqual({ lock: false, ...expected });
+  });
+
+  test.each<Row<object>>([
+    ['settles once the tick has started', '02:01', [running], { action: 'settle', mustDeclare: false }],
+    ['moves the cursor past an explained tick', '02:01', [paused('01:30')], { action: 'settle', mustDeclare: true }],
+    ['waits while a tick may still start', '02:00:59', [], { action: 'wait' }],
+    ['then takes the lock to report it', '02:01', [], { action: 'lock' }],
+    ['but not near the next tick', '02:59', [], { action: 'wait' }],
+    ['nor without a record', '02:01', [{ policy: { hasRecord: false } }], { action: 'settle' }],
+    ['watches a run at startup', '02:01', [running, atStartup, held], { action: 'wait', watchUntil: at('02:02') }],
+    ['until it has renewed its lease', '02:03', [running, { watchUntil: at('02:02') }, held], { action: 'settle' }],
+    ['or has crashed', '02:03', [running, { watchUntil: at('02:02') }, free], { action: 'lock' }],
+    ['leaves the ticks that a run outlasts to its node', '03:01', [running, held], { action: 'wait' }],
+    ['which moves the cursor', '03:01', [running, { ownRunAt: TWO }], { action: 'settle', mustDeclare: true }],
+    [
+      'declares an interval that minHold skips',
+      '02:01',
+      [{ view: null, policy: { minHoldMs: 2, intervalMs: 1 } }],
+      { action: 'settle', mustDeclare: true },
+    ],
+    ['waits for a retry', '02:05', [twice, failed], { action: 'wait' }],
+    ['starts it if the lock is free', '02:10', [twice, failed], { action: 'lock', ifFreeFor: { tick: TWO } }],
+    ['settles after its success', '02:11', [twice, done], { action: 'settle' }],
+  ])('%s', (_rule, now, given, expected) => {
+    expect(decideCheck(facts(now, merge(given)))).toMatchObject({ ...expected });
+  });
+});

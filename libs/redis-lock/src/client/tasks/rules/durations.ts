@@ -1,0 +1,28 @@
+// The fixed durations of scheduled tasks, in ms. Some are equal, but each has one meaning.
+
+/** How far apart the nodes' clocks may be. */
+export const MAX_CLOCK_SKEW_MS = 60_000;
+
+/** A stored time this far ahead comes from a wrong clock. Trusting it would stop the task until then. */
+export const WRONG_CLOCK_MS = 3_600_000;
+
+/** How long a started tick stays locked, so that a node whose clock is behind finds it taken. */
+export const TICK_COOLDOWN_MS = MAX_CLOCK_SKEW_MS;
+
+/** A call counts as a tick that is younger than this. The lock of an older one may be gone. */
+export const RECENT_TICK_MS = TICK_COOLDOWN_MS;
+
+/** How long a call keeps trying during an outage. The rest of the tick's cooldown is for clocks that differ. */
+export const OUTAGE_RETRY_MS = TICK_COOLDOWN_MS / 2;
+
+/** How old a plain task's tick must be for a check to report it. Until then, a call may be on its way. */
+export const MISSED_AFTER_MS = 60_000;
+
+/** How late a recovering task may start a tick that has fired on its node, unless its `wait` is longer. */
+export const LATE_START_MS = 30_000;
+
+/** The time allowed for a start: from the call until the run is in the record. */
+export const START_MS = 4_000;
+
+/** How long a node leaves a due retry to the nodes whose code allows more attempts. */
+export const LEAVE_RETRY_MS = 30_000;

@@ -1,0 +1,81 @@
+// A tick that was due has run, or the record explains why not: a pause, a job that was switched off, or a run or
+// cooldown that was still going. Any other tick was missed. A recovering task has a stricter rule for the ticks since it
+// got its options: see `catch-up.ts`.
+import type { RecordedRun } from '../../../shared/task-status.js';
+import type { TaskRecord } from '../record/task-record.js';
+import { spansOutside, type Period } from '../record/task-settings.js';
+import { latestDeclared } from '../record/task-state.js';
+import type { Schedule, TickRange } from '../ticks/schedule.js';
+import { MAX_CLOCK_SKEW_MS, TICK_COOLDOWN_MS, WRONG_CLOCK_MS } from './durations.js';
+import type { Facts, ScheduleView } from './model.js';
+import type { Finding } from './plan.js';
+
+/** The ticks after a plain task's cursor, up to a time, that haven't run and that the record doesn't explain. */
+export function unexplainedTicks(facts: Facts, view: ScheduleView, until: number): TickRange[] {
+  const { record, settings, policy } = facts;
+  const { schedule } = view;
+  const cursor = plainCursor(facts, schedule);
+  if (cursor !== undefined && schedule.next(cursor) > until) return [];
+  const after = Math.max(cursor ?? startedOrReportedUntil(facts), view.started, switchedOffUntil(facts, view));
+  const runs = record.runs.flatMap((run) => explainedBy(run, schedule, policy.minHoldMs));
+  const spans = spansOutside([...settings.pauses, ...runs], after, until);
+  if (cursor !== undefined) return spans.flatMap((span) => schedule.between(...span) ?? []);
+  // Of a schedule that a deployment has replaced, only the next tick is known.
+  const tick = latestDeclared(facts)?.nextTick ?? Infinity;
+  const isMissed = tick < view.upSince && spans.some(([from, to]) => from < tick && tick <= to);
+  return isMissed ? [{ firstTick: tick, tick, count: 1 }] : [];
+}
+
+/** Whether a tick has passed since a plain task's cursor. */
+export function isCursorBehind(facts: Facts, { schedule }: ScheduleView): boolean {
+  const cursor = plainCursor(facts, schedule);
+  return cursor === undefined || schedule.next(cursor) <= facts.now;
+}
+
+/** The time up to which the job is known to have been stopped or deleted. */
+export function switchedOffUntil({ record, settings, now }: Facts, view: ScheduleView): number {
+  const stoppedAt = trusted(settings.stoppedAt, now);
+  if (stoppedAt <= Math.max(record.since, record.tick)) return Math.max(stoppedAt, view.skippedUntil);
+  // It's still stopped after a restart, or it has been created again on a node that was up all the time.
+  return Math.max(stoppedAt, view.stoppedAt, stoppedAt > view.upSince ? view.noticedAt : 0);
+}
+
+/**
+ * The latest tick that isn't known to have started, if its lock can still tell. A node of an earlier release may leave
+ * no other trace of its run.
+ */
+export function tickToInspect({ record, now }: Facts, { schedule, started }: ScheduleView): number | undefined {
+  return schedule.last(Math.max(started, record.tick, now - TICK_COOLDOWN_MS - MAX_CLOCK_SKEW_MS), now);
+}
+
+export function reportMissed(record: TaskRecord, missed: readonly TickRange[]): Finding {
+  const last = missed.at(-1);
+  return {
+    record: last ? { ...record, missed: { tick: last.tick, count: last.count } } : record,
+    problems: missed.map((range) => ({ kind: 'missed', ...range })),
+  };
+}
+
+/** A settled check moves it by declaring the next tick, and so do a start and a report. Undefined for a new schedule. */
+function plainCursor(facts: Facts, { text }: Schedule): number | undefined {
+  const { schedule, nextTick, at = 0 } = facts.settings.declared ?? facts.record.declared ?? {};
+  const isSame = schedule === text && latestDeclared(facts)?.schedule === text;
+  if (!isSame || nextTick === undefined || at > facts.now + WRONG_CLOCK_MS) return undefined;
+  return Math.max(nextTick - 1, startedOrReportedUntil(facts));
+}
+
+function startedOrReportedUntil({ record, now }: Facts): number {
+  return Math.max(trusted(record.tick, now), trusted(record.missed?.tick, now));
+}
+
+/** A run explains its own tick, and those that it or its cooldown kept from starting. */
+function explainedBy({ at, ms, abandoned, tick, by }: RecordedRun, schedule: Schedule, minHoldMs: number): Period[] {
+  // A `minHold` of up to one period ends before the next tick.
+  const skipsTicks = !by && minHoldMs > 0 && minHoldMs > ((tick && schedule.periodAfter(tick)) ?? 0);
+  const lastedMs = Math.max(ms ?? (abandoned ? 0 : Infinity), skipsTicks ? minHoldMs : 0);
+  return [{ since: at, until: at + lastedMs + 1 }, ...(tick === undefined ? [] : [{ since: tick, until: tick + 1 }])];
+}
+
+function trusted(at: number | undefined, now: number): number {
+  return at === undefined || at > now + WRONG_CLOCK_MS ? 0 : at;
+}

@@ -1,0 +1,106 @@
+// When a node looks at a task again. To *wake* is to look at the local job, which the application may have stopped or
+// changed without telling us. To *check* is to read the store too. A node checks:
+// - at startup, and when its job has changed or its clock was set back,
+// - after each tick, and then with a backoff until `decideCheck` settles,
+// - after some events: see `checkDelayAfter`,
+// - when a schedule that it doesn't follow is due: see `otherSchedulesDue`.
+// Times are in ms since 1970.
+import { backoffDelay } from '../../../shared/backoff.js';
+import { isRunning, type Declared } from '../record/task-record.js';
+import { latestDeclared, type TaskState } from '../record/task-state.js';
+import type { TaskPolicy } from '../task-policy.js';
+import { nextDueAt } from '../ticks/tick-timing.js';
+import type { Skipped } from './model.js';
+
+/** The backoff between checks while a tick is pending. Its maximum bounds the time to recover. */
+const CHECK_BACKOFF = { initialMs: 500, maxMs: 5_000 };
+
+/** How long after a tick the record is checked, in ms. Normally, some node has started the tick by then. */
+const AFTER_TICK_MS = 500;
+
+/** How often a node wakes while it has nothing to check, in ms. */
+const IDLE_WAKE_MS = 5_000;
+
+/** In place of a time: a check is due at the next wake. */
+export const PENDING = 0;
+
+/** What has happened on this node between two checks. */
+export type TaskEvent =
+  { readonly kind: 'changed' | 'ended' } | (Skipped & { readonly kind: 'skipped'; readonly tick: number | undefined });
+
+/** What the next wake depends on. */
+export interface WakeFacts {
+  readonly policy: TaskPolicy;
+  /** The cron job at the last wake. `none` if it has never been started on this node. */
+  readonly job: 'active' | 'stopped' | 'none';
+  /** Infinity if there is none. */
+  readonly nextTick: number;
+  /** When a run is expected that this node won't start; Infinity if none is. */
+  readonly otherDueAt: number;
+  /** When the next check is due, or {@link PENDING}. */
+  readonly checkAt: number;
+  readonly wokeAt: number;
+  /** How many steps of the backoff have been taken. */
+  readonly rounds: number;
+}
+
+/** How soon a node checks after an event, in ms; undefined if the event changes nothing. */
+export function checkDelayAfter(event: TaskEvent, { recovery }: TaskPolicy, otherDueAt: number): number | undefined {
+  if (event.kind === 'changed') return 0;
+  // An interval has no tick after which it would check. And a run may have outlasted another schedule's.
+  const isNews =
+    event.kind === 'skipped' ? event.tick === undefined && event.error?.code === 'LOCK_BUSY' : otherDueAt < Infinity;
+  return recovery || isNews ? CHECK_BACKOFF.initialMs : undefined;
+}
+
+export function isCheckDue({ checkAt, otherDueAt, wokeAt }: WakeFacts, hasJobChanged: boolean, now: number): boolean {
+  return hasJobChanged || now < wokeAt || now >= Math.min(checkAt, otherDueAt + AFTER_TICK_MS);
+}
+
+/** When the check after a settled one is due. The ticks of a stopped job are checked too, to inform the other nodes. */
+export function settledUntil({ job, nextTick }: WakeFacts): number {
+  return { active: nextTick + AFTER_TICK_MS, stopped: nextTick, none: Infinity }[job];
+}
+
+/** `wakeAt` is Infinity if only an event wakes the node. */
+export function decideWake(facts: WakeFacts, now: number, random: () => number): { wakeAt: number; rounds: number } {
+  const { policy, job, nextTick, otherDueAt, checkAt, wokeAt, rounds } = facts;
+  const isSettled = checkAt !== PENDING;
+  // An interval has no job that could appear or change.
+  if (isSettled && policy.intervalMs !== undefined && otherDueAt === Infinity) return { wakeAt: Infinity, rounds };
+  const otherAt = otherDueAt > now ? otherDueAt + AFTER_TICK_MS : Infinity;
+  const latest = Math.min(...[checkAt, otherAt, nextTick].filter((at) => at > wokeAt));
+  if (isSettled && job === 'active') return { wakeAt: Math.min(latest, now + IDLE_WAKE_MS), rounds: 0 };
+  return { wakeAt: Math.min(latest, now + backoffDelay(rounds, CHECK_BACKOFF, random)), rounds: rounds + 1 };
+}
+
+/**
+ * Whether the node must wake even if the application has dropped the task. It may owe a retry, or have to notice that
+ * the job was deleted and tell the other nodes.
+ */
+export function mustWake({ policy, job, nextTick, otherDueAt, checkAt }: WakeFacts): boolean {
+  if (job === 'none') return checkAt === PENDING && policy.recovery !== undefined;
+  return checkAt === PENDING || otherDueAt < Infinity || (job === 'active' && nextTick < Infinity);
+}
+
+/**
+ * When the stored schedules expect a run. If the nodes of another schedule are gone by then, as after a deployment, this
+ * node has to declare its own, or the task would count as overdue.
+ * @param own undefined unless this node follows a schedule.
+ */
+export function otherSchedulesDue(
+  state: TaskState,
+  { own, hasBeenActive }: { readonly own: Declared | undefined; readonly hasBeenActive: boolean },
+  now: number,
+): Map<string, number> {
+  const { record, settings } = state;
+  const due = new Map<string, number>();
+  const latest = latestDeclared(state) ?? { at: 0 };
+  // A node whose job is stopped says so once the stored tick has passed.
+  const isOwed = own !== undefined || (hasBeenActive && (latest.nextTick ?? 0) > (settings.stoppedAt ?? 0));
+  const dueAt = nextDueAt(latest);
+  if (isOwed && latest.schedule && dueAt) due.set(latest.schedule, Math.max(now, dueAt));
+  // A run declares its node's schedule again when it ends, which can be at any moment.
+  if (own && record.declared?.schedule && record.runs.some(isRunning)) due.set(record.declared.schedule, now);
+  return due;
+}

@@ -1,0 +1,39 @@
+import { isSameRecord } from '../record/task-record.js';
+import { intervalOf } from '../ticks/tick-timing.js';
+import { catchUp, followSchedule } from './catch-up.js';
+import { tickToInspect } from './missed-ticks.js';
+import type { CheckDecision, CheckFacts, Facts, Inspection, Plan, Skipped, TaskKind } from './model.js';
+import { applyRules } from './plan.js';
+import { reportAbandoned, retryOrGiveUp } from './unfinished-runs.js';
+
+/** A task with `catchUp` or `attempts`. */
+export const recoveringTask: TaskKind = { plan, decideCall, decideInspection, decideCheck };
+
+function plan(facts: Facts): Plan {
+  return applyRules(facts, [reportAbandoned, followSchedule, retryOrGiveUp, catchUp]);
+}
+
+/** Only the plan starts ticks. This one is behind the cursor, or another has priority. */
+function decideCall({ record }: Facts, tick: number): Skipped {
+  return { takenTick: record.tick >= tick ? tick : undefined };
+}
+
+function decideInspection(facts: CheckFacts): Inspection {
+  return { tick: facts.view && tickToInspect(facts, facts.view) };
+}
+
+/** A run that is still going looks abandoned to the plan. The lock isn't free then, so the check only waits. */
+function decideCheck(facts: CheckFacts): CheckDecision {
+  const { view, wasStopped } = facts;
+  const settle = { action: 'settle', mustDeclare: false } as const;
+  // A tick that has begun gets its retries, even if the job has stopped since.
+  if (!view && !wasStopped) return settle;
+  const { due, record, isPending } = plan(facts);
+  if (due) {
+    const run = { ...due, periodMs: view?.schedule.periodAfter(due.tick) };
+    return { action: 'lock', run, ifFreeFor: run };
+  }
+  if (isSameRecord(record, facts.record)) return isPending ? { action: 'wait' } : settle;
+  // If the task was an interval, that keeps its cooldown: its nodes may still be up, and nothing else keeps them apart.
+  return { action: 'lock', ifFreeFor: { periodMs: intervalOf(facts.record.declared?.schedule) } };
+}

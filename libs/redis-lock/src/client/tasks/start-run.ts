@@ -1,0 +1,90 @@
+// Takes a task's locks, asks `decide`, and applies its decision.
+import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import { elapsedSince } from '../../shared/clock.js';
+import { LockBusyError, LockShutdownError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import { BRIEF_LOCK } from './record/record-store.js';
+import { withStart } from './record/recorded-runs.js';
+import { isSameRecord, type TaskRecord } from './record/task-record.js';
+import { decide } from './rules/decide.js';
+import { START_MS } from './rules/durations.js';
+import type { ScheduleView, Skipped } from './rules/model.js';
+import { isScheduled, needsTickLock, type DueRun } from './task-locks.js';
+import type { TaskParts } from './task-parts.js';
+
+/** A run that this node has started: the task's lock, and the record that includes the start. */
+export interface Started {
+  readonly lock: ScopeHandle;
+  readonly record: TaskRecord;
+}
+
+/** @throws what `acquire` throws, and LockLostError. */
+export async function startRun(parts: TaskParts, due: DueRun, view?: ScheduleView): Promise<Started | Skipped> {
+  const { locks, task, taskLocks } = parts;
+  if (isScheduled(due) && locks.engine.isShuttingDown) throw new LockShutdownError(task.key.text);
+  let tickLock: ScopeHandle | undefined;
+  let lock: ScopeHandle | undefined;
+  let started: Started | undefined;
+  try {
+    if (needsTickLock(due)) tickLock = await taskLocks.acquireTick(due.tick, due);
+    lock = await taskLocks.acquireTask(due);
+    const outcome = await decideAndRecord(parts, { lock, tickLock }, view, due);
+    if ('lock' in outcome) started = outcome;
+    return outcome;
+  } catch (error) {
+    if (error instanceof LockBusyError && error.key !== task.key.text) return { takenTick: due.tick };
+    throw error;
+  } finally {
+    if (!started) await lock?.releaseUnused();
+    if (tickLock) await taskLocks.releaseTick(tickLock, started?.record.runs[0]?.tick === due.tick);
+  }
+}
+
+/** Reports the problems in the record and stores it, without a run. It does nothing if the task's lock is busy. */
+export async function updateRecord(parts: TaskParts, view: ScheduleView | undefined): Promise<void> {
+  const lock = await parts.locks.acquireInternal(parts.task.key, BRIEF_LOCK).catch((error: unknown) => {
+    if (!(error instanceof LockBusyError)) throw error;
+  });
+  try {
+    if (lock) await decideAndRecord(parts, { lock }, view);
+  } finally {
+    await lock?.release();
+  }
+}
+
+async function decideAndRecord(
+  parts: TaskParts,
+  { lock, tickLock }: { readonly lock: ScopeHandle; readonly tickLock?: ScopeHandle | undefined },
+  view: ScheduleView | undefined,
+  due?: DueRun,
+): Promise<Started | Skipped> {
+  const { task, policy, job, recorder, reporter } = parts;
+  const state = await recorder.readForRun(due);
+  const { record: reported, problems, run } = decide({ ...state, policy, view, now: time.wallNow() }, due);
+  const starts = 'attempt' in run && !leavesToOthers(parts, due);
+  const record = starts ? withStart(reported, run, policy.recovery?.attempts, time.wallNow()) : reported;
+  lock.assertHeld();
+  tickLock?.assertHeld();
+  // Before the write, so that a crash in between repeats a report instead of losing it.
+  reporter.reportProblems(problems, reported);
+  const written = isSameRecord(record, state.record) ? record : await recorder.write(lock, record);
+  lock.assertHeld();
+  if (leavesToOthers(parts, due)) {
+    // The write may have waited out an outage, and the shutdown has begun since.
+    if (starts) await recorder.write(lock, reported);
+    throw new LockShutdownError(task.key.text);
+  }
+  if (!('attempt' in run)) return run;
+  // The record may not have been stored.
+  if (view && !policy.needsRecord) job.noteStarted(view, run.tick ?? 0);
+  return { lock, record: written };
+}
+
+/**
+ * Whether a node that is shutting down gives a run back. The others have skipped a tick that it has claimed, so it runs
+ * that, unless the start has used up the time for it.
+ */
+function leavesToOthers({ locks }: TaskParts, due: DueRun | undefined): boolean {
+  if (!due || !isScheduled(due) || !locks.engine.isShuttingDown) return false;
+  return !due.claimedAt || elapsedSince(due.claimedAt) > START_MS;
+}

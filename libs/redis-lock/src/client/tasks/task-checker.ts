@@ -1,0 +1,140 @@
+import { isRetryable } from '../../engine/commands/retries.js';
+import { time } from '../../shared/time.js';
+import { decideCheck, decideInspection } from './rules/decide.js';
+import type { CheckDecision, CheckFacts, ScheduleView } from './rules/model.js';
+import {
+  checkDelayAfter,
+  decideWake,
+  isCheckDue,
+  mustWake,
+  PENDING,
+  settledUntil,
+  type TaskEvent,
+  type WakeFacts,
+} from './rules/next-check.js';
+import { updateRecord } from './start-run.js';
+import type { DueRun } from './task-locks.js';
+import type { TaskParts } from './task-parts.js';
+import { isReasonToSkip } from './task-reporter.js';
+import { WakeTimer } from './wake-timer.js';
+
+/** What a checker needs from its task's runner. */
+export interface CheckerOwner {
+  /** Whether a call of the task's function is trying to start its run. */
+  hasPendingCall(): boolean;
+  /** The start of the run that is going on this node. */
+  ownRunAt(): number | undefined;
+  isReplaced(): boolean;
+  wasStopped(): boolean;
+  /** Starts a catch-up or a retry. Resolves once it has started or was skipped. */
+  startWithoutCall(due: DueRun, view: ScheduleView | undefined): Promise<void>;
+}
+
+/** Checks a task between its runs. It gathers the facts and acts; `rules/` decides what to do, and when. */
+export class TaskChecker {
+  private readonly timer = new WakeTimer(() => void this.wake());
+  /** Undefined if the job was missing or stopped at the last wake. */
+  private view: ScheduleView | undefined;
+  private checkAt = PENDING;
+  private wokeAt = time.wallNow();
+  private rounds = 0;
+  private watchUntil: number | undefined;
+
+  constructor(
+    private readonly parts: TaskParts,
+    private readonly owner: CheckerOwner,
+  ) {
+    this.notify({ kind: 'changed' });
+  }
+
+  notify(event: TaskEvent): void {
+    const delayMs = checkDelayAfter(event, this.parts.policy, this.parts.declaration.otherDueAt());
+    if (delayMs === undefined) return;
+    // A stream of events must not put the check off.
+    const isSoon = this.timer.isSet && this.checkAt === PENDING && this.rounds === 0;
+    [this.checkAt, this.rounds] = [PENDING, 0];
+    if (!isSoon) this.timer.sleepUntil(time.wallNow() + delayMs, mustWake(this.wakeFacts()));
+  }
+
+  private async wake(): Promise<void> {
+    const { locks, reporter } = this.parts;
+    await locks.tasks.startThrottle.wait();
+    if (locks.engine.isShuttingDown) return;
+    if (!locks.tasks.isStarting) await this.checkIfDue().catch((error: unknown) => reporter.reportFailure(error));
+    // An event has set it in the meantime.
+    if (this.timer.isSet) return;
+    const facts = this.wakeFacts();
+    const { wakeAt, rounds } = decideWake(facts, time.wallNow(), time.random);
+    this.rounds = rounds;
+    this.timer.sleepUntil(wakeAt, mustWake(facts));
+  }
+
+  private wakeFacts(): WakeFacts {
+    const { policy, job, declaration } = this.parts;
+    return {
+      policy,
+      job: this.view ? 'active' : job.hasBeenActive ? 'stopped' : 'none',
+      nextTick: job.view?.next ?? Infinity,
+      otherDueAt: this.owner.isReplaced() ? Infinity : declaration.otherDueAt(),
+      checkAt: this.checkAt,
+      wokeAt: this.wokeAt,
+      rounds: this.rounds,
+    };
+  }
+
+  /** @throws if the job can't be read. */
+  private async checkIfDue(): Promise<void> {
+    const { job, source, policy, reporter } = this.parts;
+    const { view: lastView, wokeAt } = this;
+    this.wokeAt = time.wallNow();
+    this.view = job.observeActive(source.job());
+    const facts = { ...this.wakeFacts(), wokeAt };
+    if (!isCheckDue(facts, this.view !== lastView, this.wokeAt)) return;
+    // Set first, so that an event during the check leaves another one pending.
+    this.checkAt = settledUntil(facts);
+    try {
+      if (!(await this.check(this.view))) this.checkAt = PENDING;
+    } catch (error) {
+      if (policy.needsRecord && !isReasonToSkip(error)) reporter.reportFailure(error);
+      if (policy.needsRecord || isRetryable(error)) this.checkAt = PENDING;
+    }
+  }
+
+  /** Returns whether the task is settled. */
+  private async check(view: ScheduleView | undefined): Promise<boolean> {
+    const { policy, job, recorder } = this.parts;
+    const [wasStopped, readAt] = [!view && this.owner.wasStopped(), time.wallNow()];
+    const state = await recorder.read();
+    if (view) job.noteRecorded(view, state.record.tick);
+    const local = { view, wasStopped, ownRunAt: this.owner.ownRunAt(), watchUntil: this.watchUntil };
+    const decision = decideCheck(await this.inspect({ ...state, ...local, policy, readAt, now: time.wallNow() }));
+    this.watchUntil = decision.watchUntil ?? this.watchUntil;
+    if (decision.action === 'lock') await this.lock(decision, view);
+    if (decision.action !== 'settle') return false;
+    await recorder.declare(state, readAt, decision.mustDeclare, wasStopped ? job.view?.stoppedAt : undefined);
+    return true;
+  }
+
+  /** Adds what only the locks can tell. */
+  private async inspect(facts: CheckFacts): Promise<CheckFacts> {
+    const { job, taskLocks } = this.parts;
+    const { lock: needsLock, tick } = decideInspection(facts);
+    const lock = needsLock ? await taskLocks.inspectTask() : undefined;
+    if (facts.view && tick !== undefined && (await taskLocks.isTickInCooldown(tick))) job.noteStarted(facts.view, tick);
+    return { ...facts, lock, now: time.wallNow() };
+  }
+
+  private async lock(
+    { run, ifFreeFor }: CheckDecision & { action: 'lock' },
+    view: ScheduleView | undefined,
+  ): Promise<void> {
+    const { parts, owner } = this;
+    if (ifFreeFor) {
+      // Requesting a busy lock every few seconds would count as contention. And the scheduler's call comes first: it
+      // has the arguments, and waits for the result or the error.
+      const isFree = await parts.taskLocks.isFreeFor(ifFreeFor);
+      if (!isFree || owner.hasPendingCall() || parts.locks.engine.isShuttingDown) return;
+    }
+    await (run ? owner.startWithoutCall({ ...run, wait: 0 }, view) : updateRecord(parts, view));
+  }
+}
