@@ -1,7 +1,7 @@
 import { elapsedSince, type Moment } from '../shared/clock.js';
 import { LockUnavailableError } from '../shared/lock.errors.js';
 import type { Warnings } from '../shared/warnings.js';
-import type { WriteKind } from './commands/releases.js';
+import type { WriteKind } from './commands/resender.js';
 import { ThrottledLog } from './observing/throttled-log.js';
 
 /** Logs the writes that follow finished work once they have failed for `commandTimeout`. */

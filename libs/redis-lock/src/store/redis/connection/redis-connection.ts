@@ -8,12 +8,12 @@ import { handleForeignData, mayBeForeignData } from '../errors/foreign-data.js';
 import { ServerLink, type ServerLinkOptions } from '../server/server-link.js';
 import { parseReplicas, type ReplicaCount } from '../server/server-info.js';
 import { NO_INFO, NO_WAIT } from '../server/server-warnings.js';
-import { explainRedisError, isCrossSlot, isDenied, isRefusal, toUnavailable } from '../errors/redis-errors.js';
+import { explainRedisError, isCrossSlot, isRefusal, toUnavailable } from '../errors/redis-errors.js';
 import { openRedis } from '../ioredis/open-connection.js';
 import { overloadedError } from '../../store-errors.js';
-import { toProblem } from '../errors/health-problems.js';
 import { RefusalWatch, type Probe, type Refusal } from '../server/refusal-watch.js';
 import { ping, type Pong } from './ping.js';
+import { judgePing, noteErrorReply } from './script-refusals.js';
 import { socketOf } from './redis-socket.js';
 import { ReplicaPool } from './replica-pool.js';
 import type { Script } from '../scripts/script.js';
@@ -65,7 +65,7 @@ export class RedisConnection {
     const { commandTimeoutMs, replyTimeoutMs = commandTimeoutMs, batching } = options;
     this.backlog = new Backlog(replyTimeoutMs);
     this.redis.on('close', () => this.backlog.reset());
-    this.refusals = this.watch(this.probe);
+    this.refusals = this.watch(async () => judgePing(await this.ping(commandTimeoutMs), this.failure));
     const { link, backlog, recover } = this;
     this.sender = new BatchingSender({ link, backlog, commandTimeoutMs, batching, recover });
     const { onBroken: _, ...pooled } = { ...options, warnings: MUTE, common: MUTE, pingKeys: undefined };
@@ -252,20 +252,6 @@ export class RedisConnection {
     await Promise.all([this.replicaPool.close(), this.link.close(false)]);
   }
 
-  private readonly probe: Probe<LockUnavailableError> = async () => {
-    const { error } = await this.ping(this.options.commandTimeoutMs);
-    if (!error) return 'accepted';
-    return !this.failure && toProblem(error).reason === 'refusing' ? error : 'unknown';
-  };
-
-  private onErrorReply(error: LockUnavailableError): void {
-    // A ping tries only the commands of a free lock, and a permission may be missing for any other.
-    if (isDenied(error.cause)) this.refusals.onRefused(error, 'unprobed');
-    else if (error.retryable && !error.recovering && !error.mayHaveRun) this.refusals.onRefused(error, 'probed');
-    // This may concern only one key, or a slot that moves.
-    else this.refusals.onRefused();
-  }
-
   private readonly recover = async (call: ScriptCall, error: unknown, used: Capabilities): Promise<unknown> => {
     const { script, name, keys, args, stillWanted, asking } = call;
     const { adapter } = this.link;
@@ -273,7 +259,7 @@ export class RedisConnection {
       await adapter.recover(name, error, used);
       return this.run(script, name, keys, args, stillWanted, asking);
     }
-    if (explainRedisError(error)) this.onErrorReply(toUnavailable(name, error));
+    if (explainRedisError(error)) noteErrorReply(this.refusals, toUnavailable(name, error));
     // This script may have run in part, so it isn't resent. The probe adapts the scripts for later calls.
     if (!used.perSlot && spansSlots(error)) await adapter.probe();
     if (!mayBeForeignData(error) || script.sha === lookScript.sha)
