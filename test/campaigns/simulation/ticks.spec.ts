@@ -62,8 +62,8 @@ describe('The simulation of a scheduled task', () => {
     ['a shutdown gives a claimed tick back', '!due.claimedAt ||', 'true ||', /: dropped: /],
     [
       'a report stops a late call',
-      'hasRecord && hasStarted(record, tick)',
-      'hasRecord && (record.missed?.tick === tick || hasStarted(record, tick))',
+      'storeKeepsRecords && hasStarted(record, tick)',
+      'storeKeepsRecords && (record.missed?.tick === tick || hasStarted(record, tick))',
       /: vetoed: /,
     ],
     ['an old cooldown stays', '!found || !isTooLong(found)', 'true', /: cooldown: /],

@@ -221,9 +221,9 @@ describe("the client's default minHold", () => {
     expect([nodes.runs.length, codes()]).toEqual([2, []]);
   });
 
-  test('never makes a warning throw, and counts for a task without a schedule', async () => {
-    const locks = nodes.client(undefined, defaults);
+  test('never makes a warning throw, and hides none about a task without a schedule', async () => {
+    const locks = nodes.client(undefined, { ...defaults, warnings: { MIN_HOLD_TOO_LONG: 'throw' } });
     locks.guard('poll', () => 1, { every: '1m' });
-    expect([await locks.guard('seed', () => 1)(), codes()]).toEqual([1, ['MIN_HOLD_TOO_LONG']]);
+    expect([await locks.guard('seed', () => 1)(), codes()]).toEqual([1, ['MIN_HOLD_TOO_LONG', 'TASK_JOB_UNKNOWN']]);
   });
 });

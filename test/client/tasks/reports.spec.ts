@@ -67,6 +67,7 @@ describe('runTask in a listener', () => {
   test.each<[string, GuardOptions, number, number[]]>([
     ['on its own', {}, 2 * MINUTE, [TICK]],
     ['on its own, with attempts', { attempts: 2 }, 2 * MINUTE, [TICK]],
+    ['with no waiters allowed', { maxWaiters: 0 }, HOUR - 10_000, [TICK + HOUR, TICK]],
     ['by the next run', {}, HOUR - 10_000, [TICK + HOUR, TICK]],
     ['by a catch-up', { catchUp: '10m' }, HOUR + MINUTE, [TICK + HOUR, TICK]],
   ])('redoes a tick that is reported as missed %s', async (_, options, restartAt, ticks) => {
@@ -112,6 +113,8 @@ describe('runTask in a listener', () => {
       if (state === 'stopped') await job.stop();
       await nodes.until(10 * MINUTE);
       expect(ran()).toEqual([TICK, TICK]);
+      expect(nodes.problems.at(-1)).toMatchObject({ kind: 'abandoned', by: expect.any(String) });
+      expect(nodes.warnings).toContainEqual(expect.stringMatching(/TASK_ABANDONED.*only once/));
       expect(results).toContainEqual({ ran: false, reason: 'busy' });
       void redo(TICK);
       await nodes.until(20 * MINUTE);

@@ -177,7 +177,7 @@ test('a tick that passes during a slow start counts as a call of the scheduler',
 
 test.each([
   [{ minHold: '1m' }, 29_000, 1],
-  [{ wait: '2s' }, 29_000, 1],
+  [{ wait: '5s' }, 29_000, 2],
   [{ minHold: '1m' }, 31_000, 0],
 ] as const)('a @Timeout task with %j keeps trying for 30 s: an outage of %i ms', async (options, outageMs, runs) => {
   @Injectable()
@@ -186,10 +186,12 @@ test.each([
     @CronLocked('seed', options)
     async seed(): Promise<void> {
       ticks.push('seed');
+      await new Promise((resolve) => setTimeout(resolve, 1_000));
     }
   }
   const [link, real] = [{ isDown: false }, store];
   store = behind(link, () => real);
+  await start(Startup);
   await start(Startup);
   link.isDown = true;
   await jest.advanceTimersByTimeAsync(1_000 + outageMs);

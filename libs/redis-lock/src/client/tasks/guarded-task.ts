@@ -90,7 +90,7 @@ export function guardTask<Args extends unknown[], Result>(
       warnings.warn('TASK_JOB_UNKNOWN', message);
     } else if (cron) {
       warnOfUnreadableJob(warnings);
-    } else if (task.recovery || (every === undefined && !policy.minHoldFrom)) {
+    } else if (task.recovery || (every === undefined && !policy.hasOwnMinHold)) {
       warnings.warn(
         'TASK_JOB_UNKNOWN',
         `${where} doesn't know its CronJob, so several nodes can run it for the same tick. Set the option "job", or ` +

@@ -7,7 +7,7 @@ import { BRIEF_LOCK } from './record/record-store.js';
 import { withStart } from './record/recorded-runs.js';
 import { isSameRecord, type TaskRecord } from './record/task-record.js';
 import { decide } from './rules/decide.js';
-import { START_MS } from './rules/durations.js';
+import { START_AT_SHUTDOWN_MS } from './rules/durations.js';
 import type { ScheduleView, Skipped } from './rules/model.js';
 import { isScheduled, needsTickLock, type DueRun } from './task-locks.js';
 import type { TaskParts } from './task-parts.js';
@@ -86,5 +86,5 @@ async function decideAndRecord(
  */
 function leavesToOthers({ locks }: TaskParts, due: DueRun | undefined): boolean {
   if (!due || !isScheduled(due) || !locks.engine.isShuttingDown) return false;
-  return !due.claimedAt || elapsedSince(due.claimedAt) > START_MS;
+  return !due.claimedAt || elapsedSince(due.claimedAt) > START_AT_SHUTDOWN_MS;
 }

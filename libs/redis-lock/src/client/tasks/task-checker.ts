@@ -6,8 +6,10 @@ import {
   checkDelayAfter,
   decideWake,
   isCheckDue,
-  mustWake,
-  PENDING,
+  isCheckImminent,
+  repeatsFailedCheck,
+  mustStayAlive,
+  AT_NEXT_WAKE,
   settledUntil,
   type TaskEvent,
   type WakeFacts,
@@ -21,7 +23,7 @@ import { WakeTimer } from './wake-timer.js';
 /** What a checker needs from its task's runner. */
 export interface CheckerOwner {
   /** Whether a call of the task's function is trying to start its run. */
-  hasPendingCall(): boolean;
+  hasStartingCall(): boolean;
   /** The start of the run that is going on this node. */
   ownRunAt(): number | undefined;
   isReplaced(): boolean;
@@ -35,9 +37,9 @@ export class TaskChecker {
   private readonly timer = new WakeTimer(() => void this.wake());
   /** Undefined if the job was missing or stopped at the last wake. */
   private view: ScheduleView | undefined;
-  private checkAt = PENDING;
+  private checkAt = AT_NEXT_WAKE;
   private wokeAt = time.wallNow();
-  private rounds = 0;
+  private backoffStep = 0;
   private watchUntil: number | undefined;
 
   constructor(
@@ -50,10 +52,9 @@ export class TaskChecker {
   notify(event: TaskEvent): void {
     const delayMs = checkDelayAfter(event, this.parts.policy, this.parts.declaration.otherDueAt());
     if (delayMs === undefined) return;
-    // A stream of events must not put the check off.
-    const isSoon = this.timer.isSet && this.checkAt === PENDING && this.rounds === 0;
-    [this.checkAt, this.rounds] = [PENDING, 0];
-    if (!isSoon) this.timer.sleepUntil(time.wallNow() + delayMs, mustWake(this.wakeFacts()));
+    const isSoon = this.timer.isSet && isCheckImminent(this.wakeFacts());
+    [this.checkAt, this.backoffStep] = [AT_NEXT_WAKE, 0];
+    if (!isSoon) this.timer.sleepUntil(time.wallNow() + delayMs, mustStayAlive(this.wakeFacts()));
   }
 
   private async wake(): Promise<void> {
@@ -64,9 +65,9 @@ export class TaskChecker {
     // An event has set it in the meantime.
     if (this.timer.isSet) return;
     const facts = this.wakeFacts();
-    const { wakeAt, rounds } = decideWake(facts, time.wallNow(), time.random);
-    this.rounds = rounds;
-    this.timer.sleepUntil(wakeAt, mustWake(facts));
+    const { wakeAt, backoffStep } = decideWake(facts, time.wallNow(), time.random);
+    this.backoffStep = backoffStep;
+    this.timer.sleepUntil(wakeAt, mustStayAlive(facts));
   }
 
   private wakeFacts(): WakeFacts {
@@ -78,7 +79,7 @@ export class TaskChecker {
       otherDueAt: this.owner.isReplaced() ? Infinity : declaration.otherDueAt(),
       checkAt: this.checkAt,
       wokeAt: this.wokeAt,
-      rounds: this.rounds,
+      backoffStep: this.backoffStep,
     };
   }
 
@@ -92,18 +93,19 @@ export class TaskChecker {
     if (!isCheckDue(facts, this.view !== lastView, this.wokeAt)) return;
     // Set first, so that an event during the check leaves another one pending.
     this.checkAt = settledUntil(facts);
+    const wasStopped = !this.view && this.owner.wasStopped();
     try {
-      if (!(await this.check(this.view))) this.checkAt = PENDING;
+      if (!(await this.check(this.view, wasStopped))) this.checkAt = AT_NEXT_WAKE;
     } catch (error) {
       if (policy.needsRecord && !isReasonToSkip(error)) reporter.reportFailure(error);
-      if (policy.needsRecord || isRetryable(error)) this.checkAt = PENDING;
+      if (repeatsFailedCheck(policy, isRetryable(error))) this.checkAt = AT_NEXT_WAKE;
     }
   }
 
   /** Returns whether the task is settled. */
-  private async check(view: ScheduleView | undefined): Promise<boolean> {
+  private async check(view: ScheduleView | undefined, wasStopped: boolean): Promise<boolean> {
     const { policy, job, recorder } = this.parts;
-    const [wasStopped, readAt] = [!view && this.owner.wasStopped(), time.wallNow()];
+    const readAt = time.wallNow();
     const state = await recorder.read();
     if (view) job.noteRecorded(view, state.record.tick);
     const local = { view, wasStopped, ownRunAt: this.owner.ownRunAt(), watchUntil: this.watchUntil };
@@ -118,8 +120,8 @@ export class TaskChecker {
   /** Adds what only the locks can tell. */
   private async inspect(facts: CheckFacts): Promise<CheckFacts> {
     const { job, taskLocks } = this.parts;
-    const { lock: needsLock, tick } = decideInspection(facts);
-    const lock = needsLock ? await taskLocks.inspectTask() : undefined;
+    const { taskLock, tick } = decideInspection(facts);
+    const lock = taskLock ? await taskLocks.inspectTask() : undefined;
     if (facts.view && tick !== undefined && (await taskLocks.isTickInCooldown(tick))) job.noteStarted(facts.view, tick);
     return { ...facts, lock, now: time.wallNow() };
   }
@@ -133,7 +135,7 @@ export class TaskChecker {
       // Requesting a busy lock every few seconds would count as contention. And the scheduler's call comes first: it
       // has the arguments, and waits for the result or the error.
       const isFree = await parts.taskLocks.isFreeFor(ifFreeFor);
-      if (!isFree || owner.hasPendingCall() || parts.locks.engine.isShuttingDown) return;
+      if (!isFree || owner.hasStartingCall() || parts.locks.engine.isShuttingDown) return;
     }
     await (run ? owner.startWithoutCall({ ...run, wait: 0 }, view) : updateRecord(parts, view));
   }

@@ -106,9 +106,12 @@ export class TaskLocks {
     const attempt = async (): Promise<ScopeHandle> =>
       isInterval ? retryOnSplitVote(locks, task.key, acquire) : acquire();
     return retry(attempt, { nextDelayMs }).catch(async (error: unknown) => {
-      // The outage has outlasted `wait`, but not the tick.
-      if (wait !== 0 && canRetry(due, error)) return acquire(0);
-      throw error;
+      if (wait === 0 || !canRetry(due, error)) throw error;
+      // The outage has outlasted `wait`, but not the deadline. After it, the nodes still run a `@Timeout` in turn.
+      return acquire(0).catch(async (later: unknown) => {
+        if (isScheduled(due) || !(later instanceof LockBusyError)) throw later;
+        return acquire();
+      });
     });
   }
 
@@ -161,6 +164,8 @@ export function canRetry(due: DueRun, error: unknown): boolean {
 
 function requestOf(due: DueRun): Partial<LockSettings> {
   const [{ claimedAt }, retryMs] = [due, remainingRetryMs(due)];
+  // A listener must wait, whatever the task allows its calls.
+  if (due.reported) return { maxWaiters: Infinity };
   if (!claimedAt) return { retryMs };
   return { retryMs: (retryMs ?? 0) + elapsedSince(claimedAt), firstRequestedAt: claimedAt, outlastsDrain: true };
 }

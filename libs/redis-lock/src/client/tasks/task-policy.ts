@@ -6,7 +6,7 @@ import type { Recovery } from './task-options.js';
 /** The options of a task as they apply on one client, with its defaults and its store. */
 export interface TaskPolicy {
   /** Whether the store keeps records of tasks. */
-  readonly hasRecord: boolean;
+  readonly storeKeepsRecords: boolean;
   /** Undefined for a *plain* task, which has neither `catchUp` nor `attempts`. */
   readonly recovery: Recovery | undefined;
   /** Whether a run fails if it can't be recorded. */
@@ -16,8 +16,8 @@ export interface TaskPolicy {
   /** The period of a task that runs at intervals. */
   readonly intervalMs: number | undefined;
   readonly minHoldMs: number;
-  /** Where `minHold` is set; undefined if nowhere. */
-  readonly minHoldFrom: 'task' | 'client' | undefined;
+  /** Whether the task sets `minHold` itself. */
+  readonly hasOwnMinHold: boolean;
 }
 
 export function resolvePolicy(
@@ -25,17 +25,17 @@ export function resolvePolicy(
   { intervalMs }: TaskSource,
   { settings, store }: LockRunner['deps'],
 ): TaskPolicy {
-  const hasRecord = store.answers !== undefined;
-  const recovery = settings.enabled && hasRecord ? task.recovery : undefined;
-  const minHoldMs = task.ownMinHoldMs ?? settings.lock.minHoldMs;
+  const storeKeepsRecords = store.answers !== undefined;
+  const recovery = settings.enabled && storeKeepsRecords ? task.recovery : undefined;
+  const minHoldMs = task.ownMinHoldMs ?? (settings.enabled ? settings.lock.minHoldMs : 0);
   return {
-    hasRecord,
+    storeKeepsRecords,
     recovery,
     needsRecord: recovery !== undefined,
     ownsClaimedTick: recovery === undefined,
     intervalMs,
     minHoldMs,
-    minHoldFrom: task.ownMinHoldMs !== undefined ? 'task' : minHoldMs > 0 ? 'client' : undefined,
+    hasOwnMinHold: task.ownMinHoldMs !== undefined,
   };
 }
 
@@ -47,14 +47,13 @@ export function resolvePolicy(
  */
 export function warnOfSkippedTicks(
   warnings: Warnings,
-  { minHoldMs, minHoldFrom }: TaskPolicy,
+  { minHoldMs, hasOwnMinHold }: TaskPolicy,
   called: string,
   shortestPeriod: () => number | undefined,
 ): Error | undefined {
   const periodMs = minHoldMs > 0 ? shortestPeriod() : undefined;
   if (periodMs === undefined || minHoldMs <= periodMs) return undefined;
-  const isOwn = minHoldFrom === 'task';
-  const advice = isOwn
+  const advice = hasOwnMinHold
     ? 'Make "minHold" shorter than the period, or remove it.'
     : 'That is the default of the module or client, so give the task a shorter "minHold".';
   const error = warnings.report(
@@ -62,5 +61,5 @@ export function warnOfSkippedTicks(
     `${called}: "minHold" is ${minHoldMs} ms, and the next tick comes after ${periodMs} ms: ` +
       `some ticks will be skipped. ${advice}`,
   );
-  return isOwn ? error : undefined;
+  return hasOwnMinHold ? error : undefined;
 }

@@ -128,6 +128,8 @@ function describe(problem: TaskProblem): string {
     const ticks = problem.count === 1 ? `tick of ${at}` : `ticks from ${iso(problem.firstTick)} to ${at}`;
     return `missed its ${ticks}: no node could start in time. Use runTask with that tick if the work is still needed.`;
   }
+  if (problem.kind === 'abandoned' && problem.by)
+    return `did not finish a run by hand of its tick of ${at}: ${unfinished} Listeners redo a tick only once.`;
   return problem.kind === 'abandoned'
     ? `did not finish attempt ${problem.attempt} at its tick of ${at}: ${unfinished}`
     : `gave up on its tick of ${at} after attempt ${problem.attempt}. Fix the cause, then use runTask with that tick.`;

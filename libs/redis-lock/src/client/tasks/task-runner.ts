@@ -8,7 +8,7 @@ import { recordAfterCommit, onWorkReturned } from '../../transactions/holding/af
 import type { LockOptions } from '../options/lock-options.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { findTask, runsByLock } from './current-task.js';
-import { hasStarted, wasRedone } from './record/recorded-runs.js';
+import { hasStarted } from './record/recorded-runs.js';
 import type { Declared } from './record/task-record.js';
 import { TaskRecorder } from './record/task-recorder.js';
 import type { ScheduleView, Skipped } from './rules/model.js';
@@ -34,7 +34,7 @@ export class TaskRunner {
   private warnIfReplaced: (() => void) | undefined;
   private wasRemoved = false;
   /** How many calls are trying to start their run. */
-  private pendingCalls = 0;
+  private startingCalls = 0;
   /** The run whose work is going on this node. */
   private current: Started | undefined;
   /** The last call, if it has failed. */
@@ -61,7 +61,7 @@ export class TaskRunner {
     warnIfMeantAsSeconds(locks.warnings, task.given, task.key.text);
     warnOfIgnoredPlaceholder(locks.warnings, 'task', task.name);
     locks.tasks.warnIfTaken(task.key, source.called, isReplaceable);
-    if (task.recovery && !this.policy.hasRecord && locks.deps.settings.enabled) {
+    if (task.recovery && !this.policy.storeKeepsRecords && locks.deps.settings.enabled) {
       throw new LockArgumentError(
         `${source.called}: "catchUp" and "attempts" need a store that can keep a record of runs ("answers"). ` +
           'Use a single Redis, Sentinel or Cluster instead of "nodes", or remove these options.',
@@ -71,7 +71,7 @@ export class TaskRunner {
     this.warnIfReplaced = locks.tasks.add(task.key, this, source.called, isReplaceable);
     if (!locks.deps.settings.enabled) return;
     this.checker = new TaskChecker(this.parts, {
-      hasPendingCall: () => this.pendingCalls > 0,
+      hasStartingCall: () => this.startingCalls > 0,
       ownRunAt: () => (this.current?.lock.held ? this.current.record.runs[0]?.at : undefined),
       isReplaced: () => this.isReplaced(),
       wasStopped: () => this.wasStopped(),
@@ -116,19 +116,16 @@ export class TaskRunner {
    */
   async startByHand(tick: number | undefined, by: string): Promise<{ readonly ended: Promise<unknown> }> {
     const key = this.parts.task.key.text;
-    const busy = (): Error => new LockBusyError(key, 'its tick has just run', undefined);
     const start = async (due: DueRun): Promise<{ readonly ended: Promise<unknown> }> => {
       if (tick !== undefined) await this.assertKnownTick(tick);
       const started = await startRun(this.parts, due);
-      if (!('lock' in started)) throw busy();
+      if (!('lock' in started)) throw new LockBusyError(key, 'its tick has been done or redone', undefined);
       return { ended: this.runToEnd(started, this.parts.source.work) };
     };
     const report = currentReport.getStore();
     if (report?.key !== key) return start({ tick, by });
-    // By the time the lock is free, other runs may have pushed this one out of the record.
-    if (wasRedone(report.record, tick)) throw busy();
     // A problem is reported under the task's lock, often just before a run, so a listener would always find it busy.
-    return runOutsideContext(async () => start({ tick, by, byListener: true, wait: Infinity }));
+    return runOutsideContext(async () => start({ tick, by, reported: report.record, wait: Infinity }));
   }
 
   /** The schedule that this node follows; undefined if it follows none. */
@@ -159,7 +156,7 @@ export class TaskRunner {
     if (!call.isDirect) declaration.countCall();
     this.wasRemoved = false;
     const claimedAt = policy.ownsClaimedTick && tick !== undefined ? now() : undefined;
-    this.pendingCalls++;
+    this.startingCalls++;
     try {
       return await startRun(
         this.parts,
@@ -170,7 +167,7 @@ export class TaskRunner {
       if (!isReasonToSkip(error)) throw error;
       return { error };
     } finally {
-      this.pendingCalls--;
+      this.startingCalls--;
     }
   }
 

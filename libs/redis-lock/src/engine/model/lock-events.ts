@@ -55,7 +55,14 @@ export interface LockEvents {
    */
   missed: [LockEvent & { readonly tick: number; readonly firstTick: number; readonly count: number }];
   /** The node that ran this attempt at a tick died or lost its lock. */
-  abandoned: [LockEvent & { readonly tick: number; readonly attempt: number }];
+  abandoned: [
+    LockEvent & {
+      readonly tick: number;
+      readonly attempt: number;
+      /** Who started the run, if it came from `runTask`. */
+      readonly by?: string;
+    },
+  ];
   /** The last attempt at a tick has failed. `cause` is what it threw; undefined if it was abandoned. */
   exhausted: [LockEvent & { readonly tick: number; readonly attempt: number; readonly cause: unknown }];
   /** A renewal failed. Nothing is lost yet: it's retried until `remainingMs` have passed. */

@@ -81,7 +81,7 @@ export class ScheduledTasks {
       isCronTime(cron) ? Schedule.of(cron).shortestPeriod(time.wallNow()) : schedule.intervalMs;
     const tooLong = warnOfSkippedTicks(warnings, policy, called, shortestPeriod);
     if (tooLong) throw tooLong;
-    if (policy.minHoldFrom || cron) return;
+    if (policy.hasOwnMinHold || cron) return;
     if (!schedule.decorator) {
       warnings.warn(
         'TASK_NOT_SCHEDULED',

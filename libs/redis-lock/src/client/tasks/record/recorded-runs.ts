@@ -9,7 +9,7 @@ export interface NewRun {
   readonly attempt: number;
   /** The operator's name, for a run by hand. */
   readonly by?: string | undefined;
-  readonly byListener?: true | undefined;
+  readonly byListener?: boolean;
 }
 
 /** Whether a run is the given attempt, and wasn't started by hand. */
@@ -22,9 +22,9 @@ export function hasStarted(record: TaskRecord, tick: number): boolean {
   return record.tick === tick || record.runs.some((run) => run.tick === tick);
 }
 
-/** Whether a listener has run a tick, with any outcome. */
-export function wasRedone({ runs }: TaskRecord, tick: number | undefined): boolean {
-  return runs.some((run) => run.tick === tick && run.byListener);
+/** Whether a listener's run of a tick was abandoned. Redoing that again could go on forever. */
+export function hasAbandonedRedo({ runs }: TaskRecord, tick: number | undefined): boolean {
+  return runs.some((run) => run.tick === tick && run.byListener && run.abandoned);
 }
 
 /**

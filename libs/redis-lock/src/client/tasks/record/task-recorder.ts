@@ -137,7 +137,7 @@ export class TaskRecorder {
       declared: declaration.own(at),
     };
     const stopped = stoppedAt > (state.settings.stoppedAt ?? 0) && { stoppedAt };
-    if (!policy.hasRecord || !(declared || stopped) || (state === NO_STATE && staysRemoved())) return;
+    if (!policy.storeKeepsRecords || !(declared || stopped) || (state === NO_STATE && staysRemoved())) return;
     await this.recordStore.changeSettings((settings) => {
       // The task was removed since the state was read.
       if (settings === NO_SETTINGS && state.settings !== NO_SETTINGS && staysRemoved()) return settings;

@@ -4,7 +4,7 @@ import { currentPause, isPausedTick, spansOutside } from '../record/task-setting
 import { latestDeclared } from '../record/task-state.js';
 import type { Recovery } from '../task-options.js';
 import { MAX_CLOCK_SKEW_MS, START_MS } from './durations.js';
-import { reportMissed, switchedOffUntil, unexplainedTicks } from './missed-ticks.js';
+import { withMissed, switchedOffUntil, unexplainedTicks } from './missed-ticks.js';
 import type { Facts, ScheduleView } from './model.js';
 import type { Finding, RuleFacts } from './plan.js';
 
@@ -17,10 +17,10 @@ export function followSchedule(facts: RuleFacts): Finding {
   if (!view) return {};
   const trusted = facts.isClockWrong ? { ...facts, record: { ...facts.record, since: now, tick: 0 } } : facts;
   const since = Math.max(followedSince(trusted, view), switchedOffUntil(trusted, view));
-  const tick = Math.max(trusted.record.tick, view.started);
+  const tick = Math.max(trusted.record.tick, view.lastStartedTick);
   const record = { ...facts.record, schedule: view.schedule.text, since, tick };
   if (record.schedule === facts.record.schedule) return { record };
-  return reportMissed(record, unexplainedTicks(facts, view, Math.min(since, now - START_MS)));
+  return withMissed(record, unexplainedTicks(facts, view, Math.min(since, now - START_MS)));
 }
 
 /** Finds the latest tick that no node has started, and reports the missed ones. */
@@ -35,8 +35,8 @@ export function catchUp(facts: Facts): Finding {
   const spans = spansOutside(settings.pauses, cursor, state === 'missed' ? tick : tick - 1);
   const missed = spans.flatMap((span) => view.schedule.between(...span) ?? []);
   return {
-    ...reportMissed({ ...record, tick: state === 'done' ? tick : (missed.at(-1)?.tick ?? record.tick) }, missed),
-    due: state === 'due' && !currentPause(settings, now) ? { tick, attempt: 1 } : undefined,
+    ...withMissed({ ...record, tick: state === 'done' ? tick : (missed.at(-1)?.tick ?? record.tick) }, missed),
+    dueAttempt: state === 'due' && !currentPause(settings, now) ? { tick, attempt: 1 } : undefined,
     isPending: state === 'due' || state === 'left-to-others',
   };
 }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { CronTime } from 'cron';
 import type { RecordedRun } from '../../../shared/task-status.js';
-import type { TaskRecord } from '../record/task-record.js';
+import { NO_RECORD, type TaskRecord } from '../record/task-record.js';
 import type { TaskSettings } from '../record/task-settings.js';
 import type { Recovery } from '../task-options.js';
 import type { TaskPolicy } from '../task-policy.js';
@@ -36,9 +36,9 @@ function facts(time: string, { record, settings, view, policy, recovery, ...rest
     watchUntil: 0,
     record: { schedule: recovery ? schedule.text : '', since: 0, tick: at('01:00'), runs: [], ...record },
     settings: { pauses: [], declared: { at: at('01:01'), schedule: schedule.text, nextTick: TWO }, ...settings },
-    view: view === null ? undefined : { ...seen, started: 0, stoppedAt: 0, skippedUntil: 0, ...view },
+    view: view === null ? undefined : { ...seen, lastStartedTick: 0, stoppedAt: 0, stoppedTicksUntil: 0, ...view },
     policy: {
-      hasRecord: true,
+      storeKeepsRecords: true,
       minHoldMs: 0,
       recovery: recovery && { catchUpMs: 0, attempts: 1, retryDelayMs: 1_000, graceMs: 30_000, ...recovery },
       ...policy,
@@ -84,7 +84,7 @@ function outcome(now: string, given: Given): string {
   return [...reports, start].filter(Boolean).join(', ');
 }
 
-const listener = { request: { tick: TWO, by: 'web', byListener: true } } as const;
+const listener = { request: { tick: TWO, by: 'web', reported: NO_RECORD } };
 const operator = { request: { tick: TWO, by: 'ops' } };
 const lost = { failed: true, abandoned: true };
 const redone = ran('02:00', { ...lost, by: 'web', byListener: true });
@@ -104,7 +104,7 @@ describe.each<[string, Row<string>[]]>([
       ['so does a long cooldown', '02:30', [ran('01:00', { ms: 1 }), { policy: { minHoldMs: HOUR + 1 } }], ''],
       ['but none of one period', '02:30', [ran('01:00', { ms: 1 }), { policy: { minHoldMs: HOUR } }], 'missed 02:00'],
       ['nor a run that was abandoned', '02:30', [ran('01:00', {})], 'abandoned 01:00, missed 02:00'],
-      ['a start without a record counts', '02:30', [{ view: { started: TWO } }], ''],
+      ['a start without a record counts', '02:30', [{ view: { lastStartedTick: TWO } }], ''],
       ['of a replaced schedule, the next tick is known', '04:30', [otherSchedule], 'missed 01:30'],
       ['a node without the job reports none', '04:30', [{ view: null }], ''],
       ['a late call still runs', '02:30', [{ record: { missed: { tick: TWO, count: 1 } } }, call(TWO)], 'run 02:00 #1'],
@@ -166,6 +166,12 @@ describe.each<[string, Row<string>[]]>([
       ['a listener redoes a tick', '02:10', [ran('02:00', lost), listener], 'run 02:00 #1'],
       ['unless it is done', '02:10', [ran('02:00', { ms: 1 }), listener], 'taken'],
       ['and only once', '02:10', [redone, listener], 'taken'],
+      [
+        'but it can retry one that has thrown',
+        '02:10',
+        [ran('02:00', { ms: 1, failed: true, by: 'web', byListener: true }), listener],
+        'run 02:00 #1',
+      ],
       ['an operator always can', '02:10', [redone, operator], 'run 02:00 #1'],
     ],
   ],
@@ -186,11 +192,14 @@ describe('A check', () => {
     ['a tick that has left no trace', '02:01', [], { tick: TWO }],
     ['also before a catch-up', '02:01', [catchUp], { tick: TWO }],
     ['unless its lock is gone', '02:02', [], {}],
-    ['the lock of a run that it finds at startup', '02:01', [running, atStartup], { lock: true }],
-    ['or that has outlasted a tick', '03:01', [running], { lock: true }],
+    ['the lock of a run that it finds at startup', '02:01', [running, atStartup], { taskLock: true }],
+    ['or that has outlasted a tick', '03:01', [running], { taskLock: true }],
     ['but not of its own run', '03:01', [running, { ownRunAt: TWO }], {}],
   ])('inspects %s', (_rule, now, given, expected) => {
-    expect({ lock: false, ...decideInspection(facts(now, merge(given))) }).toEqual({ lock: false, ...expected });
+    expect({ taskLock: false, ...decideInspection(facts(now, merge(given))) }).toEqual({
+      taskLock: false,
+      ...expected,
+    });
   });
 
   test.each<Row<object>>([
@@ -199,7 +208,7 @@ describe('A check', () => {
     ['waits while a tick may still start', '02:00:59', [], { action: 'wait' }],
     ['then takes the lock to report it', '02:01', [], { action: 'lock' }],
     ['but not near the next tick', '02:59', [], { action: 'wait' }],
-    ['nor without a record', '02:01', [{ policy: { hasRecord: false } }], { action: 'settle' }],
+    ['nor without a record', '02:01', [{ policy: { storeKeepsRecords: false } }], { action: 'settle' }],
     ['watches a run at startup', '02:01', [running, atStartup, held], { action: 'wait', watchUntil: at('02:02') }],
     ['until it has renewed its lease', '02:03', [running, { watchUntil: at('02:02') }, held], { action: 'settle' }],
     ['or has crashed', '02:03', [running, { watchUntil: at('02:02') }, free], { action: 'lock' }],

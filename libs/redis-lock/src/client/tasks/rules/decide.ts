@@ -1,7 +1,8 @@
 // This folder decides what a task does. Its functions are pure: they read no clock, send nothing and change nothing.
 //
 // The store has a task's *record*, which only the holder of the task's lock may write, and its *settings*, which have a
-// lock of their own. A node reads both before each run, and in a *check* between runs.
+// lock of their own. A node reads both before each run, and in a *check* between runs. With each write, it
+// *declares* its schedule and its next tick.
 //
 // The states of a tick:
 // - *pending*: it's due, and may still be started or retried. Nodes keep checking.
@@ -11,9 +12,9 @@
 // No state is stored per tick. Instead, a *cursor* says up to when the ticks are accounted for. There are two kinds of
 // task, because their cursors promise different things:
 // - A *plain* task (`plain-task.ts`) runs only when it's called, so a check that held its lock at a tick would cost that
-//   tick. Checks move its cursor in the settings instead, and a late call may still run a tick behind the cursor.
+//   tick. Checks move its cursor by declaring in the settings, and a late call may still run a tick behind the cursor.
 // - A *recovering* task (`recovering-task.ts`) has `catchUp` or `attempts`, so checks start runs too. Its cursor is in
-//   the record, and is final: a tick behind it starts only by hand.
+//   the record, and is final: apart from a retry, a tick behind it starts only by hand.
 //
 // The life of a decision:
 // 1. A node wakes, and checks if that is due: `next-check.ts`.
@@ -25,8 +26,7 @@
 // - Only the holder of the task's lock reports a problem or starts a run, and only from what it has read under that lock.
 // - A cursor passes a tick only after a node has looked whether that tick was missed.
 // - A retry comes before any newer tick.
-import { wasRedone, type NewRun } from '../record/recorded-runs.js';
-import { isRunning } from '../record/task-record.js';
+import { hasAbandonedRedo, type NewRun } from '../record/recorded-runs.js';
 import { currentPause, isPausedTick } from '../record/task-settings.js';
 import type {
   CheckDecision,
@@ -50,7 +50,7 @@ export function decide(facts: Facts, request?: RunRequest): Decision {
   const plan = kindOf(facts).plan(facts, request?.tick);
   const { record, problems } = plan;
   if (!request) return { record, problems, run: {} };
-  return { record, problems, run: request.by ? runByHand(facts, request) : runOnSchedule(facts, request, plan) };
+  return { record, problems, run: request.by ? runByHand(request, plan) : runOnSchedule(facts, request, plan) };
 }
 
 export function decideInspection(facts: CheckFacts): Inspection {
@@ -66,14 +66,15 @@ function kindOf({ policy }: Facts): TaskKind {
 }
 
 /** An operator can always run a tick. Listeners redo it once, unless a retry or a late call has done it meanwhile. */
-function runByHand({ record }: Facts, { tick, by, byListener }: RunRequest): NewRun | Skipped {
-  const run = { tick, by, byListener, attempt: 1 };
-  if (!byListener || tick === undefined) return run;
-  const isDone = record.runs.some((each) => each.tick === tick && !each.failed && !isRunning(each));
-  return isDone || wasRedone(record, tick) ? { takenTick: tick } : run;
+function runByHand({ tick, by, reported }: RunRequest, { record }: Plan): NewRun | Skipped {
+  const run = { tick, by, attempt: 1 };
+  if (!reported || tick === undefined) return run;
+  const isDone = record.runs.some((each) => each.tick === tick && !each.failed);
+  const isOver = isDone || hasAbandonedRedo(record, tick) || hasAbandonedRedo(reported, tick);
+  return isOver ? { takenTick: tick } : { ...run, byListener: true };
 }
 
-function runOnSchedule(facts: Facts, { tick, attempt = 1 }: RunRequest, { due }: Plan): NewRun | Skipped {
+function runOnSchedule(facts: Facts, { tick, attempt = 1 }: RunRequest, { dueAttempt: due }: Plan): NewRun | Skipped {
   if (currentPause(facts.settings, facts.now)) return { isPaused: true };
   if (tick === undefined) return { attempt: 1 };
   // A retry comes first. A first attempt needs the tick's lock, which the node only has if it asked for that attempt.

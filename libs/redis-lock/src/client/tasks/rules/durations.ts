@@ -25,4 +25,13 @@ export const LATE_START_MS = 30_000;
 export const START_MS = 4_000;
 
 /** How long a node leaves a due retry to the nodes whose code allows more attempts. */
-export const LEAVE_RETRY_MS = 30_000;
+export const RETRY_LEFT_TO_OTHERS_MS = 30_000;
+
+/** How long before a tick no check takes a plain task's lock. A node whose clock is ahead may need it already. */
+export const QUIET_BEFORE_TICK_MS = MAX_CLOCK_SKEW_MS;
+
+/** How long after another schedule was due a node keeps checking, because the clocks of its nodes may be behind. */
+export const WATCH_OTHER_SCHEDULE_MS = MAX_CLOCK_SKEW_MS;
+
+/** How long after claiming a tick a node that is shutting down still starts it. */
+export const START_AT_SHUTDOWN_MS = START_MS;

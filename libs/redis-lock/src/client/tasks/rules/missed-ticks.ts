@@ -16,7 +16,7 @@ export function unexplainedTicks(facts: Facts, view: ScheduleView, until: number
   const { schedule } = view;
   const cursor = plainCursor(facts, schedule);
   if (cursor !== undefined && schedule.next(cursor) > until) return [];
-  const after = Math.max(cursor ?? startedOrReportedUntil(facts), view.started, switchedOffUntil(facts, view));
+  const after = Math.max(cursor ?? startedOrReportedUntil(facts), view.lastStartedTick, switchedOffUntil(facts, view));
   const runs = record.runs.flatMap((run) => explainedBy(run, schedule, policy.minHoldMs));
   const spans = spansOutside([...settings.pauses, ...runs], after, until);
   if (cursor !== undefined) return spans.flatMap((span) => schedule.between(...span) ?? []);
@@ -35,7 +35,7 @@ export function isCursorBehind(facts: Facts, { schedule }: ScheduleView): boolea
 /** The time up to which the job is known to have been stopped or deleted. */
 export function switchedOffUntil({ record, settings, now }: Facts, view: ScheduleView): number {
   const stoppedAt = trusted(settings.stoppedAt, now);
-  if (stoppedAt <= Math.max(record.since, record.tick)) return Math.max(stoppedAt, view.skippedUntil);
+  if (stoppedAt <= Math.max(record.since, record.tick)) return Math.max(stoppedAt, view.stoppedTicksUntil);
   // It's still stopped after a restart, or it has been created again on a node that was up all the time.
   return Math.max(stoppedAt, view.stoppedAt, stoppedAt > view.upSince ? view.noticedAt : 0);
 }
@@ -44,11 +44,11 @@ export function switchedOffUntil({ record, settings, now }: Facts, view: Schedul
  * The latest tick that isn't known to have started, if its lock can still tell. A node of an earlier release may leave
  * no other trace of its run.
  */
-export function tickToInspect({ record, now }: Facts, { schedule, started }: ScheduleView): number | undefined {
-  return schedule.last(Math.max(started, record.tick, now - TICK_COOLDOWN_MS - MAX_CLOCK_SKEW_MS), now);
+export function tickToInspect({ record, now }: Facts, { schedule, lastStartedTick }: ScheduleView): number | undefined {
+  return schedule.last(Math.max(lastStartedTick, record.tick, now - TICK_COOLDOWN_MS - MAX_CLOCK_SKEW_MS), now);
 }
 
-export function reportMissed(record: TaskRecord, missed: readonly TickRange[]): Finding {
+export function withMissed(record: TaskRecord, missed: readonly TickRange[]): Finding {
   const last = missed.at(-1);
   return {
     record: last ? { ...record, missed: { tick: last.tick, count: last.count } } : record,

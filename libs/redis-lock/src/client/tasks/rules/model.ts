@@ -20,10 +20,10 @@ export interface ScheduleView {
   /** The first and last tick that fired here and aren't in the record yet, and when the call for the last one came. */
   readonly fired?: { readonly firstTick: number; readonly tick: number; readonly calledAt: number } | undefined;
   /** The latest tick that some node is known to have started, even without a record. */
-  readonly started: number;
+  readonly lastStartedTick: number;
   /** When the job was last seen stopped or deleted, and when a tick last passed in that state. */
   readonly stoppedAt: number;
-  readonly skippedUntil: number;
+  readonly stoppedTicksUntil: number;
 }
 
 /** What a decision depends on. */
@@ -52,8 +52,8 @@ export interface CheckFacts extends Facts {
 export interface RunRequest extends Timing {
   /** The operator's name, for a run by hand. */
   readonly by?: string | undefined;
-  /** Set if a listener of the task's problems has started it by hand. */
-  readonly byListener?: true | undefined;
+  /** For a run by hand from a listener: the record at the time of its event. Later runs push earlier ones out. */
+  readonly reported?: TaskRecord | undefined;
   /** Set if the node starts it by itself, for `catchUp` or `attempts`. */
   readonly attempt?: number | undefined;
 }
@@ -61,7 +61,7 @@ export interface RunRequest extends Timing {
 /** A tick that didn't run as planned. */
 export type TaskProblem =
   | (TickRange & { readonly kind: 'missed' })
-  | { readonly kind: 'abandoned'; readonly tick: number | undefined; readonly attempt: number }
+  | { readonly kind: 'abandoned'; readonly tick: number | undefined; readonly attempt: number; readonly by?: string }
   | (Attempt & { readonly kind: 'exhausted'; readonly cause: unknown });
 
 /** Why a node doesn't start a run. If no field is set, another run has priority. */
@@ -78,7 +78,7 @@ export interface Plan {
   readonly record: TaskRecord;
   readonly problems: readonly TaskProblem[];
   /** The catch-up or retry that is due now. */
-  readonly due?: Attempt | undefined;
+  readonly dueAttempt?: Attempt | undefined;
   /** Whether a tick still waits for a run, now or later. */
   readonly isPending: boolean;
 }
@@ -91,7 +91,7 @@ export interface Decision extends Pick<Plan, 'record' | 'problems'> {
 /** The locks that a check must inspect before it can decide. */
 export interface Inspection {
   /** The task's lock, which is free if a run has crashed. */
-  readonly lock?: boolean;
+  readonly taskLock?: boolean;
   /** A tick whose lock is in its cooldown if some node has started it. */
   readonly tick?: number | undefined;
 }

@@ -6,9 +6,9 @@ import {
   checkDelayAfter,
   decideWake,
   isCheckDue,
-  mustWake,
+  mustStayAlive,
   otherSchedulesDue,
-  PENDING,
+  AT_NEXT_WAKE,
   settledUntil,
   type TaskEvent,
   type WakeFacts,
@@ -23,29 +23,29 @@ const settled: WakeFacts = {
   checkAt: NOW + 60_500,
   otherDueAt: Infinity,
   wokeAt: NOW,
-  rounds: 0,
+  backoffStep: 0,
 };
 const noJob = { job: 'none', nextTick: Infinity, checkAt: Infinity } as const;
 
-test.each<[string, Partial<WakeFacts>, afterMs: number, rounds: number]>([
-  ['every 5 s while it is settled', { rounds: 3 }, 5_000, 0],
+test.each<[string, Partial<WakeFacts>, afterMs: number, backoffStep: number]>([
+  ['every 5 s while it is settled', { backoffStep: 3 }, 5_000, 0],
   ['at a tick', { nextTick: NOW + 100 }, 100, 0],
   ['for the check after it', { checkAt: NOW + 500 }, 500, 0],
   ['just after another schedule is due', { otherDueAt: NOW + 100 }, 600, 0],
-  ['soon while a tick is pending', { checkAt: PENDING }, 500, 1],
-  ['then less often', { checkAt: PENDING, rounds: 2 }, 2_000, 3],
-  ['but at least every 5 s', { checkAt: PENDING, rounds: 9 }, 5_000, 10],
+  ['soon while a tick is pending', { checkAt: AT_NEXT_WAKE }, 500, 1],
+  ['then less often', { checkAt: AT_NEXT_WAKE, backoffStep: 2 }, 2_000, 3],
+  ['but at least every 5 s', { checkAt: AT_NEXT_WAKE, backoffStep: 9 }, 5_000, 10],
   ['while its job may yet appear', noJob, 500, 1],
   ['never for a settled interval', { ...noJob, policy: interval }, Infinity, 0],
   ['unless it has seen another schedule', { ...noJob, policy: interval, otherDueAt: NOW }, 500, 1],
-])('A node wakes %s', (_rule, given, afterMs, rounds) => {
-  expect(decideWake({ ...settled, ...given }, NOW, () => 1)).toEqual({ wakeAt: NOW + afterMs, rounds });
+])('A node wakes %s', (_rule, given, afterMs, backoffStep) => {
+  expect(decideWake({ ...settled, ...given }, NOW, () => 1)).toEqual({ wakeAt: NOW + afterMs, backoffStep });
 });
 
 test.each<[string, Partial<WakeFacts>, hasJobChanged: boolean, boolean]>([
   ['sends nothing while it is settled', {}, false, false],
   ['checks if its job has changed', {}, true, true],
-  ['checks while a tick is pending', { checkAt: PENDING }, false, true],
+  ['checks while a tick is pending', { checkAt: AT_NEXT_WAKE }, false, true],
   ['checks if its clock was set back', { wokeAt: NOW + 1 }, false, true],
   ['checks after another schedule was due', { otherDueAt: NOW - 500 }, false, true],
 ])('A node that wakes %s', (_rule, given, hasJobChanged, isDue) => {
@@ -75,13 +75,13 @@ test.each<[string, TaskEvent, TaskPolicy, otherDueAt: number, number | undefined
 
 test.each<[string, Partial<WakeFacts>, boolean]>([
   ['while its job has a tick to come', {}, true],
-  ['while a stopped job has a pending tick', { job: 'stopped', checkAt: PENDING }, true],
+  ['while a stopped job has a pending tick', { job: 'stopped', checkAt: AT_NEXT_WAKE }, true],
   ['until it has told the others of the stop', { job: 'stopped', otherDueAt: NOW }, true],
   ['no longer', { job: 'stopped' }, false],
-  ['not if it never had a job', { ...noJob, checkAt: PENDING }, false],
-  ['unless it may have to recover', { ...noJob, checkAt: PENDING, policy: recovering }, true],
+  ['not if it never had a job', { ...noJob, checkAt: AT_NEXT_WAKE }, false],
+  ['unless it may have to recover', { ...noJob, checkAt: AT_NEXT_WAKE, policy: recovering }, true],
 ])('A task that the application has dropped stays %s', (_rule, given, stays) => {
-  expect(mustWake({ ...settled, ...given })).toBe(stays);
+  expect(mustStayAlive({ ...settled, ...given })).toBe(stays);
 });
 
 test.each([

@@ -2,8 +2,9 @@
 // changed without telling us. To *check* is to read the store too. A node checks:
 // - at startup, and when its job has changed or its clock was set back,
 // - after each tick, and then with a backoff until `decideCheck` settles,
+// - with the same backoff after a check has failed: see `repeatsFailedCheck`,
 // - after some events: see `checkDelayAfter`,
-// - when a schedule that it doesn't follow is due: see `otherSchedulesDue`.
+// - when a schedule that it doesn't follow is due, and for `WATCH_OTHER_SCHEDULE_MS` after that: see `otherSchedulesDue`.
 // Times are in ms since 1970.
 import { backoffDelay } from '../../../shared/backoff.js';
 import { isRunning, type Declared } from '../record/task-record.js';
@@ -18,11 +19,14 @@ const CHECK_BACKOFF = { initialMs: 500, maxMs: 5_000 };
 /** How long after a tick the record is checked, in ms. Normally, some node has started the tick by then. */
 const AFTER_TICK_MS = 500;
 
+/** How long after a run or a skipped call the record is checked, in ms. */
+const AFTER_EVENT_MS = 500;
+
 /** How often a node wakes while it has nothing to check, in ms. */
 const IDLE_WAKE_MS = 5_000;
 
 /** In place of a time: a check is due at the next wake. */
-export const PENDING = 0;
+export const AT_NEXT_WAKE = 0;
 
 /** What has happened on this node between two checks. */
 export type TaskEvent =
@@ -37,11 +41,11 @@ export interface WakeFacts {
   readonly nextTick: number;
   /** When a run is expected that this node won't start; Infinity if none is. */
   readonly otherDueAt: number;
-  /** When the next check is due, or {@link PENDING}. */
+  /** When the next check is due, or {@link AT_NEXT_WAKE}. */
   readonly checkAt: number;
   readonly wokeAt: number;
   /** How many steps of the backoff have been taken. */
-  readonly rounds: number;
+  readonly backoffStep: number;
 }
 
 /** How soon a node checks after an event, in ms; undefined if the event changes nothing. */
@@ -50,7 +54,17 @@ export function checkDelayAfter(event: TaskEvent, { recovery }: TaskPolicy, othe
   // An interval has no tick after which it would check. And a run may have outlasted another schedule's.
   const isNews =
     event.kind === 'skipped' ? event.tick === undefined && event.error?.code === 'LOCK_BUSY' : otherDueAt < Infinity;
-  return recovery || isNews ? CHECK_BACKOFF.initialMs : undefined;
+  return recovery || isNews ? AFTER_EVENT_MS : undefined;
+}
+
+/** Whether the timer is set for an earlier event. It then stays, so that a stream of events can't put the check off. */
+export function isCheckImminent({ checkAt, backoffStep }: WakeFacts): boolean {
+  return checkAt === AT_NEXT_WAKE && backoffStep === 0;
+}
+
+/** After a permanent error, a task that can do without its record waits for the next tick. */
+export function repeatsFailedCheck({ needsRecord }: TaskPolicy, isRetryable: boolean): boolean {
+  return needsRecord || isRetryable;
 }
 
 export function isCheckDue({ checkAt, otherDueAt, wokeAt }: WakeFacts, hasJobChanged: boolean, now: number): boolean {
@@ -63,29 +77,36 @@ export function settledUntil({ job, nextTick }: WakeFacts): number {
 }
 
 /** `wakeAt` is Infinity if only an event wakes the node. */
-export function decideWake(facts: WakeFacts, now: number, random: () => number): { wakeAt: number; rounds: number } {
-  const { policy, job, nextTick, otherDueAt, checkAt, wokeAt, rounds } = facts;
-  const isSettled = checkAt !== PENDING;
+export function decideWake(
+  facts: WakeFacts,
+  now: number,
+  random: () => number,
+): { wakeAt: number; backoffStep: number } {
+  const { policy, job, nextTick, otherDueAt, checkAt, wokeAt, backoffStep } = facts;
+  const isSettled = checkAt !== AT_NEXT_WAKE;
   // An interval has no job that could appear or change.
-  if (isSettled && policy.intervalMs !== undefined && otherDueAt === Infinity) return { wakeAt: Infinity, rounds };
+  if (isSettled && policy.intervalMs !== undefined && otherDueAt === Infinity) return { wakeAt: Infinity, backoffStep };
   const otherAt = otherDueAt > now ? otherDueAt + AFTER_TICK_MS : Infinity;
   const latest = Math.min(...[checkAt, otherAt, nextTick].filter((at) => at > wokeAt));
-  if (isSettled && job === 'active') return { wakeAt: Math.min(latest, now + IDLE_WAKE_MS), rounds: 0 };
-  return { wakeAt: Math.min(latest, now + backoffDelay(rounds, CHECK_BACKOFF, random)), rounds: rounds + 1 };
+  if (isSettled && job === 'active') return { wakeAt: Math.min(latest, now + IDLE_WAKE_MS), backoffStep: 0 };
+  return {
+    wakeAt: Math.min(latest, now + backoffDelay(backoffStep, CHECK_BACKOFF, random)),
+    backoffStep: backoffStep + 1,
+  };
 }
 
 /**
  * Whether the node must wake even if the application has dropped the task. It may owe a retry, or have to notice that
  * the job was deleted and tell the other nodes.
  */
-export function mustWake({ policy, job, nextTick, otherDueAt, checkAt }: WakeFacts): boolean {
-  if (job === 'none') return checkAt === PENDING && policy.recovery !== undefined;
-  return checkAt === PENDING || otherDueAt < Infinity || (job === 'active' && nextTick < Infinity);
+export function mustStayAlive({ policy, job, nextTick, otherDueAt, checkAt }: WakeFacts): boolean {
+  if (job === 'none') return checkAt === AT_NEXT_WAKE && policy.recovery !== undefined;
+  return checkAt === AT_NEXT_WAKE || otherDueAt < Infinity || (job === 'active' && nextTick < Infinity);
 }
 
 /**
- * When the stored schedules expect a run. If the nodes of another schedule are gone by then, as after a deployment, this
- * node has to declare its own, or the task would count as overdue.
+ * When the stored schedules expect a run: at their next tick, or two periods after an interval was declared. If their
+ * nodes are gone by then, as after a deployment, this node has to declare its own, or the task would look overdue.
  * @param own undefined unless this node follows a schedule.
  */
 export function otherSchedulesDue(
@@ -94,13 +115,14 @@ export function otherSchedulesDue(
   now: number,
 ): Map<string, number> {
   const { record, settings } = state;
-  const due = new Map<string, number>();
+  const dueAtBySchedule = new Map<string, number>();
   const latest = latestDeclared(state) ?? { at: 0 };
   // A node whose job is stopped says so once the stored tick has passed.
   const isOwed = own !== undefined || (hasBeenActive && (latest.nextTick ?? 0) > (settings.stoppedAt ?? 0));
   const dueAt = nextDueAt(latest);
-  if (isOwed && latest.schedule && dueAt) due.set(latest.schedule, Math.max(now, dueAt));
+  if (isOwed && latest.schedule && dueAt) dueAtBySchedule.set(latest.schedule, Math.max(now, dueAt));
   // A run declares its node's schedule again when it ends, which can be at any moment.
-  if (own && record.declared?.schedule && record.runs.some(isRunning)) due.set(record.declared.schedule, now);
-  return due;
+  if (own && record.declared?.schedule && record.runs.some(isRunning))
+    dueAtBySchedule.set(record.declared.schedule, now);
+  return dueAtBySchedule;
 }

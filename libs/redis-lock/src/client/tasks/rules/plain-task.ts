@@ -1,33 +1,33 @@
 import { hasStarted, type NewRun } from '../record/recorded-runs.js';
 import { isRunning } from '../record/task-record.js';
-import { MAX_CLOCK_SKEW_MS, MISSED_AFTER_MS } from './durations.js';
-import { isCursorBehind, reportMissed, tickToInspect, unexplainedTicks } from './missed-ticks.js';
+import { QUIET_BEFORE_TICK_MS, MISSED_AFTER_MS } from './durations.js';
+import { isCursorBehind, withMissed, tickToInspect, unexplainedTicks } from './missed-ticks.js';
 import type { CheckDecision, CheckFacts, Facts, Inspection, Plan, ScheduleView, Skipped, TaskKind } from './model.js';
 import { applyRules, type Finding } from './plan.js';
-import { reportAbandoned, retryOrGiveUp } from './unfinished-runs.js';
+import { findAbandoned, retryOrGiveUp } from './unfinished-runs.js';
 
 /** A task without `catchUp` and `attempts`. */
 export const plainTask: TaskKind = { plan, decideCall, decideInspection, decideCheck };
 
-/** A tick is reported once it's a minute old, or at the next run. */
+/** The next run reports all earlier ticks. A check reports those that are a minute old, if it's time to. */
 function plan(facts: Facts, starting?: number): Plan {
   const until = starting === undefined ? facts.now - MISSED_AFTER_MS : starting - 1;
-  const reportUnexplained = (current: Facts): Finding =>
-    current.view ? reportMissed(current.record, unexplainedTicks(current, current.view, until)) : {};
-  return applyRules(facts, [reportAbandoned, reportUnexplained, retryOrGiveUp]);
+  const findMissed = (current: Facts): Finding =>
+    current.view ? withMissed(current.record, unexplainedTicks(current, current.view, until)) : {};
+  return applyRules(facts, [findAbandoned, findMissed, retryOrGiveUp]);
 }
 
 /** A report of the tick as missed doesn't stop a late call, but a run by hand that has followed the report does. */
-function decideCall({ record, policy: { hasRecord } }: Facts, tick: number): NewRun | Skipped {
-  return hasRecord && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
+function decideCall({ record, policy: { storeKeepsRecords } }: Facts, tick: number): NewRun | Skipped {
+  return storeKeepsRecords && hasStarted(record, tick) ? { takenTick: tick } : { tick, attempt: 1 };
 }
 
 function decideInspection(facts: CheckFacts): Inspection {
   const { view, policy } = facts;
-  if (!view || !policy.hasRecord) return {};
+  if (!view || !policy.storeKeepsRecords) return {};
   const { isRunningElsewhere, isBehind, unexplained } = audit(facts, view);
   return {
-    lock: isRunningElsewhere && (isBehind || facts.watchUntil !== 0),
+    taskLock: isRunningElsewhere && (isBehind || facts.watchUntil !== 0),
     tick: unexplained === undefined ? undefined : tickToInspect(facts, view),
   };
 }
@@ -35,7 +35,7 @@ function decideInspection(facts: CheckFacts): Inspection {
 function decideCheck(facts: CheckFacts): CheckDecision {
   const { view, policy, lock, readAt } = facts;
   // An interval that its own `minHold` skips has no run for periods on end, which mustn't look overdue.
-  if (!view || !policy.hasRecord)
+  if (!view || !policy.storeKeepsRecords)
     return { action: 'settle', mustDeclare: policy.minHoldMs > (policy.intervalMs ?? Infinity) };
   const { isRunningElsewhere, isBehind, unexplained } = audit(facts, view);
   const watchUntil = watchRunUntil(facts);
@@ -67,7 +67,7 @@ function audit(facts: CheckFacts, view: ScheduleView): Audit {
 
 /** A recent tick may still start. And near the next, taking the lock could make a node skip it, so its run reports. */
 function isTimeToReport({ next }: ScheduleView, unexplained: number | undefined, now: number): boolean {
-  return now - (unexplained ?? 0) >= MISSED_AFTER_MS && next - now > MAX_CLOCK_SKEW_MS;
+  return now - (unexplained ?? 0) >= MISSED_AFTER_MS && next - now > QUIET_BEFORE_TICK_MS;
 }
 
 /** A run that outlasts the lease with which it was first seen has a live node. A crashed one is watched until it's reported. */

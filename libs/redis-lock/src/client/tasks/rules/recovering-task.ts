@@ -4,13 +4,13 @@ import { catchUp, followSchedule } from './catch-up.js';
 import { tickToInspect } from './missed-ticks.js';
 import type { CheckDecision, CheckFacts, Facts, Inspection, Plan, Skipped, TaskKind } from './model.js';
 import { applyRules } from './plan.js';
-import { reportAbandoned, retryOrGiveUp } from './unfinished-runs.js';
+import { findAbandoned, retryOrGiveUp } from './unfinished-runs.js';
 
 /** A task with `catchUp` or `attempts`. */
 export const recoveringTask: TaskKind = { plan, decideCall, decideInspection, decideCheck };
 
 function plan(facts: Facts): Plan {
-  return applyRules(facts, [reportAbandoned, followSchedule, retryOrGiveUp, catchUp]);
+  return applyRules(facts, [findAbandoned, followSchedule, retryOrGiveUp, catchUp]);
 }
 
 /** Only the plan starts ticks. This one is behind the cursor, or another has priority. */
@@ -28,9 +28,9 @@ function decideCheck(facts: CheckFacts): CheckDecision {
   const settle = { action: 'settle', mustDeclare: false } as const;
   // A tick that has begun gets its retries, even if the job has stopped since.
   if (!view && !wasStopped) return settle;
-  const { due, record, isPending } = plan(facts);
-  if (due) {
-    const run = { ...due, periodMs: view?.schedule.periodAfter(due.tick) };
+  const { dueAttempt, record, isPending } = plan(facts);
+  if (dueAttempt) {
+    const run = { ...dueAttempt, periodMs: view?.schedule.periodAfter(dueAttempt.tick) };
     return { action: 'lock', run, ifFreeFor: run };
   }
   if (isSameRecord(record, facts.record)) return isPending ? { action: 'wait' } : settle;

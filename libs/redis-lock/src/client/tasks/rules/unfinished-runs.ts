@@ -1,18 +1,18 @@
-import { isAttempt } from '../record/recorded-runs.js';
+import { isAttempt, type NewRun } from '../record/recorded-runs.js';
 import { isRunning, markAbandoned, type Attempt, type TaskRecord } from '../record/task-record.js';
 import { currentPause } from '../record/task-settings.js';
-import { LEAVE_RETRY_MS } from './durations.js';
+import { RETRY_LEFT_TO_OTHERS_MS } from './durations.js';
 import type { Facts } from './model.js';
 import type { Finding, RuleFacts } from './plan.js';
 
 /** A run that has no end, although it no longer has the lock, was abandoned. */
-export function reportAbandoned({ record }: Facts): Finding {
+export function findAbandoned({ record }: Facts): Finding {
   const { runs, open } = record;
   const others = runs.filter((run) => isRunning(run) && !(open && isAttempt(run, open)));
-  const abandoned = open && open.retryAt === undefined ? [open, ...others] : others;
+  const abandoned: readonly Partial<NewRun>[] = open && open.retryAt === undefined ? [open, ...others] : others;
   return {
     record: markAbandoned(record),
-    problems: abandoned.map(({ tick, attempt = 1 }) => ({ kind: 'abandoned', tick, attempt })),
+    problems: abandoned.map(({ tick, attempt = 1, by }) => ({ kind: 'abandoned', tick, attempt, ...(by && { by }) })),
   };
 }
 
@@ -28,14 +28,18 @@ export function retryOrGiveUp(facts: RuleFacts): Finding {
   const canRetry = attempt < (policy.recovery?.attempts ?? 1);
   if (facts.isClockWrong || !(canRetry || isLeftToOthers(facts, open))) return giveUp(record, open);
   const isDue = canRetry && open.retryAt <= now && !currentPause(settings, now);
-  return { record: { ...record, open }, due: isDue ? { tick, attempt: attempt + 1 } : undefined, isPending: true };
+  return {
+    record: { ...record, open },
+    dueAttempt: isDue ? { tick, attempt: attempt + 1 } : undefined,
+    isPending: true,
+  };
 }
 
 /** A node that allows fewer attempts gives the others time to make theirs. */
 function isLeftToOthers({ settings, policy, now }: Facts, open: TaskRecord['open'] & { retryAt: number }): boolean {
   // Earlier releases don't store their limit. A node that has one itself assumes that theirs is no higher.
   const { attempt, retryAt, attempts = policy.recovery ? 0 : Infinity } = open;
-  return attempt < attempts && (currentPause(settings, now) !== undefined || now < retryAt + LEAVE_RETRY_MS);
+  return attempt < attempts && (currentPause(settings, now) !== undefined || now < retryAt + RETRY_LEFT_TO_OTHERS_MS);
 }
 
 function giveUp(record: TaskRecord, last: Attempt): Finding {

@@ -84,9 +84,9 @@ export class JobTracker {
       noticedAt: now,
       upSince: this.upSince,
       next: -Infinity,
-      started: 0,
+      lastStartedTick: 0,
       stoppedAt: 0,
-      skippedUntil: 0,
+      stoppedTicksUntil: 0,
     });
   }
 
@@ -105,7 +105,7 @@ export class JobTracker {
     this.hasBeenActive ||= isActive;
     if (isActive) return view;
     view.stoppedAt = now;
-    if (hasPassed) view.skippedUntil = now;
+    if (hasPassed) view.stoppedTicksUntil = now;
     view.fired = undefined;
     return undefined;
   }
@@ -119,7 +119,7 @@ export class JobTracker {
 
   /** Notes that some node has started a tick. The job may have got another schedule since `view` was current. */
   noteStarted(view: WritableView, tick: number): void {
-    view.started = Math.max(view.started, tick);
+    view.lastStartedTick = Math.max(view.lastStartedTick, tick);
   }
 
   /** Forgets the calls for ticks that the record has reached. */

@@ -3,7 +3,7 @@ import type { Warnings } from '../../../shared/warnings.js';
 import { isStopped, type JobTracker } from './job-tracker.js';
 import type { TaskState } from '../record/task-state.js';
 import type { Declared } from '../record/task-record.js';
-import { MAX_CLOCK_SKEW_MS } from '../rules/durations.js';
+import { WATCH_OTHER_SCHEDULE_MS } from '../rules/durations.js';
 import { otherSchedulesDue } from '../rules/next-check.js';
 import { nextDueAt } from './tick-timing.js';
 import type { TaskSource } from '../task-definition.js';
@@ -66,23 +66,26 @@ export class ScheduleDeclaration {
     this.expected.delete(own?.schedule ?? '');
   }
 
-  /** When to look next. That time stays for a minute after it has passed, because the other clock may be behind. */
+  /** When the next other schedule is due. That time stays for as long as the schedule is watched. */
   otherDueAt(): number {
     for (const [schedule, at] of this.expected)
-      if (at + MAX_CLOCK_SKEW_MS < time.wallNow()) this.expected.delete(schedule);
+      if (at + WATCH_OTHER_SCHEDULE_MS < time.wallNow()) this.expected.delete(schedule);
     return Math.min(...this.expected.values());
   }
 
   /**
    * Call it after each write. Returns whether to tell the nodes of another schedule, which may be asleep until their
-   * own tick. Telling them every time would make two nodes answer each other forever.
+   * own tick. Telling them every time would make two nodes answer each other forever, so it only does if they may
+   * have stopped watching.
    */
   noteDeclared(): boolean {
     const { told } = this;
     const own = this.expected.size > 0 ? this.active() : undefined;
     if (!own) return false;
     this.told = own;
-    return !told || told.schedule !== own.schedule || own.at > (nextDueAt(told) ?? Infinity) + MAX_CLOCK_SKEW_MS / 2;
+    return (
+      !told || told.schedule !== own.schedule || own.at > (nextDueAt(told) ?? Infinity) + WATCH_OTHER_SCHEDULE_MS / 2
+    );
   }
 
   /** Warns if other nodes keep declaring a different schedule or method. */

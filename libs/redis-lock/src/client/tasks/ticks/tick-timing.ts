@@ -31,7 +31,8 @@ export function nextDueAt({ at, schedule, nextTick }: Declared): number | undefi
 
 /**
  * The deadline for retrying a run while Redis is unavailable, in ms since 1970. Undefined for a call outside of a
- * schedule. An interval that started any later would still be locked when it's due again.
+ * schedule, but any call of a `@Timeout` method may be the timer's.
+ * An interval that started any later would still be locked when it's due again.
  */
 export function retryDeadline({ tick, periodMs }: Timing, isTimeout = false): number | undefined {
   if (tick !== undefined) return tick + Math.min(OUTAGE_RETRY_MS, (periodMs ?? Infinity) * (1 - FREE_SHARE));
