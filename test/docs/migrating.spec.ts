@@ -1,9 +1,14 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { LockArgumentError, type LockClient } from 'nestjs-redis-lock';
+import { Injectable, type Type } from '@nestjs/common';
+import { Cron, ScheduleModule, SchedulerRegistry } from '@nestjs/schedule';
+import { CronTime } from 'cron';
+import { Redis } from 'ioredis';
+import { CronLocked, LockArgumentError, type LockClient } from 'nestjs-redis-lock';
 import { Mutex } from 'redis-semaphore';
 import Redlock from 'redlock';
+import { NestFixture } from '../nest/support/nest-fixture.js';
 import { LockFixture } from '../support/lock-fixture.js';
-import { describeWithRedisServer } from '../support/redis.js';
+import { describeWithRedis, describeWithRedisServer } from '../support/redis.js';
 import { codeBlocks } from './markdown.js';
 import { readPage } from './pages.js';
 import { compile, temporaryFolder } from './run.js';
@@ -11,8 +16,13 @@ import { compile, temporaryFolder } from './run.js';
 type Work = () => Promise<unknown>;
 type Stage = 'old' | 'both' | 'new';
 
+interface Job {
+  send(): Promise<void>;
+}
+
 /** What the code blocks of the page export. */
 interface Recipes {
+  Reports: Type<Job>;
   withRedlock(redlock: Redlock, locks: LockClient, key: string, work: Work): Promise<unknown>;
   withMutex(mutex: Mutex, locks: LockClient, key: string, work: Work): Promise<unknown>;
   atMostHourly(locks: LockClient, key: string, work: Work): Promise<unknown>;
@@ -20,17 +30,26 @@ interface Recipes {
 
 const PAGE = 'docs/migrating.md';
 const KEY = 'order:7';
+/** The stages that run side by side during the two deployments. */
+const NEIGHBOURS: [Stage, Stage][] = [
+  ['old', 'both'],
+  ['both', 'old'],
+  ['both', 'both'],
+  ['both', 'new'],
+  ['new', 'both'],
+];
 const done: Work = async () => 'done';
+
+let recipes: Recipes;
+
+beforeAll(async () => {
+  await using folder = await temporaryFolder();
+  const blocks = codeBlocks(PAGE, readPage(PAGE)).filter(({ language }) => language === 'ts');
+  recipes = await import(await folder.write('recipes.js', blocks.map(({ code }) => compile(code)).join('\n')));
+});
 
 describeWithRedisServer('The migration guide', () => {
   const fixture = LockFixture.use();
-  let recipes: Recipes;
-
-  beforeAll(async () => {
-    await using folder = await temporaryFolder();
-    const blocks = codeBlocks(PAGE, readPage(PAGE)).filter(({ language }) => language === 'ts');
-    recipes = await import(await folder.write('recipes.js', blocks.map(({ code }) => compile(code)).join('\n')));
-  });
 
   describe.each(['redlock', 'redis-semaphore'])('from %s', (library) => {
     /** One attempt, on a node with its own connections. */
@@ -56,17 +75,14 @@ describeWithRedisServer('The migration guide', () => {
       expect(await runOn('old', () => runOn('new', done))).toBe('done');
     });
 
-    test.each<[Stage, Stage]>([
-      ['old', 'both'],
-      ['both', 'old'],
-      ['both', 'both'],
-      ['both', 'new'],
-      ['new', 'both'],
-    ])('a node at stage "%s" excludes one at stage "%s" until it has finished', async (holder, other) => {
-      const refusal = await runOn(holder, () => runOn(other, done).catch(String));
-      expect(refusal).toMatch(/LockBusyError|ExecutionError|Acquire mutex .* timeout/);
-      expect(await runOn(other, done)).toBe('done');
-    });
+    test.each(NEIGHBOURS)(
+      'a node at stage "%s" excludes one at stage "%s" until it has finished',
+      async (holder, other) => {
+        const refusal = await runOn(holder, () => runOn(other, done).catch(String));
+        expect(refusal).toMatch(/LockBusyError|ExecutionError|Acquire mutex .* timeout/);
+        expect(await runOn(other, done)).toBe('done');
+      },
+    );
 
     test('work that throws releases both locks', async () => {
       await expect(runOn('both', () => Promise.reject(new Error('broken')))).rejects.toThrow('broken');
@@ -107,5 +123,63 @@ describeWithRedisServer('The migration guide', () => {
   test("a semaphore's permit can't be joined", async () => {
     await using permit = await fixture.client().semaphore('uploads', { permits: 2 }).acquire();
     await expect(async () => fixture.client().join(permit.serialize())).rejects.toThrow(LockArgumentError);
+  });
+});
+
+@Injectable()
+class OldReports implements Job {
+  constructor(private readonly redis: Redis) {}
+
+  @Cron('0 2 * * *')
+  async nightly(): Promise<void> {
+    if (await this.redis.set('report', '1', 'EX', 60, 'NX')) await this.send();
+  }
+
+  async send(): Promise<void> {}
+}
+
+@Injectable()
+class NewReports implements Job {
+  @Cron('0 2 * * *')
+  @CronLocked('report')
+  async nightly(): Promise<void> {
+    await this.send();
+  }
+
+  async send(): Promise<void> {}
+}
+
+describeWithRedis("The migration guide's scheduled job", () => {
+  const fixture = NestFixture.use();
+
+  /** Fires one tick on a node of each stage, each after the last has finished. Returns the stages that did the work. */
+  async function fireInTurn(...stages: Stage[]): Promise<Stage[]> {
+    const redis = fixture.redis.duplicate({ keyPrefix: `${fixture.prefix}:old:` });
+    fixture.closeLater(() => redis.disconnect());
+    const ran: Stage[] = [];
+    // A daily tick that has just passed, so that no timer fires during the test.
+    const tick = new Date(Date.now() - 1_000);
+    const schedule = `${tick.getUTCSeconds()} ${tick.getUTCMinutes()} ${tick.getUTCHours()} * * *`;
+    for (const stage of stages) {
+      const Reports = { old: OldReports, both: recipes.Reports, new: NewReports }[stage];
+      const providers = [Reports, { provide: Redis, useValue: redis }];
+      const app = await fixture.module({ imports: [ScheduleModule.forRoot()], providers });
+      app.get<Job>(Reports).send = async (): Promise<void> => void ran.push(stage);
+      for (const job of app.get(SchedulerRegistry).getCronJobs().values()) {
+        job.setTime(new CronTime(schedule, 'UTC'));
+        job.waitForCompletion = true;
+        await job.fireOnTick();
+      }
+    }
+    expect(fixture.logs.of('error')).toEqual([]);
+    return ran;
+  }
+
+  test('without the recipe, runs on an old and on a new node', async () => {
+    expect(await fireInTurn('old', 'new')).toEqual(['old', 'new']);
+  });
+
+  test.each(NEIGHBOURS)('runs once if a node at stage "%s" fires before one at stage "%s"', async (first, second) => {
+    expect(await fireInTurn(first, second)).toEqual([first]);
   });
 });
