@@ -1,11 +1,11 @@
-import { DEEDS } from './deeds.mjs';
+import { OPERATIONS } from './operations.mjs';
 import { ALONE, describe, isStillOurs, Violation } from './ledger.mjs';
 
 /**
  * @typedef {import('./world/world.mjs').World} World
- * @typedef {import('./world/world.mjs').Station} Station
+ * @typedef {import('./world/world.mjs').Node} Node
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
- * @typedef {Pick<import('./ledger.mjs').Stay, 'permits' | 'limit' | 'isEntered'>} Share
+ * @typedef {Pick<import('./ledger.mjs').Section, 'permits' | 'limit' | 'isEntered'>} Share
  */
 
 /** How long callers wait, in ms. */
@@ -13,26 +13,26 @@ const WAITS = [50, 500, 5_000, 5_000, 30_000];
 
 /** One caller of a process: it asks for locks, one after another, and works under them. */
 export class Caller {
-  /** @param {World} world @param {Station} station @param {string} name */
-  constructor(world, station, name) {
+  /** @param {World} world @param {Node} node @param {string} name */
+  constructor(world, node, name) {
     this.world = world;
-    this.station = station;
+    this.node = node;
     this.name = name;
     this.random = world.random;
   }
 
   get client() {
-    return this.station.client;
+    return this.node.client;
   }
 
   async live() {
-    const { world, station } = this;
-    station.busy.add(this.name);
+    const { world, node } = this;
+    node.busy.add(this.name);
     while (!world.isOver && !this.isGone) {
       if (!(await this.do(async () => this.#act()))) await world.sleep(1 + this.random() * 20);
       if (this.random() < 0.3) await world.sleep(this.random() * 10);
     }
-    station.busy.delete(this.name);
+    node.busy.delete(this.name);
   }
 
   /** Does something that may be refused. Returns whether it was done. @param {() => Promise<void>} act */
@@ -48,7 +48,7 @@ export class Caller {
 
   /** Whether its process is to end. */
   get isGone() {
-    return !this.world.stations.includes(this.station);
+    return !this.world.nodes.includes(this.node);
   }
 
   /** @param {unknown} error */
@@ -66,15 +66,15 @@ export class Caller {
 
   /** Whether nothing can keep the store from answering in time. */
   get #mustBeAnswered() {
-    const { faults, slow, deeds } = this.world.plan;
-    return faults.length === 0 && slow === 0 && !deeds.includes('trouble');
+    const { faults, slow, operations } = this.world.plan;
+    return faults.length === 0 && slow === 0 && !operations.includes('interruption');
   }
 
   async #act() {
     const { plan } = this.world;
     const ttl = this.any(plan.ttls);
     const key = plan.keys > 1 && this.random() < 0.5 ? 'b' : 'a';
-    await DEEDS[this.any(plan.deeds)](this, { key, ttl, options: { ttl, wait: this.any(WAITS) } });
+    await OPERATIONS[this.any(plan.operations)](this, { key, ttl, options: { ttl, wait: this.any(WAITS) } });
   }
 
   /** @template T @param {readonly T[]} all @returns {T} */
@@ -93,7 +93,7 @@ export class Caller {
     const lock = await acquiring;
     if (!lock) return;
     try {
-      await this.stay(lock, share, work);
+      await this.criticalSection(lock, share, work);
     } finally {
       await lock.release();
     }
@@ -106,10 +106,10 @@ export class Caller {
    * @param {Share} [share]
    * @param {(lock: LockHandle) => Promise<unknown>} [work]
    */
-  async stay(lock, share = ALONE, work) {
+  async criticalSection(lock, share = ALONE, work) {
     const { world, name } = this;
     const { machine } = world;
-    const stays = [...lock.fencingTokens].map(([key, token]) => {
+    const sections = [...lock.fencingTokens].map(([key, token]) => {
       world.note(token, () => `${name} has "${key}", token ${token}`);
       return world.ledger.enter({ key, who: name, machine, token, ...share, isHeld: () => isStillOurs(lock) });
     });
@@ -117,9 +117,12 @@ export class Caller {
       if (work) await work(lock);
       else if (this.random() < 0.3) await world.sleep(this.random() * 3);
     } finally {
-      for (const stay of stays) {
-        world.note(stay.token + 1, () => `${name} is done with "${stay.key}", ${lock.held ? 'still held' : 'lost'}`);
-        world.ledger.leave(stay);
+      for (const section of sections) {
+        world.note(
+          section.token + 1,
+          () => `${name} is done with "${section.key}", ${lock.held ? 'still held' : 'lost'}`,
+        );
+        world.ledger.leave(section);
       }
     }
   }

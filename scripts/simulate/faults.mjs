@@ -3,7 +3,7 @@ import { PHASE } from './world/scheduler.mjs';
 
 /**
  * @typedef {import('./world/world.mjs').World} World
- * @typedef {import('./world/world.mjs').Station} Station
+ * @typedef {import('./world/world.mjs').Node} Node
  * @typedef {import('./plan.mjs').Fault} Fault
  * @typedef {(world: World, fault: Fault) => string} Inject does it, and says what it has done
  */
@@ -27,69 +27,69 @@ const AWAY_MS = 2_000;
 /** @type {Record<Fault['kind'], Inject>} */
 const FAULTS = {
   stop(world, { pick, share }) {
-    const { machine } = stationOf(world, pick);
+    const { machine } = nodeOf(world, pick);
     if (machine.stoppedUntil > world.scheduler.now) return `${machine.name} is stopped already`;
     machine.stoppedUntil = world.scheduler.now + share * LONGEST.stop;
     return `${machine.name} stops for ${ms(share * LONGEST.stop)}`;
   },
   suspend(world, { pick, share }) {
-    const { machine } = stationOf(world, pick);
+    const { machine } = nodeOf(world, pick);
     if (machine.stoppedUntil > world.scheduler.now) return `${machine.name} is stopped already`;
     machine.suspend(world.scheduler.now, share * LONGEST.suspend);
     return `${machine.name} is suspended for ${ms(share * LONGEST.suspend)}, and its monotonic clock with it`;
   },
   crash(world, { pick, share }) {
-    const station = stationOf(world, pick);
-    const { machine } = station;
+    const node = nodeOf(world, pick);
+    const { machine } = node;
     machine.isAlive = false;
     world.ledger.forget(machine);
     // Whoever loses its power doesn't say goodbye.
     const isNoticed = share < 0.7;
-    for (const line of linesOf(world, station)) line.die(isNoticed);
-    world.stations.splice(world.stations.indexOf(station), 1);
-    later(world, share * AWAY_MS, () => world.populate());
+    for (const line of linesOf(world, node)) line.die(isNoticed);
+    world.nodes.splice(world.nodes.indexOf(node), 1);
+    later(world, share * AWAY_MS, () => world.startNode());
     return `${machine.name} crashes${isNoticed ? '' : ', and its connections seem to be open'}`;
   },
   replace(world, { pick }) {
-    const station = stationOf(world, pick);
-    world.stations.splice(world.stations.indexOf(station), 1);
-    world.leaving.push(station);
-    world.populate();
-    world.on(station.machine, () => void station.client.close());
-    return `${station.name} shuts down`;
+    const node = nodeOf(world, pick);
+    world.nodes.splice(world.nodes.indexOf(node), 1);
+    world.leaving.push(node);
+    world.startNode();
+    world.on(node.machine, () => void node.client.close());
+    return `${node.name} shuts down`;
   },
   deployment(world, { share }) {
     const awayMs = share * longAbsence(world);
-    for (const station of world.stations.splice(0)) {
-      world.leaving.push(station);
-      world.on(station.machine, () => void station.client.close());
-      later(world, awayMs + world.random() * AWAY_MS, () => world.populate());
+    for (const node of world.nodes.splice(0)) {
+      world.leaving.push(node);
+      world.on(node.machine, () => void node.client.close());
+      later(world, awayMs + world.random() * AWAY_MS, () => world.startNode());
     }
     return `all clients shut down, and new ones start in ${ms(awayMs)}`;
   },
   outage: (world, { pick, share }) => restart(world, serverOf(world, pick), share * longAbsence(world)),
   cut(world, { pick, share }) {
-    const station = stationOf(world, pick);
-    const lines = linesOf(world, station).filter((_, index) => share < 0.5 || index === Math.floor(share * 7) % 2);
+    const node = nodeOf(world, pick);
+    const lines = linesOf(world, node).filter((_, index) => share < 0.5 || index === Math.floor(share * 7) % 2);
     for (const line of lines) line.cut();
-    return `${lines.length} connections of ${station.machine.name} break`;
+    return `${lines.length} connections of ${node.machine.name} break`;
   },
   stall(world, { pick, share }) {
-    const station = stationOf(world, pick);
+    const node = nodeOf(world, pick);
     const until = world.scheduler.now + share * LONGEST.stall;
-    for (const line of linesOf(world, station)) line.heldUntil = until;
-    return `nothing reaches or leaves ${station.machine.name} for ${ms(share * LONGEST.stall)}`;
+    for (const line of linesOf(world, node)) line.heldUntil = until;
+    return `nothing reaches or leaves ${node.machine.name} for ${ms(share * LONGEST.stall)}`;
   },
   // Where the client hears of its grants, it has nothing to say, and doesn't notice. That connection is the last one.
   'stall one'(world, { pick, share }) {
-    const station = stationOf(world, pick);
-    const lines = linesOf(world, station);
+    const node = nodeOf(world, pick);
+    const lines = linesOf(world, node);
     const line = (pick * 10) % 1 < 0.7 ? lines.at(-1) : lines[0];
     if (line) line.heldUntil = world.scheduler.now + share * LONGEST.stallOne;
-    return `one connection of ${station.machine.name} stalls for ${ms(share * LONGEST.stallOne)}`;
+    return `one connection of ${node.machine.name} stalls for ${ms(share * LONGEST.stallOne)}`;
   },
   'set clock'(world, { pick, share }) {
-    const { machine } = stationOf(world, pick);
+    const { machine } = nodeOf(world, pick);
     const byMs = (2 * share - 1) * LONGEST.clock;
     machine.wallMs += byMs;
     return `the wall clock of ${machine.name} is set by ${ms(byMs)}`;
@@ -122,9 +122,9 @@ const FAULTS = {
     const byMs = (2 * share - 1) * LONGEST.clock;
     server.steppedMs += byMs;
     // Leases end early.
-    if (byMs > 0) world.doom(server);
+    if (byMs > 0) world.allowLoss(server);
     // Tokens no longer tell whether a cooldown has ended.
-    else world.ledger.forgetRests();
+    else world.ledger.forgetCooldowns();
     return `the clock of ${server.machine.name} is set by ${ms(byMs)}`;
   },
   failover(world, { pick, share }) {
@@ -143,8 +143,8 @@ const FAULTS = {
       later(world, 50 + share * LONGEST.serverDown, () => {
         next.isUp = true;
         world.isFailingOver = false;
-        world.doom(next);
-        world.story?.tell(`${next.machine.name} takes over`);
+        world.allowLoss(next);
+        world.trace?.add(`${next.machine.name} takes over`);
       });
     });
     return `${old.machine.name} fails in ${ms(share * LONGEST.lag)}; its replica has what is there now`;
@@ -155,7 +155,7 @@ const FAULTS = {
 export function inject(world) {
   for (const fault of world.plan.faults) {
     later(world, fault.at, () => {
-      if (world.isOver || world.stations.length === 0) return;
+      if (world.isOver || world.nodes.length === 0) return;
       world.faultAt = world.scheduler.now;
       const what = FAULTS[fault.kind](world, fault);
       world.note(5, () => `FAULT: ${what}`);
@@ -166,13 +166,13 @@ export function inject(world) {
 /** Whatever is broken works again. @param {World} world */
 export function heal(world) {
   world.network.slow = { share: 0, ms: 0 };
-  world.network.deaf = 0;
+  world.network.lateGrants = 0;
   for (const line of world.network.lines) line.heldUntil = 0;
 }
 
 /** @param {World} world @param {number} delayMs @param {() => void} callback */
-function later({ scheduler, nature }, delayMs, callback) {
-  scheduler.schedule(nature, PHASE.arrival, scheduler.now + delayMs, callback);
+function later({ scheduler, environment }, delayMs, callback) {
+  scheduler.schedule(environment, PHASE.arrival, scheduler.now + delayMs, callback);
 }
 
 /** How long a deployment or an outage takes at most, in ms: several ticks. @param {World} world */
@@ -196,9 +196,9 @@ function goDown(world, server) {
   for (const line of world.network.lines) if (line.server === server) line.cut();
 }
 
-/** @param {World} world @param {number} pick @returns {Station} */
-function stationOf({ stations }, pick) {
-  return /** @type {Station} */ (stations[Math.floor(pick * stations.length)]);
+/** @param {World} world @param {number} pick @returns {Node} */
+function nodeOf({ nodes }, pick) {
+  return /** @type {Node} */ (nodes[Math.floor(pick * nodes.length)]);
 }
 
 /** @param {World} world @param {number} pick @returns {RedisServer} */
@@ -206,7 +206,7 @@ function serverOf({ servers }, pick) {
   return /** @type {RedisServer} */ (servers[Math.floor(pick * servers.length)]);
 }
 
-/** @param {World} world @param {Station} station */
+/** @param {World} world @param {Node} node */
 function linesOf({ network }, { machine }) {
   return [...network.lines].filter((line) => line.machine === machine);
 }

@@ -1,7 +1,7 @@
 /**
  * @typedef {import('./world/machine.mjs').Machine} Machine
  *
- * @typedef {object} Stay of a caller in its critical section
+ * @typedef {object} Section a caller's time in its critical section
  * @property {string} key
  * @property {string} who
  * @property {Machine} machine
@@ -12,9 +12,9 @@
  * @property {() => boolean} isHeld what its handle says
  *
  * @typedef {object} KeyRecord
- * @property {Stay[]} inside
- * @property {Map<number, Stay>} highest the newest one with each number of permits
- * @property {number} restsUntil in ms of the server's clock
+ * @property {Section[]} inside
+ * @property {Map<number, Section>} highest the newest one with each number of permits
+ * @property {number} cooldownUntil in ms of the server's clock
  * @property {number} leftAt when somebody was last inside, in ms of the true time
  */
 
@@ -50,7 +50,7 @@ export class Ledger {
    * Locks with smaller tokens may have been lost without anybody's fault: a failover lost them, or the server's clock
    * jumped over their leases. See docs/guarantees.md.
    */
-  doomedBelow = 0;
+  lostBelow = 0;
   /** When the latest refusal of writes ends, in ms of the true time. */
   refusedUntil = -Infinity;
   /** @type {Map<string, KeyRecord>} */
@@ -62,19 +62,19 @@ export class Ledger {
     this.found = found;
   }
 
-  /** @param {Stay} stay */
-  enter(stay) {
+  /** @param {Section} section */
+  enter(section) {
     this.acquired++;
-    const record = this.#of(stay.key);
-    if (stay.isHeld()) this.#judge(stay, record);
-    record.inside.push(stay);
-    return stay;
+    const record = this.#of(section.key);
+    if (section.isHeld()) this.#judge(section, record);
+    record.inside.push(section);
+    return section;
   }
 
-  /** @param {Stay} stay */
-  leave(stay) {
-    const record = this.#of(stay.key);
-    const index = record.inside.indexOf(stay);
+  /** @param {Section} section */
+  leave(section) {
+    const record = this.#of(section.key);
+    const index = record.inside.indexOf(section);
     if (index >= 0) record.inside.splice(index, 1);
     record.leftAt = this.scheduler.now;
   }
@@ -96,27 +96,27 @@ export class Ledger {
   }
 
   /** The key stays closed until this, in ms of the server's clock. @param {string} key @param {number} until */
-  rests(key, until) {
-    this.#of(key).restsUntil = until;
+  startCooldown(key, until) {
+    this.#of(key).cooldownUntil = until;
   }
 
   /** @param {number} token what is lost has a smaller one */
-  doom(token) {
-    this.doomedBelow = token;
-    this.forgetRests();
+  allowLoss(token) {
+    this.lostBelow = token;
+    this.forgetCooldowns();
   }
 
-  forgetRests() {
-    for (const record of this.#keys.values()) record.restsUntil = 0;
+  forgetCooldowns() {
+    for (const record of this.#keys.values()) record.cooldownUntil = 0;
   }
 
-  /** @param {Stay} stay @param {KeyRecord} record */
-  #judge(stay, { inside, highest, restsUntil }) {
-    const { key, token, permits, limit, isEntered = false } = stay;
-    if (token < this.doomedBelow) return;
+  /** @param {Section} section @param {KeyRecord} record */
+  #judge(section, { inside, highest, cooldownUntil }) {
+    const { key, token, permits, limit, isEntered = false } = section;
+    if (token < this.lostBelow) return;
     let taken = permits;
     for (const other of inside) {
-      if ((other.token === token && (stay.isEntered || other.isEntered)) || other.token < this.doomedBelow) continue;
+      if ((other.token === token && (section.isEntered || other.isEntered)) || other.token < this.lostBelow) continue;
       if (this.scheduler.as(other.machine, other.isHeld)) taken += other.permits;
     }
     if (taken > limit) {
@@ -124,32 +124,34 @@ export class Ledger {
       this.found(
         new Violation(
           'overlap',
-          `${nameOf(stay)} has "${key}" while ${others.join(' and ')} still ${others.length > 1 ? 'have' : 'has'} it`,
+          `${nameOf(section)} has "${key}" while ${others.join(' and ')} still ${others.length > 1 ? 'have' : 'has'} it`,
         ),
       );
     }
     for (const [theirs, other] of highest) {
       const isLater = token > other.token || (token === other.token && isEntered);
-      if (theirs + permits <= limit || isLater || other.token < this.doomedBelow) continue;
+      if (theirs + permits <= limit || isLater || other.token < this.lostBelow) continue;
       this.found(
-        new Violation('order', `${nameOf(stay)} has "${key}" after ${nameOf(other)}, whose token is not smaller`),
+        new Violation('order', `${nameOf(section)} has "${key}" after ${nameOf(other)}, whose token is not smaller`),
       );
     }
-    if (token / 1_000 < restsUntil - 2) {
-      this.found(new Violation('minHold', `${nameOf(stay)} has "${key}" ${restsUntil - token / 1_000} ms too early`));
+    if (token / 1_000 < cooldownUntil - 2) {
+      this.found(
+        new Violation('minHold', `${nameOf(section)} has "${key}" ${cooldownUntil - token / 1_000} ms too early`),
+      );
     }
-    if (token > (highest.get(permits)?.token ?? 0)) highest.set(permits, stay);
+    if (token > (highest.get(permits)?.token ?? 0)) highest.set(permits, section);
   }
 
   /** @param {string} key */
   #of(key) {
     let record = this.#keys.get(key);
-    if (!record) this.#keys.set(key, (record = { inside: [], highest: new Map(), restsUntil: 0, leftAt: 0 }));
+    if (!record) this.#keys.set(key, (record = { inside: [], highest: new Map(), cooldownUntil: 0, leftAt: 0 }));
     return record;
   }
 }
 
-/** @param {Stay} stay */
+/** @param {Section} section */
 function nameOf({ who, token }) {
   return `${who} (token ${token})`;
 }

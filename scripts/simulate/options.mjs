@@ -5,7 +5,7 @@ export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [
   --seed     the first seed; the others follow it
   --seeds    how many, if not as many as there is time for
   --ticks    plays at least this many ticks of a scheduled task instead of callers, however long that takes
-  --plan     tells the story of a plan that was printed before
+  --plan     prints the trace of a plan that was printed before
   --library  the folder of another build of the library`;
 
 /**

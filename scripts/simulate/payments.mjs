@@ -3,7 +3,7 @@ class Payment {
   /** Whether somebody has heard the stored result. */
   isStored = false;
   /** Whether the store may have forgotten it. */
-  isDoomed = false;
+  mayBeLost = false;
   /** What those who did it have returned. @type {Set<string>} */
   results = new Set();
   /** Set once its work has ended. @type {import('./recovery-rules.mjs').Forgotten | undefined} */
@@ -34,8 +34,8 @@ export class Payments {
     return /** @type {Payment} */ (this.#open[Math.floor(random * 1e6) % this.#open.length]);
   }
 
-  doom() {
-    for (const payment of this.#all) payment.isDoomed = true;
+  allowLoss() {
+    for (const payment of this.#all) payment.mayBeLost = true;
     this.#open = [this.#another()];
   }
 

@@ -4,7 +4,7 @@ import { REFUSALS } from '../lib/campaign/refusals.mjs';
 export const TOPOLOGIES = /** @type {const} */ (['single', 'redlock', 'memory']);
 
 /** What the callers of a run may do. A key of its own kind is only there if that kind is allowed. */
-export const DEEDS = /** @type {const} */ ([
+export const OPERATIONS = /** @type {const} */ ([
   'plain',
   'fair',
   'nested',
@@ -62,7 +62,7 @@ const CYCLE = 8;
 
 /**
  * @typedef {typeof TOPOLOGIES[number]} Topology
- * @typedef {typeof DEEDS[number] | 'coalesce' | 'trouble' | 'slow payment'} Deed
+ * @typedef {typeof OPERATIONS[number] | 'coalesce' | 'interruption' | 'slow payment'} Operation
  *
  * @typedef {object} Fault
  * @property {number} at in ms
@@ -78,12 +78,12 @@ const CYCLE = 8;
  * @property {number} clients
  * @property {number} callers of each client
  * @property {number} keys
- * @property {Deed[]} deeds
+ * @property {Operation[]} operations
  * @property {number[]} ttls the leases that callers ask for, in ms
  * @property {number} slow the part of the messages that is held up
  * @property {number} slowMs
- * @property {number} deaf the part of the grants that are told some seconds late, when others may have the lock
- * @property {number} wrong how wrong the clocks are, from 0 to 1
+ * @property {number} lateGrants the part of the grants that are told some seconds late, when others may have the lock
+ * @property {number} clockError how wrong the clocks are, from 0 to 1
  * @property {number} aheadMs how far the counter of the tokens is ahead of the servers' clocks, as after a failover
  * @property {Fault[]} faults
  * @property {import('./tasks/plan.mjs').TaskPlan} [task]
@@ -91,7 +91,7 @@ const CYCLE = 8;
  */
 
 /**
- * The plan of a seed. Each has only some of the deeds and faults, so that each gets its share of the runs in which
+ * The plan of a seed. Each has only some of the operations and faults, so that each gets its share of the runs in which
  * nothing else is in its way.
  *
  * @param {number} seed
@@ -103,7 +103,7 @@ export function planOf(seed, topology = topologyOf(seed)) {
   const random = randomOf(seed);
   const from = (/** @type {number} */ min, /** @type {number} */ max) => min + Math.floor(random() * (max - min + 1));
   const isPossible = (/** @type {string} */ name) => topology !== 'redlock' || !ONLY_SINGLE.includes(name);
-  const deeds = DEEDS.filter((deed) => isPossible(deed) && random() < 0.25);
+  const operations = OPERATIONS.filter((operation) => isPossible(operation) && random() < 0.25);
   const ms = from(1_000, 8_000);
   const known = FAULTS.filter((kind) => (topology === 'memory' ? IN_MEMORY.includes(kind) : isPossible(kind)));
   /** @type {Fault['kind'][]} */
@@ -124,24 +124,30 @@ export function planOf(seed, topology = topologyOf(seed)) {
     clients: from(2, 4),
     callers: from(1, 5),
     keys: from(1, 2),
-    deeds: deeds.length > 0 ? deeds : ['plain'],
+    operations: operations.length > 0 ? operations : ['plain'],
     ttls: TTLS.slice(from(0, 3)).slice(0, from(1, 3)),
     slow: random() < 0.5 ? 0 : random() * 0.1,
     slowMs: [20, 300, 1_500][from(0, 2)] ?? 0,
-    deaf: random() < 0.6 ? 0 : random() * 0.3,
-    wrong: random() < 0.5 ? 0 : 1,
+    lateGrants: random() < 0.6 ? 0 : random() * 0.3,
+    clockError: random() < 0.5 ? 0 : 1,
     // The replica that takes over would not know the newest tokens, and its clock doesn't make up for that.
     aheadMs: random() < 0.8 || kinds.includes('failover') ? 0 : 10_000,
     faults: faults.sort((one, other) => one.at - other.at),
   };
   // Drawn last, so that it doesn't change the rest of the plans whose seeds the tests name.
-  if (random() < 0.25) plan.deeds.push('coalesce');
-  if (faults.length === 0 && plan.slow === 0 && random() < 0.5) plan.deeds.push('trouble');
+  if (random() < 0.25) plan.operations.push('coalesce');
+  if (faults.length === 0 && plan.slow === 0 && random() < 0.5) plan.operations.push('interruption');
   else if (topology !== 'memory' && random() < 0.25) {
     addRefusals(plan.faults, [from(0, ms), from(0, ms)], random);
-    if (isPossible('idempotent')) plan.deeds.push('slow payment');
+    if (isPossible('idempotent')) plan.operations.push('slow payment');
   }
   return plan;
+}
+
+/** Reads a printed plan, also one with the names that releases up to 1.0.0-rc.2 used. @param {string} text @returns {Plan} */
+export function parsePlan(text) {
+  const { deeds, deaf, wrong, ...plan } = JSON.parse(text.replace('"trouble"', '"interruption"'));
+  return { operations: deeds, lateGrants: deaf, clockError: wrong, ...plan };
 }
 
 /**

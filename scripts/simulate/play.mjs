@@ -16,7 +16,7 @@ const SETTLED_MS = 60_000;
  * @property {number} acquired
  * @property {string[]} ticks the result of each, if the plan has a scheduled task
  * @property {number} digest of the history
- * @property {string[]} story
+ * @property {string[]} trace
  */
 
 /**
@@ -24,7 +24,7 @@ const SETTLED_MS = 60_000;
  *
  * @param {import('./library.mjs').Library} library
  * @param {import('./plan.mjs').Plan} plan
- * @param {boolean} [records] writes down the story
+ * @param {boolean} [records] writes down the trace
  * @returns {Promise<Outcome>}
  */
 export async function play(library, plan, records) {
@@ -36,7 +36,7 @@ export async function play(library, plan, records) {
   process.on('unhandledRejection', unhandled);
   const isBroken = () => violations.length > 0;
   try {
-    for (let number = 0; number < plan.clients; number++) world.populate();
+    for (let number = 0; number < plan.clients; number++) world.startNode();
     inject(world);
     await scheduler.run(plan.ms, isBroken);
     if (world instanceof TaskWorld || world instanceof DeploymentWorld) ticks = await world.settle();
@@ -47,7 +47,7 @@ export async function play(library, plan, records) {
     process.off('unhandledRejection', unhandled);
     world.uninstall();
   }
-  return { violations, ticks, acquired: ledger.acquired, digest: world.digest, story: world.story?.lines ?? [] };
+  return { violations, ticks, acquired: ledger.acquired, digest: world.digest, trace: world.trace?.lines ?? [] };
 }
 
 /** Everybody gets what they still wait for, and nothing is left behind. @param {World} world */
@@ -55,8 +55,8 @@ async function finish(world) {
   const { scheduler, violations } = world;
   world.isOver = true;
   heal(world);
-  world.story?.tell('nothing new begins, and what was broken works again');
-  const all = [...world.stations, ...world.leaving];
+  world.trace?.add('nothing new begins, and what was broken works again');
+  const all = [...world.nodes, ...world.leaving];
   const isIdle = () => violations.length > 0 || all.every(({ busy }) => busy.size === 0);
   await scheduler.run(scheduler.now + FINISH_MS, isIdle);
   for (const { busy } of all) {

@@ -105,27 +105,27 @@ export class RecoveryRules {
    */
   #after(ms, machine, { applies, counts = () => true, due }) {
     const { world } = this;
-    const { scheduler, plan, stations } = world;
+    const { scheduler, plan, nodes } = world;
     const roundTripMs = plan.slow > 0 ? 2 * plan.slowMs : 0;
     // Where any command may time out, no deadline holds.
     if (world.store || roundTripMs > TIMEOUT_MS) return;
     let since = scheduler.now;
     const poll = () => {
       const { now } = scheduler;
-      if (world.isClosing || !stations.some((each) => each.machine === machine) || !applies()) return;
+      if (world.isClosing || !nodes.some((each) => each.machine === machine) || !applies()) return;
       since = counts() && this.#canReachRedis(machine) ? Math.max(since, world.faultAt) : now;
       if (now - since > ms + 2 * roundTripMs) due();
-      else scheduler.schedule(world.nature, PHASE.arrival, now + POLL_MS, poll);
+      else scheduler.schedule(world.environment, PHASE.arrival, now + POLL_MS, poll);
     };
     poll();
   }
 
   /** @param {Machine} machine */
   #canReachRedis(machine) {
-    const { scheduler, servers, network, troubledUntil } = this.world;
+    const { scheduler, servers, network, interruptedUntil } = this.world;
     const { now } = scheduler;
     return (
-      Math.max(machine.stoppedUntil, troubledUntil) <= now &&
+      Math.max(machine.stoppedUntil, interruptedUntil) <= now &&
       servers.every((server) => server.isUp && server.machine.stoppedUntil <= now) &&
       ![...network.lines].some((line) => line.machine === machine && line.heldUntil > now)
     );

@@ -1,6 +1,6 @@
 import { zero } from '../lib/campaign/figures.mjs';
 import { loadLibrary } from './library.mjs';
-import { planOf } from './plan.mjs';
+import { parsePlan, planOf } from './plan.mjs';
 import { play } from './play.mjs';
 import { shrink } from './shrink.mjs';
 import { taskPlanOf } from './tasks/plan.mjs';
@@ -13,7 +13,7 @@ import { taskPlanOf } from './tasks/plan.mjs';
 /** How often it says how far it is, in ms. */
 const SAYS_MS = 10_000;
 
-/** How much of the story is printed: its end, where something is broken. */
+/** How much of the trace is printed: its end, where something is broken. */
 const LINES = 150;
 
 /**
@@ -76,7 +76,7 @@ async function search({ library, seed, ms, seeds = Infinity, ticks, topology, sa
 export async function run({ plan, library: folder, json, ...options }, said) {
   const library = await loadLibrary(folder);
   if (plan !== undefined) {
-    const violations = await tell(library, JSON.parse(plan), said);
+    const violations = await replay(library, parsePlan(plan), said);
     return [
       zero(
         'broken rules',
@@ -105,17 +105,17 @@ function tickFigures(ticks) {
 
 /** @param {Library} library @param {{ plan: Plan, kind: string }} broken @param {(line: string) => void} said */
 async function explain(library, { plan, kind }, said) {
-  said(`Seed ${plan.seed} breaks a rule. Looking for a shorter story…`);
+  said(`Seed ${plan.seed} breaks a rule. Looking for a shorter trace…`);
   const smallest = await shrink(library, plan, kind);
-  await tell(library, smallest, said);
-  said(`This story again: npm run simulate -- --plan '${JSON.stringify(smallest)}'`);
+  await replay(library, smallest, said);
+  said(`This trace again: npm run simulate -- --plan '${JSON.stringify(smallest)}'`);
   const mode = (plan.task ?? plan.deployments) ? '--ticks 1' : `--topology ${plan.topology}`;
   said(`The whole of it: npm run simulate -- --seed ${plan.seed} --seeds 1 ${mode}`);
 }
 
 /** Plays a plan, and tells how it ends. @param {Library} library @param {Plan} plan @param {(line: string) => void} said */
-async function tell(library, plan, said) {
-  const { violations, story } = await play(library, plan, true);
-  for (const line of story.slice(-LINES)) said(line);
+async function replay(library, plan, said) {
+  const { violations, trace } = await play(library, plan, true);
+  for (const line of trace.slice(-LINES)) said(line);
   return violations;
 }

@@ -13,7 +13,7 @@ import { ALONE, ENTERED, Violation } from './ledger.mjs';
  * @property {Entry[]} entries
  */
 
-/** Takes a lock and lets other processes into it. @param {Caller} caller @param {import('./deeds.mjs').Asked} asked */
+/** Takes a lock and lets other processes into it. @param {Caller} caller @param {import('./operations.mjs').Request} request */
 export async function share(caller, { key, ttl, options }) {
   await enter(caller, { ttl, entries: [] }, caller.client.acquire(key, options));
 }
@@ -27,9 +27,9 @@ async function enter(caller, shared, entering) {
   const lock = await entering;
   entry.enteredAt = world.scheduler.now;
   let keeps = false;
-  await caller.stay(lock, isGuest ? ENTERED : ALONE, async () => {
+  await caller.criticalSection(lock, isGuest ? ENTERED : ALONE, async () => {
     // All processes may have left before the next one has started.
-    if (lock.held && world.stations.length > 0 && (!isGuest || caller.random() < 0.3)) {
+    if (lock.held && world.nodes.length > 0 && (!isGuest || caller.random() < 0.3)) {
       keeps = caller.random() < 0.5;
       const text = lock.serialize(keeps ? { keep: 200 } : {});
       for (let count = caller.any([1, 1, 2]); count > 0; count--) invite(caller, shared, text);
@@ -43,7 +43,7 @@ async function enter(caller, shared, entering) {
 function invite(caller, shared, text) {
   const { world, name } = caller;
   const delay = caller.random() < 0.2 ? caller.random() * 20 : 0;
-  world.visit(caller.any(world.stations), `a guest of ${name}`, async (guest) => {
+  world.visit(caller.any(world.nodes), `a guest of ${name}`, async (guest) => {
     if (delay > 0) await world.sleep(delay);
     await enter(guest, shared, guest.client.join(text, { ttl: shared.ttl }));
   });
@@ -63,7 +63,7 @@ async function releaseWithKeep({ world, name }, lock, own, { entries }) {
   );
   const outcome = await lock.release();
   world.note(8, () => `${name} releases "${key}" with keep: ${outcome}`);
-  if (fencingToken < ledger.doomedBelow || scheduler.now >= heldUntil) return;
+  if (fencingToken < ledger.lostBelow || scheduler.now >= heldUntil) return;
   const mayHaveJoined = entries.some((other) => other !== own && other.enteredAt > own.askedAt);
   if (outcome === 'kept' && hasJoined) {
     world.violated(new Violation('keep', `${name} keeps "${key}" locked, although somebody has joined`));

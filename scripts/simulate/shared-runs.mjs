@@ -8,7 +8,7 @@ class EndedLate extends Error {}
  * not wait for their end.
  *
  * @param {import('./callers.mjs').Caller} caller
- * @param {import('./deeds.mjs').Asked} asked
+ * @param {import('./operations.mjs').Request} request
  */
 export async function coalesce(caller, { key, options }) {
   const { world, name } = caller;
@@ -19,7 +19,9 @@ export async function coalesce(caller, { key, options }) {
   const work = async (/** @type {import('nestjs-redis-lock').LockHandle} */ lock) => {
     isMine = true;
     const startedAt = world.scheduler.now;
-    await caller.stay(lock, ALONE, async () => world.sleep(caller.random() * (caller.random() < 0.15 ? 600 : 3)));
+    await caller.criticalSection(lock, ALONE, async () =>
+      world.sleep(caller.random() * (caller.random() < 0.15 ? 600 : 3)),
+    );
     if (!lock.signal.aborted) return startedAt;
     await world.sleep(10);
     throw new EndedLate(name);

@@ -9,7 +9,7 @@ import { play } from './play.mjs';
 const TRIES = 12;
 
 /**
- * Looks for a smaller plan that breaks the same kind of rule: fewer clients, callers, keys, deeds and faults, and less time.
+ * Looks for a smaller plan that breaks the same kind of rule: fewer clients, callers, keys, operations and faults, and less time.
  * It always finds the same one.
  *
  * @param {Library} library
@@ -40,18 +40,20 @@ export async function shrink(library, plan, kind, most = 300) {
 
 /** The plans that lack one thing, those that lack most first. @param {Plan} plan @returns {Generator<Plan>} */
 function* smallerThan(plan) {
-  const { ms, clients, callers, keys, deeds, ttls, slow, deaf, wrong, aheadMs, faults } = plan;
+  const { ms, clients, callers, keys, operations, ttls, slow, lateGrants, clockError, aheadMs, faults } = plan;
   if (faults.length > 1) yield { ...plan, faults: faults.slice(0, faults.length >> 1) };
   if (faults.length > 1) yield { ...plan, faults: faults.slice(faults.length >> 1) };
   if (ms > 100) yield { ...plan, ms: ms >> 1, faults: faults.filter(({ at }) => at < ms >> 1) };
   for (const [index] of faults.entries()) yield { ...plan, faults: faults.filter((_, other) => other !== index) };
-  if (deeds.length > 1) for (const deed of deeds) yield { ...plan, deeds: deeds.filter((other) => other !== deed) };
+  if (operations.length > 1)
+    for (const operation of operations)
+      yield { ...plan, operations: operations.filter((other) => other !== operation) };
   if (ttls.length > 1) for (const ttl of ttls) yield { ...plan, ttls: [ttl] };
   if (clients > 1) yield { ...plan, clients: clients - 1 };
   if (callers > 1) yield { ...plan, callers: callers - 1 };
   if (keys > 1) yield { ...plan, keys: keys - 1 };
   if (slow > 0) yield { ...plan, slow: 0 };
-  if (deaf > 0) yield { ...plan, deaf: 0 };
-  if (wrong > 0) yield { ...plan, wrong: 0 };
+  if (lateGrants > 0) yield { ...plan, lateGrants: 0 };
+  if (clockError > 0) yield { ...plan, clockError: 0 };
   if (aheadMs > 0) yield { ...plan, aheadMs: 0 };
 }

@@ -52,7 +52,7 @@ export class SimulatedRedis extends EventEmitter {
   #line;
   #attempts = 0;
   #isClosing = false;
-  /** @type {import('../world/scheduler.mjs').Happening | undefined} */
+  /** @type {import('../world/scheduler.mjs').ScheduledEvent | undefined} */
   #retry;
 
   /**

@@ -14,7 +14,7 @@ export function install(time, scheduler, random) {
   const before = Object.getOwnPropertyDescriptors(time);
   const setTimeout = (/** @type {() => void} */ callback, /** @type {number} */ ms = 1) =>
     scheduler.schedule(scheduler.machine, PHASE.timer, scheduler.dueIn(scheduler.machine, ms), callback, ms);
-  const clear = (/** @type {import('./scheduler.mjs').Happening | undefined} */ timer) => void timer?.close();
+  const clear = (/** @type {import('./scheduler.mjs').ScheduledEvent | undefined} */ timer) => void timer?.close();
   const replaced = {
     now: () => scheduler.machine.monotonicAt(scheduler.now),
     wallNow: () => Math.floor(scheduler.machine.wallAt(scheduler.now)),

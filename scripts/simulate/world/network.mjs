@@ -11,7 +11,7 @@ import { PHASE } from './scheduler.mjs';
 const TRIP_MS = { min: 0.05, max: 0.4 };
 
 /** How long a published message may be held up, in ms. */
-const DEAF_MS = 6_000;
+const LATE_GRANT_MS = 6_000;
 
 /** How long it takes until a server notices a closed connection, in ms, at most. */
 const NOTICES_MS = 20;
@@ -23,7 +23,7 @@ export class Network {
   /** The part of the messages that are held up, and for how long, in ms, at most. */
   slow = { share: 0, ms: 0 };
   /** The part of the published messages that are held up for seconds, with all behind them. */
-  deaf = 0;
+  lateGrants = 0;
   /** What is added to every round trip, in ms. */
   latencyMs = 0;
   /** @type {Set<(line: Line, to: Machine) => boolean>} */
@@ -31,8 +31,8 @@ export class Network {
   /** What waits for a partition to end, in order. @type {{ line: Line, to: Machine, arrived: () => void }[]} */
   #held = [];
 
-  /** @type {import('../story.mjs').Story | undefined} */
-  story;
+  /** @type {import('../trace.mjs').Trace | undefined} */
+  trace;
   /** Sees each reply that reaches a client. @type {((line: Line, reply: unknown) => void) | undefined} */
   onReply;
 
@@ -94,8 +94,9 @@ export class Line {
   /** What the server knows it by. */
   #subscriber = {
     hear: (/** @type {string} */ channel, /** @type {string} */ message) => {
-      const { random, deaf, scheduler } = this.network;
-      if (deaf > 0 && random() < deaf) this.#down = Math.max(this.#down, scheduler.now + random() * DEAF_MS);
+      const { random, lateGrants, scheduler } = this.network;
+      if (lateGrants > 0 && random() < lateGrants)
+        this.#down = Math.max(this.#down, scheduler.now + random() * LATE_GRANT_MS);
       this.#toClient(() => this.hear(channel, message));
     },
   };
@@ -134,7 +135,7 @@ export class Line {
         if (isRefusal(error)) throw error;
         answer = error;
       }
-      this.network.story?.answered(this, name, args, answer);
+      this.network.trace?.answered(this, name, args, answer);
       this.#toClient(() => {
         this.network.onReply?.(this, answer);
         answered(answer);

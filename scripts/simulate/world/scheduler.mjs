@@ -4,7 +4,7 @@ import { Machine } from './machine.mjs';
 export const PHASE = { timer: 0, arrival: 1, immediate: 2 };
 
 /** Something that happens on a machine at a certain time. It is also what the library gets for a timer. */
-export class Happening {
+export class ScheduledEvent {
   isOver = false;
   keepsAlive = true;
 
@@ -67,7 +67,7 @@ export class Happening {
 
 /**
  * Decides what happens next. There is one true time, which only this class knows; each machine has a clock of its own.
- * Everything that a happening causes through promises is over before the next one begins.
+ * Everything that a event causes through promises is over before the next one begins.
  */
 export class Scheduler {
   /** The true time in ms. */
@@ -79,7 +79,7 @@ export class Scheduler {
   failed = (error) => {
     throw error;
   };
-  /** @type {Happening[]} */
+  /** @type {ScheduledEvent[]} */
   #heap = [];
   /** When each of them was put into the heap for. @type {number[]} */
   #times = [];
@@ -100,9 +100,9 @@ export class Scheduler {
 
   /** @param {Machine} machine @param {number} phase @param {number} at @param {() => void} callback @param {number} [ms] */
   schedule(machine, phase, at, callback, ms = 0) {
-    const happening = new Happening(this, machine, phase, at, callback, ms);
-    this.add(happening);
-    return happening;
+    const event = new ScheduledEvent(this, machine, phase, at, callback, ms);
+    this.add(event);
+    return event;
   }
 
   /**
@@ -147,25 +147,25 @@ export class Scheduler {
   /** Runs only the next thing that happens, however late. Returns whether there was one. */
   runNext() {
     this.#goal = Infinity;
-    const happening = this.#take();
-    if (happening) this.#happen(happening);
-    return happening !== undefined;
+    const event = this.#take();
+    if (event) this.#happen(event);
+    return event !== undefined;
   }
 
   #step = () => {
-    const happening = this.#isDone() ? undefined : this.#take();
-    if (!happening) return this.#finish();
-    this.#happen(happening);
+    const event = this.#isDone() ? undefined : this.#take();
+    if (!event) return this.#finish();
+    this.#happen(event);
     // Node runs all microtasks, however many there are, before the next tick that one of them asks for.
     queueMicrotask(this.#next);
   };
 
-  /** @param {Happening} happening */
-  #happen(happening) {
+  /** @param {ScheduledEvent} event */
+  #happen(event) {
     this.happened++;
-    this.machine = happening.machine;
+    this.machine = event.machine;
     try {
-      happening.callback();
+      event.callback();
     } catch (error) {
       this.failed(error);
     }
@@ -196,27 +196,27 @@ export class Scheduler {
     }
   }
 
-  /** @param {Happening} happening */
-  add(happening) {
-    happening.order = ++this.#order;
+  /** @param {ScheduledEvent} event */
+  add(event) {
+    event.order = ++this.#order;
     const [heap, times] = [this.#heap, this.#times];
-    const { at } = happening;
+    const { at } = event;
     let index = heap.length;
     while (index > 0) {
       const parent = (index - 1) >> 1;
-      const above = /** @type {Happening} */ (heap[parent]);
-      if (!isBefore(at, happening, times[parent] ?? 0, above)) break;
+      const above = /** @type {ScheduledEvent} */ (heap[parent]);
+      if (!isBefore(at, event, times[parent] ?? 0, above)) break;
       heap[index] = above;
       times[index] = times[parent] ?? 0;
       index = parent;
     }
-    heap[index] = happening;
+    heap[index] = event;
     times[index] = at;
   }
 
   #removeFirst() {
     const [heap, times] = [this.#heap, this.#times];
-    const last = /** @type {Happening} */ (heap.pop());
+    const last = /** @type {ScheduledEvent} */ (heap.pop());
     const lastAt = times.pop() ?? 0;
     const size = heap.length;
     if (size === 0) return;
@@ -227,13 +227,13 @@ export class Scheduler {
         other < size &&
         isBefore(
           times[other] ?? 0,
-          /** @type {Happening} */ (heap[other]),
+          /** @type {ScheduledEvent} */ (heap[other]),
           times[child] ?? 0,
-          /** @type {Happening} */ (heap[child]),
+          /** @type {ScheduledEvent} */ (heap[child]),
         )
       )
         child = other;
-      const below = /** @type {Happening} */ (heap[child]);
+      const below = /** @type {ScheduledEvent} */ (heap[child]);
       if (!isBefore(times[child] ?? 0, below, lastAt, last)) break;
       heap[index] = below;
       times[index] = times[child] ?? 0;
@@ -244,7 +244,7 @@ export class Scheduler {
   }
 }
 
-/** @param {number} at @param {Happening} one @param {number} otherAt @param {Happening} other */
+/** @param {number} at @param {ScheduledEvent} one @param {number} otherAt @param {ScheduledEvent} other */
 function isBefore(at, one, otherAt, other) {
   if (at !== otherAt) return at < otherAt;
   return one.phase === other.phase ? one.order < other.order : one.phase < other.phase;

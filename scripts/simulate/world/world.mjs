@@ -5,7 +5,7 @@ import { Caller } from '../callers.mjs';
 import { describe, Ledger, Violation } from '../ledger.mjs';
 import { Payments } from '../payments.mjs';
 import { RecoveryRules } from '../recovery-rules.mjs';
-import { Story } from '../story.mjs';
+import { Trace } from '../trace.mjs';
 import { install } from './install.mjs';
 import { Machine } from './machine.mjs';
 import { Network } from './network.mjs';
@@ -16,7 +16,7 @@ import { PHASE, Scheduler } from './scheduler.mjs';
  * @typedef {import('../plan.mjs').Plan} Plan
  * @typedef {import('nestjs-redis-lock').LockClient} LockClient
  *
- * @typedef {object} Station a process with its client; those that share a store in memory are on one machine
+ * @typedef {object} Node a process with its client; those that share a store in memory are on one machine
  * @property {string} name
  * @property {Machine} machine
  * @property {LockClient} client
@@ -27,7 +27,7 @@ import { PHASE, Scheduler } from './scheduler.mjs';
 export const EPOCH_MS = Date.UTC(2026, 0, 1);
 
 /** How wrong the clocks may be: by how much, and how much faster they run than the true time. */
-const WRONG = { ms: 2_000, rate: 0.004 };
+const CLOCK_ERROR = { ms: 2_000, rate: 0.004 };
 
 /** Where the highest token is kept. */
 const FENCE = 'lock:fence';
@@ -38,8 +38,8 @@ const SERVERS = { single: 1, redlock: 5, memory: 0 };
 /** One run: the servers, the clients and everything between them. */
 export class World {
   scheduler = new Scheduler();
-  /** @type {Station[]} */
-  stations = [];
+  /** @type {Node[]} */
+  nodes = [];
   /** @type {Violation[]} */
   violations = [];
   /** Tells two histories apart. */
@@ -51,13 +51,13 @@ export class World {
   faultAt = 0;
   recovery = new RecoveryRules(this);
   isFailingOver = false;
-  /** No caller causes trouble before this, in ms of the true time. */
-  troubledUntil = 0;
+  /** No caller is interrupted before this, in ms of the true time. */
+  interruptedUntil = 0;
   payments = new Payments();
-  /** Processes that are shutting down. @type {Station[]} */
+  /** Processes that are shutting down. @type {Node[]} */
   leaving = [];
   /** Where faults come from. */
-  nature = new Machine('nature');
+  environment = new Machine('environment');
   #machines = 0;
   #guests = 0;
 
@@ -66,12 +66,12 @@ export class World {
     this.library = library;
     this.plan = plan;
     /** What happened, if somebody wants to read it. */
-    this.story = records ? new Story(this.scheduler, library.scripts) : undefined;
+    this.trace = records ? new Trace(this.scheduler, library.scripts) : undefined;
     this.random = randomOf(plan.seed ^ 0x5eed);
     this.network = new Network(this.scheduler, this.random);
     this.network.slow = { share: plan.slow, ms: plan.slowMs };
-    this.network.deaf = plan.deaf;
-    this.network.story = this.story;
+    this.network.lateGrants = plan.lateGrants;
+    this.network.trace = this.trace;
     this.network.onReply = (line, reply) => this.recovery.received(line, reply);
     this.ledger = new Ledger(this.scheduler, (violation) => this.violated(violation));
     this.scheduler.failed = (error) => this.violated(new Violation('uncaught', describe(error)));
@@ -91,31 +91,31 @@ export class World {
   /** @param {string} name */
   newMachine(name) {
     const { random } = this;
-    const off = () => this.plan.wrong * (2 * random() - 1);
+    const off = () => this.plan.clockError * (2 * random() - 1);
     return new Machine(name, {
-      rate: 1 + off() * WRONG.rate,
+      rate: 1 + off() * CLOCK_ERROR.rate,
       startedMs: 1_000 + Math.floor(random() * 1e6),
-      wallMs: EPOCH_MS + off() * WRONG.ms,
+      wallMs: EPOCH_MS + off() * CLOCK_ERROR.ms,
       lateMs: 0.01 + random() * 0.5,
     });
   }
 
   /** Starts a process with its callers. */
-  populate() {
+  startNode() {
     if (this.isOver) return;
     const name = `client ${++this.#machines}`;
     const machine = this.home ?? this.newMachine(name);
     this.on(machine, () => {
-      const station = { name, machine, client: this.#connect(name), busy: new Set() };
-      this.stations.push(station);
-      this.begin(station);
+      const node = { name, machine, client: this.#connect(name), busy: new Set() };
+      this.nodes.push(node);
+      this.begin(node);
     });
   }
 
-  /** What a process does once it has its client. @param {Station} station */
-  begin(station) {
+  /** What a process does once it has its client. @param {Node} node */
+  begin(node) {
     for (let number = 1; number <= this.plan.callers; number++) {
-      void new Caller(this, station, `${station.name}, caller ${number}`).live();
+      void new Caller(this, node, `${node.name}, caller ${number}`).live();
     }
   }
 
@@ -131,7 +131,7 @@ export class World {
       logger: {
         warn: (/** @type {string} */ message) => {
           this.recovery.logged(message);
-          this.story?.tell(`${name} logs: ${message}`);
+          this.trace?.add(`${name} logs: ${message}`);
         },
       },
     };
@@ -146,23 +146,23 @@ export class World {
     });
   }
 
-  /** Does something in another process. @param {Station} station @param {string} name @param {(guest: Caller) => Promise<void>} act */
-  visit(station, name, act) {
+  /** Does something in another process. @param {Node} node @param {string} name @param {(guest: Caller) => Promise<void>} act */
+  visit(node, name, act) {
     const { scheduler } = this;
-    const guest = new Caller(this, station, `${name} (${++this.#guests})`);
-    station.busy.add(guest.name);
-    const begin = () => void guest.do(async () => act(guest)).then(() => station.busy.delete(guest.name));
-    scheduler.schedule(station.machine, PHASE.arrival, scheduler.now + this.random(), begin);
+    const guest = new Caller(this, node, `${name} (${++this.#guests})`);
+    node.busy.add(guest.name);
+    const begin = () => void guest.do(async () => act(guest)).then(() => node.busy.delete(guest.name));
+    scheduler.schedule(node.machine, PHASE.arrival, scheduler.now + this.random(), begin);
   }
 
   /** What a server knows may be wrong from now on. @param {RedisServer} server */
-  doom(server) {
+  allowLoss(server) {
     server.tick(this.scheduler.now);
     const { data } = server;
     // Some numbers are reserved with each token.
     const highest = Math.max(data.nowUs, Number(data.GET(FENCE))) + 64;
-    this.ledger.doom(Math.max(this.ledger.doomedBelow, highest));
-    this.payments.doom();
+    this.ledger.allowLoss(Math.max(this.ledger.lostBelow, highest));
+    this.payments.allowLoss();
   }
 
   /** Where the code that runs now belongs. */
@@ -178,17 +178,17 @@ export class World {
     });
   }
 
-  /** Adds to the digest of the history, and to the story if that is written. @param {number} what @param {() => string} line */
+  /** Adds to the digest of the history, and to the trace if that is written. @param {number} what @param {() => string} line */
   note(what, line) {
     const { now } = this.scheduler;
     this.digest = Math.imul(this.digest ^ Math.floor(now * 1_000), 0x01000193);
     this.digest = Math.imul(this.digest ^ (what % 2 ** 32), 0x01000193) >>> 0;
-    this.story?.tell(line());
+    this.trace?.add(line());
   }
 
   /** @param {Violation} violation */
   violated(violation) {
     this.violations.push(violation);
-    this.story?.tell(`BROKEN: ${violation.message}`);
+    this.trace?.add(`BROKEN: ${violation.message}`);
   }
 }

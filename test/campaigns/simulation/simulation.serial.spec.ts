@@ -22,7 +22,7 @@ describe('npm run simulate', () => {
     expect(figures['history']).not.toEqual(one.figures['history']);
   }, 120_000);
 
-  test('prints a broken rule as a short story that can be replayed', async () => {
+  test('prints a broken rule as a short trace that can be replayed', async () => {
     const copy = await PatchedCopy.make([RULES.onlyOwnersRelease.patch]);
     const { folder } = copy;
     const { code, out } = await simulateSeeds(60, 300, '--topology', 'single', '--library', folder);
@@ -34,7 +34,7 @@ describe('npm run simulate', () => {
     const [broken = ''] = /BROKEN: .*/.exec(out) ?? [];
     expect(broken).toMatch(/has "\w+" while client \d, caller \d .* still has it/);
     expect(again.out).toContain(broken);
-    // Without the fault, the same story ends well.
+    // Without the fault, the same trace ends well.
     expect(await simulate('--plan', plan)).toMatchObject({ code: 0 });
   }, 120_000);
 });

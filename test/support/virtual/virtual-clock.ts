@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers';
 import { time } from '../../../libs/redis-lock/src/shared/time.js';
 import { install } from '../../../scripts/simulate/world/install.mjs';
 import { Machine } from '../../../scripts/simulate/world/machine.mjs';
-import { PHASE, Scheduler, type Happening } from '../../../scripts/simulate/world/scheduler.mjs';
+import { PHASE, Scheduler, type ScheduledEvent } from '../../../scripts/simulate/world/scheduler.mjs';
 
 /** The async resources that continue code without the scheduler. */
 const CONTINUATIONS = new Set(['PROMISE', 'TickObject', 'Microtask']);
@@ -25,7 +25,7 @@ export class VirtualClock extends Scheduler {
   readonly home = newMachine('the test');
   /** What timers and messages have thrown, and uses of real time. */
   readonly errors: unknown[] = [];
-  private readonly sleeps = new WeakSet<Happening>();
+  private readonly sleeps = new WeakSet<ScheduledEvent>();
   private readonly restorers: (() => void)[] = [];
   private isDue = false;
 
@@ -78,8 +78,8 @@ export class VirtualClock extends Scheduler {
     }
   }
 
-  override add(happening: Happening): void {
-    super.add(happening);
+  override add(event: ScheduledEvent): void {
+    super.add(event);
     this.advanceSoon();
   }
 

@@ -1,13 +1,13 @@
 import { ALONE, ENTERED, isStillOurs, Violation } from './ledger.mjs';
 import { share } from './shared-holds.mjs';
 import { coalesce } from './shared-runs.mjs';
-import { survive } from './trouble.mjs';
+import { survive } from './interruption.mjs';
 
 /**
  * @typedef {import('./callers.mjs').Caller} Caller
  * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
  *
- * @typedef {object} Asked what a caller asks for
+ * @typedef {object} Request what a caller asks for
  * @property {string} key
  * @property {number} ttl
  * @property {{ ttl: number, wait: number }} options
@@ -17,14 +17,14 @@ const PERMITS = 3;
 /** Each reader counts as one of so many, and a writer as all of them. */
 const READERS = 1_000;
 
-/** What callers do. Each may be refused. @type {Record<import('./plan.mjs').Deed, (caller: Caller, asked: Asked) => Promise<void>>} */
-export const DEEDS = {
-  plain: (caller, { key, options }) => caller.client.run(key, (lock) => caller.stay(lock), options),
+/** What callers do. Each may be refused. @type {Record<import('./plan.mjs').Operation, (caller: Caller, request: Request) => Promise<void>>} */
+export const OPERATIONS = {
+  plain: (caller, { key, options }) => caller.client.run(key, (lock) => caller.criticalSection(lock), options),
   fair: (caller, { key, options }) => caller.hold(caller.client.acquire(key, { ...options, fair: true })),
   nested: (caller, { key, options }) => {
-    const again = async () => caller.client.run(key, async (lock) => caller.stay(lock, ENTERED), options);
+    const again = async () => caller.client.run(key, async (lock) => caller.criticalSection(lock, ENTERED), options);
     const inside = async () => (caller.random() < 0.5 ? again() : Promise.all([again(), again()]));
-    return caller.client.run(key, async (lock) => caller.stay(lock, ALONE, inside), options);
+    return caller.client.run(key, async (lock) => caller.criticalSection(lock, ALONE, inside), options);
   },
   join: share,
   several: (caller, { options }) =>
@@ -46,7 +46,7 @@ export const DEEDS = {
     const work = async () => caller.world.sleep(caller.random() < 0.1 ? caller.random() * 1.2 * ttl : 1);
     return caller.hold(caller.client.acquire(key, { ...options, renew: false }), ALONE, work);
   },
-  minHold: rest,
+  minHold: holdAtLeast,
   semaphore: (caller, { options }) => {
     const take = caller.random() < 0.2 ? 2 : 1;
     const pool = caller.client.semaphore('pool', { permits: PERMITS });
@@ -61,35 +61,35 @@ export const DEEDS = {
   },
   elect,
   idempotent: pay,
-  'slow payment': (caller, asked) => pay(caller, asked, async () => caller.world.sleep(caller.random() * 300)),
+  'slow payment': (caller, request) => pay(caller, request, async () => caller.world.sleep(caller.random() * 300)),
   coalesce,
-  trouble: survive,
+  interruption: survive,
 };
 
-/** Asks for separate locks at once, so that their commands are batched. @param {Caller} caller @param {Asked['options']} options */
+/** Asks for separate locks at once, so that their commands are batched. @param {Caller} caller @param {Request['options']} options */
 async function fanOut(caller, options) {
   const keys = ['c', 'd', 'e', 'f', 'g'].filter(() => caller.random() < 0.7);
   await Promise.all(keys.map(async (key) => caller.do(async () => caller.hold(caller.client.acquire(key, options)))));
 }
 
-/** Keeps the key closed after its work. @param {Caller} caller @param {Asked} asked */
-async function rest(caller, { key, options }) {
+/** Keeps the key closed after its work. @param {Caller} caller @param {Request} request */
+async function holdAtLeast(caller, { key, options }) {
   const minHold = 1 + Math.floor(caller.random() * 60);
   const lock = await caller.client.acquire(key, { ...options, minHold });
   const { fencingToken } = lock;
-  await caller.stay(lock);
+  await caller.criticalSection(lock);
   const isKept = (await lock.release()) === 'kept';
   const { ledger, servers, plan } = caller.world;
   // The token is the time of the acquisition, unless the clock was set, or several servers had to agree on it.
   const isTime = servers.length === 1 && servers[0]?.steppedMs === 0 && plan.aheadMs === 0;
-  if (isKept && isTime && fencingToken > ledger.doomedBelow) {
-    ledger.rests(key, Math.floor(fencingToken / 1_000) + minHold);
+  if (isKept && isTime && fencingToken > ledger.lostBelow) {
+    ledger.startCooldown(key, Math.floor(fencingToken / 1_000) + minHold);
   }
 }
 
-/** Stands in an election for a while. @param {Caller} caller @param {Asked} asked */
-async function elect({ client, world, name, random, station: { machine } }, { ttl }) {
-  /** @type {import('./ledger.mjs').Stay | undefined} */
+/** Stands in an election for a while. @param {Caller} caller @param {Request} request */
+async function elect({ client, world, name, random, node: { machine } }, { ttl }) {
+  /** @type {import('./ledger.mjs').Section | undefined} */
   let term;
   const election = client.elect('leader', {
     ttl,
@@ -109,7 +109,7 @@ async function elect({ client, world, name, random, station: { machine } }, { tt
   await election.stop();
 }
 
-/** Does something that must be done once. @param {Caller} caller @param {Asked} asked @param {() => Promise<void>} [charge] */
+/** Does something that must be done once. @param {Caller} caller @param {Request} request @param {() => Promise<void>} [charge] */
 async function pay(caller, { options }, charge) {
   const { world, name } = caller;
   const payment = world.payments.next(caller.random());
@@ -118,11 +118,11 @@ async function pay(caller, { options }, charge) {
   const call = { isSettled: false };
   const work = async (/** @type {LockHandle} */ lock) => {
     isMine = true;
-    if (payment.isStored && !payment.isDoomed) {
+    if (payment.isStored && !payment.mayBeLost) {
       world.violated(new Violation('twice', `${name} does ${key} again, although its result was stored`));
     }
-    if (!payment.isDoomed && isStillOurs(lock)) payment.forgotten?.(`${name} does ${key} again`);
-    await caller.stay(lock, ALONE, charge);
+    if (!payment.mayBeLost && isStillOurs(lock)) payment.forgotten?.(`${name} does ${key} again`);
+    await caller.criticalSection(lock, ALONE, charge);
     payment.forgotten = world.recovery.finished(name, lock, call);
     return payment.done(name);
   };

@@ -7,7 +7,7 @@ const INSTANCE = /[\w.-]+-\d+-[0-9a-f]{32}/g;
 const SILENT = ['SCRIPT', 'INFO', 'time'];
 
 /** What happened in a run, one line each, for somebody who wants to understand it. */
-export class Story {
+export class Trace {
   /** @type {string[]} */
   lines = [];
   /** The machines, by what their clients call themselves. @type {Map<string, string>} */
@@ -20,7 +20,7 @@ export class Story {
   }
 
   /** @param {string} line */
-  tell(line) {
+  add(line) {
     const readable = line.replace(INSTANCE, (instance) => this.#names.get(instance) ?? instance);
     this.lines.push(`${this.scheduler.now.toFixed(2).padStart(10)} ms  ${readable}`);
   }
@@ -44,6 +44,6 @@ export class Story {
       ? `${script} ${args.slice(2, 2 + count)[0]}, ${args.slice(2 + count).join(' ')}`
       : `${name} ${args.join(' ')}`;
     const said = answer instanceof Error ? answer.message : inspect(answer, { breakLength: Infinity });
-    this.tell(`${machine.name} asked ${server.machine.name} to ${what.slice(0, 200)} → ${said}`);
+    this.add(`${machine.name} asked ${server.machine.name} to ${what.slice(0, 200)} → ${said}`);
   }
 }
