@@ -38,7 +38,7 @@ export class DeploymentLedger {
   #downUntil = -1;
   #removedAt = -1;
   /** No run may begin before this, whichever of the deployed versions starts it. */
-  #restsUntil = 0;
+  #cooldownUntil = 0;
 
   /** @param {() => number} now the true time @param {(violation: Violation) => void} found */
   constructor(now, found) {
@@ -59,20 +59,20 @@ export class DeploymentLedger {
   /** A node has a version, which may cut the cooldown to its own. @param {Version} version */
   deployed({ kind, period }) {
     const ownMs = kind === 'interval' ? 0.9 * period : 0;
-    this.#restsUntil = Math.min(this.#restsUntil, (this.#runs.at(-1)?.from ?? 0) + ownMs);
+    this.#cooldownUntil = Math.min(this.#cooldownUntil, (this.#runs.at(-1)?.from ?? 0) + ownMs);
   }
 
   /** @param {Version} version @param {Version[]} live @param {number | undefined} tick @param {number} attempt */
   began(version, live, tick, attempt) {
     const from = this.now();
-    if (from < this.#restsUntil - COMMANDS_MS) this.#broken('twice', 'an interval runs twice in one period');
+    if (from < this.#cooldownUntil - COMMANDS_MS) this.#broken('twice', 'an interval runs twice in one period');
     if (tick !== undefined && attempt === 1 && this.#runs.some((run) => run.tick === tick)) {
       this.#broken('twice', `tick ${tick} runs again`);
     }
     /** @type {Run} */
     const run = { from, to: Infinity, tick, isLast: attempt >= (version.options.attempts ?? 1) };
     this.#runs.push(run);
-    this.#restsUntil = Infinity;
+    this.#cooldownUntil = Infinity;
     for (const each of [version, ...live]) this.deployed(each);
     return run;
   }
@@ -100,7 +100,7 @@ export class DeploymentLedger {
   }
 
   /** Every node has made a call within one period. @param {number} remainingMs of the cooldown that Redis has now */
-  rests(remainingMs) {
+  startCooldown(remainingMs) {
     if (this.calm?.state !== 'up') return;
     const { version, since } = this.calm;
     const ownMs = cooldownOf(version);

@@ -3,7 +3,7 @@ import { World } from '../world/world.mjs';
 import { DeploymentLedger, SKEW_MS } from './deployment-ledger.mjs';
 
 /**
- * @typedef {import('../world/world.mjs').Station} Station
+ * @typedef {import('../world/world.mjs').Node} Node
  * @typedef {import('./deployment-plan.mjs').Version} Version
  * @typedef {{ version: Version, isDeleted: boolean, guarded?: () => Promise<unknown> }} App
  */
@@ -20,9 +20,9 @@ const TAKE_OVER_MS = 15_000;
 
 /** A world in which the task changes: other schedules and options are deployed node by node, and jobs are deleted. */
 export class DeploymentWorld extends World {
-  /** It keeps every task, so that the history doesn't depend on the garbage collector. @type {Map<Station, App>} */
+  /** It keeps every task, so that the history doesn't depend on the garbage collector. @type {Map<Node, App>} */
   #apps = new Map();
-  /** A client without the task, as on the command line. @type {Station | undefined} */
+  /** A client without the task, as on the command line. @type {Node | undefined} */
   #monitor;
   /** What a node that starts now runs. */
   #version;
@@ -49,22 +49,22 @@ export class DeploymentWorld extends World {
         return expire(key, ms);
       };
     }
-    this.populate();
+    this.startNode();
   }
 
-  /** @override @param {Station} station */
-  begin(station) {
+  /** @override @param {Node} node */
+  begin(node) {
     if (this.#monitor) {
-      station.machine.wallMs += (2 * this.random() - 1) * SKEW_MS;
+      node.machine.wallMs += (2 * this.random() - 1) * SKEW_MS;
       const app = { version: this.#version, isDeleted: false };
-      this.#apps.set(station, app);
+      this.#apps.set(node, app);
       this.calls.deployed(app.version);
-      void this.#schedule(station, app);
+      void this.#schedule(node, app);
     } else {
-      this.#monitor = station;
-      this.leaving.push(...this.stations.splice(this.stations.indexOf(station), 1));
-      void this.#watch(station);
-      void this.#deploy(station);
+      this.#monitor = node;
+      this.leaving.push(...this.nodes.splice(this.nodes.indexOf(node), 1));
+      void this.#watch(node);
+      void this.#deploy(node);
     }
   }
 
@@ -78,7 +78,7 @@ export class DeploymentWorld extends World {
     return calls.results;
   }
 
-  /** @param {Station} monitor */
+  /** @param {Node} monitor */
   async #deploy({ client }) {
     const { scheduler, calls, deployments } = this;
     for (const [index, { kind, version, nodeMs, pauseMs, ms }] of deployments.steps.entries()) {
@@ -92,11 +92,11 @@ export class DeploymentWorld extends World {
         await client.pauseTask(NAME, { until: `${pauseMs}ms` });
       }
       calls.calm = undefined;
-      for (const station of index === 0 ? [] : [...this.stations]) {
-        if (kind === 'deploy') this.populate();
+      for (const node of index === 0 ? [] : [...this.nodes]) {
+        if (kind === 'deploy') this.startNode();
         await this.#pass(nodeMs);
-        if (kind.startsWith('delete')) Object.assign(this.#apps.get(station) ?? {}, { isDeleted: true });
-        else this.#shutDown(station);
+        if (kind.startsWith('delete')) Object.assign(this.#apps.get(node) ?? {}, { isDeleted: true });
+        else this.#shutDown(node);
         await this.#pass(nodeMs);
       }
       const isRemoved = kind === 'delete and remove' && (await this.#remove(client));
@@ -105,26 +105,26 @@ export class DeploymentWorld extends World {
       await this.#pass(end - scheduler.now);
       if (kind !== 'all down') continue;
       calls.calm = undefined;
-      for (let count = 0; count < this.plan.clients; count++) this.populate();
+      for (let count = 0; count < this.plan.clients; count++) this.startNode();
     }
   }
 
-  /** Waits for the calls that are under way, and for their retries. @param {Station['client']} client */
+  /** Waits for the calls that are under way, and for their retries. @param {Node['client']} client */
   async #remove(client) {
     await this.#pass(2 * TAKE_OVER_MS);
     // `--library` may name a build without it.
     return !this.isOver && 'removeTask' in client && client.removeTask(NAME);
   }
 
-  /** @param {Station} station */
-  #shutDown(station) {
+  /** @param {Node} node */
+  #shutDown(node) {
     if (this.isOver) return;
-    this.note(0, () => `${station.name} shuts down`);
-    this.leaving.push(...this.stations.splice(this.stations.indexOf(station), 1));
-    this.on(station.machine, () => void station.client.close());
+    this.note(0, () => `${node.name} shuts down`);
+    this.leaving.push(...this.nodes.splice(this.nodes.indexOf(node), 1));
+    this.on(node.machine, () => void node.client.close());
   }
 
-  /** @param {Station} monitor */
+  /** @param {Node} monitor */
   async #watch({ client }) {
     for (await this.sleep(LOOK_MS); !this.isOver; await this.sleep(LOOK_MS)) {
       const { calm } = this.calls;
@@ -132,18 +132,18 @@ export class DeploymentWorld extends World {
       /** @type {import('nestjs-redis-lock').TaskStatus[]} */
       const [status] = await Reflect.get(client, 'taskControl').describe([NAME]);
       if (calm !== this.calls.calm || this.isOver) continue;
-      this.story?.tell(`the monitor sees ${status?.health.state}`);
+      this.trace?.add(`the monitor sees ${status?.health.state}`);
       this.calls.listed(status?.health.state);
-      for (const { data } of this.servers) if (data.HGET(LOCK, '@rest')) this.calls.rests(data.PTTL(LOCK));
+      for (const { data } of this.servers) if (data.HGET(LOCK, '@rest')) this.calls.startCooldown(data.PTTL(LOCK));
     }
   }
 
-  /** Fires the task as a `CronJob` or `setInterval` does. @param {Station} station @param {App} app */
-  async #schedule(station, app) {
+  /** Fires the task as a `CronJob` or `setInterval` does. @param {Node} node @param {App} app */
+  async #schedule(node, app) {
     const { kind, period, lateMs, options } = app.version;
     const { wallNow } = this.library.time;
     const after = (/** @type {number} */ ms) => (kind === 'cron' ? Math.floor(ms / period) * period : ms) + period;
-    const isActive = () => !this.isOver && !app.isDeleted && this.stations.includes(station);
+    const isActive = () => !this.isOver && !app.isDeleted && this.nodes.includes(node);
     const job = {
       cronTime: {
         source: `each ${period} ms`,
@@ -157,8 +157,8 @@ export class DeploymentWorld extends World {
       },
     };
     const schedule = kind === 'cron' ? { job: () => (app.isDeleted ? undefined : job) } : { every: period };
-    const work = async () => this.#work(station, app.version);
-    const guarded = (app.guarded = station.client.guard(NAME, work, { ...options, ...schedule }));
+    const work = async () => this.#work(node, app.version);
+    const guarded = (app.guarded = node.client.guard(NAME, work, { ...options, ...schedule }));
     // A tick can fall between an old node whose clock is behind and a new one whose clock is ahead.
     if (kind === 'cron' && wallNow() % period < 2 * SKEW_MS) this.calls.fired(after(wallNow()) - period);
     for (let next = after(wallNow()); isActive(); next = kind === 'cron' ? after(wallNow()) : next + period) {
@@ -185,20 +185,20 @@ export class DeploymentWorld extends World {
     }
   }
 
-  /** @param {Station} station @param {Version} version */
+  /** @param {Node} node @param {Version} version */
   async #work({ name, machine, busy }, version) {
     const { tick, attempt } = this.library.currentTask();
     const lock = this.library.currentLock();
     const who = `${name}, attempt ${attempt} of tick ${tick}`;
     const isHeld = () => isStillOurs(lock);
     this.note((tick ?? 0) + attempt, () => `${who} begins`);
-    const live = this.stations.flatMap((station) => this.#apps.get(station)?.version ?? []);
+    const live = this.nodes.flatMap((node) => this.#apps.get(node)?.version ?? []);
     const run = this.calls.began(version, live, tick, attempt);
-    const stay = this.ledger.enter({ key: NAME, who, machine, token: lock.fencingToken, ...ALONE, isHeld });
+    const section = this.ledger.enter({ key: NAME, who, machine, token: lock.fencingToken, ...ALONE, isHeld });
     busy.add(who);
     await this.sleep(this.random() * this.deployments.workMs);
     busy.delete(who);
-    this.ledger.leave(stay);
+    this.ledger.leave(section);
     const throws = this.random() < this.deployments.throws;
     this.note(Number(throws), () => `${who} ${throws ? 'throws' : 'returns'}`);
     this.calls.ended(run, !isHeld() ? 'lost' : throws ? 'failed' : 'ok');

@@ -39,12 +39,12 @@ const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume
  */
 export function taskPlanOf(seed) {
   const random = randomOf(seed ^ 0x71c5);
-  const base = { ...planOf(seed, 'single'), callers: 0, keys: 0, deeds: [], ttls: [] };
+  const base = { ...planOf(seed, 'single'), callers: 0, keys: 0, operations: [], ttls: [] };
   if (seed % 3 === 0) {
     const clients = 1 + Math.floor(random() * 3);
     const deployments = deploymentPlanOf(random, clients);
     const ms = deployments.steps.reduce((sum, step) => sum + step.ms, 0);
-    return { ...base, ms, clients, slowMs: 20, deaf: 0, wrong: 0, aheadMs: 0, faults: [], deployments };
+    return { ...base, ms, clients, slowMs: 20, lateGrants: 0, clockError: 0, aheadMs: 0, faults: [], deployments };
   }
   /** @template T @param {readonly T[]} values */
   const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);

@@ -3,7 +3,7 @@ import { ALONE, describe, isStillOurs, Violation } from '../ledger.mjs';
 import { EPOCH_MS, World } from '../world/world.mjs';
 import { TickLedger } from './tick-ledger.mjs';
 
-/** @typedef {import('../world/world.mjs').Station} Station */
+/** @typedef {import('../world/world.mjs').Node} Node */
 /** @typedef {import('../recovery-rules.mjs').Call} Call */
 
 const NAME = 'export';
@@ -52,14 +52,14 @@ export class TaskWorld extends World {
         return set(key, value, ...options);
       };
     }
-    this.on(this.nature, () => void this.#watchForLateTicks());
-    this.on(this.nature, () => void this.#beOnCall());
+    this.on(this.environment, () => void this.#watchForLateTicks());
+    this.on(this.environment, () => void this.#beOnCall());
   }
 
-  /** @override @param {Station} station */
-  begin(station) {
-    const { events } = station.client;
-    events.on('acquired', () => void this.#pausesAtGrant.set(station.name, this.ticks.pauses));
+  /** @override @param {Node} node */
+  begin(node) {
+    const { events } = node.client;
+    events.on('acquired', () => void this.#pausesAtGrant.set(node.name, this.ticks.pauses));
     events.on('missed', ({ firstTick, tick }) => this.ticks.missed(firstTick, tick, this.library.time.wallNow()));
     events.on('exhausted', ({ tick, attempt }) => this.ticks.exhausted(tick, attempt));
     events.on('abandoned', ({ tick, attempt }) => this.ticks.abandoned(tick, attempt));
@@ -69,7 +69,7 @@ export class TaskWorld extends World {
       if (tick !== undefined) this.ticks.of(tick).wasLeft ??= true;
       else if (code === 'LOCK_BUSY') this.ticks.of(latest).wasLeft = false;
     });
-    void this.#schedule(station);
+    void this.#schedule(node);
   }
 
   /** The schedule goes on without faults until each tick of the plan has a result. Returns those results. */
@@ -79,7 +79,7 @@ export class TaskWorld extends World {
     const silent = () => (violations.length > 0 ? undefined : results().find(({ result }) => result === 'silent'));
     heal(this);
     // A deployment or an outage may outlast the plan.
-    const isDown = () => this.stations.length === 0 || this.servers.some(({ isUp, refusal }) => !isUp || refusal);
+    const isDown = () => this.nodes.length === 0 || this.servers.some(({ isUp, refusal }) => !isUp || refusal);
     while ((silent() || !ticks.record || isDown()) && scheduler.now < this.plan.ms + SETTLE_MS)
       await scheduler.run(scheduler.now + LOOK_MS);
     if (!ticks.record) this.violated(new Violation('silent', 'the task never got a record'));
@@ -91,12 +91,12 @@ export class TaskWorld extends World {
     return results().map(({ result }) => result);
   }
 
-  /** Fires the task by the node's wall clock, as a `CronJob` does. @param {Station} station */
-  async #schedule(station) {
+  /** Fires the task by the node's wall clock, as a `CronJob` does. @param {Node} node */
+  async #schedule(node) {
     const { period, options } = this.task;
     const { wallNow } = this.library.time;
     const after = (/** @type {number} */ ms) => (Math.floor(ms / period) + 1) * period;
-    const isActive = () => !this.isOver && this.stations.includes(station);
+    const isActive = () => !this.isOver && this.nodes.includes(node);
     const isOn = () => isActive() && this.scheduler.now >= this.#offUntil;
     const job = {
       cronTime: {
@@ -108,8 +108,8 @@ export class TaskWorld extends World {
         return isOn();
       },
     };
-    const work = async (/** @type {Call | undefined} */ call) => this.#work(station, call);
-    const guarded = station.client.guard(NAME, work, { ...options, job: () => job });
+    const work = async (/** @type {Call | undefined} */ call) => this.#work(node, call);
+    const guarded = node.client.guard(NAME, work, { ...options, job: () => job });
     for (let next = after(wallNow()); isActive();) {
       if (wallNow() >= next) {
         next = after(wallNow());
@@ -141,12 +141,12 @@ export class TaskWorld extends World {
   /** Pauses, resumes and runs the task through any node. After the plan, it keeps trying to end a pause. */
   async #beOnCall() {
     const { period, actions } = this.task;
-    const { scheduler, stations, ticks } = this;
+    const { scheduler, nodes, ticks } = this;
     const { wallNow } = this.library.time;
-    /** @param {number} pick @param {(client: Station['client']) => Promise<unknown>} action */
+    /** @param {number} pick @param {(client: Node['client']) => Promise<unknown>} action */
     const act = (pick, action) => {
-      const station = stations[Math.floor(pick * stations.length)];
-      if (station) this.on(station.machine, () => this.#expect(action(station.client)));
+      const node = nodes[Math.floor(pick * nodes.length)];
+      if (node) this.on(node.machine, () => this.#expect(action(node.client)));
     };
     for (const { at, kind, pick, share } of actions) {
       while (scheduler.now < at && !this.isOver) await this.sleep(Math.min(at - scheduler.now, 30_000));
@@ -171,7 +171,7 @@ export class TaskWorld extends World {
     }
   }
 
-  /** @param {Station} station @param {Call} [call] */
+  /** @param {Node} node @param {Call} [call] */
   async #work({ name, machine, busy }, call) {
     const { tick = NaN, attempt } = this.library.currentTask();
     const lock = this.library.currentLock();
@@ -188,11 +188,11 @@ export class TaskWorld extends World {
         this.ticks.broken('paused', tick, `begins attempt ${attempt} despite a pause`);
       }
     }
-    const stay = this.ledger.enter({ key: NAME, who, machine, token: lock.fencingToken, ...ALONE, isHeld });
+    const section = this.ledger.enter({ key: NAME, who, machine, token: lock.fencingToken, ...ALONE, isHeld });
     busy.add(who);
     await this.sleep(this.random() * this.task.workMs);
     busy.delete(who);
-    this.ledger.leave(stay);
+    this.ledger.leave(section);
     const throws = this.random() < this.task.throws;
     this.note(Number(throws), () => `${who} ${throws ? 'throws' : 'returns'}`);
     const forgotten = this.recovery.finished(who, lock, call);
@@ -203,18 +203,18 @@ export class TaskWorld extends World {
 
   /** With `catchUp`, the latest tick must begin soon once a node is up, Redis answers and no run is in the way. */
   async #watchForLateTicks() {
-    const { scheduler, ticks, stations, servers } = this;
+    const { scheduler, ticks, nodes, servers } = this;
     const { period, options } = this.task;
     for (let possibleSince = 0; options.catchUp && !this.isOver; await this.sleep(LOOK_MS)) {
       const { now } = scheduler;
-      const clocks = stations.map(({ machine }) => machine.wallAt(now));
+      const clocks = nodes.map(({ machine }) => machine.wallAt(now));
       const tick = Math.floor(Math.min(...clocks) / period) * period;
       const fault = this.plan.faults.findLast(({ at }) => at <= now);
       const isDue = tick >= ticks.first && tick > (ticks.record?.tick ?? 0);
       const isYoung = Math.max(...clocks) - tick < options.catchUp;
       // A fault may leave a lease behind.
       const isCalm = !fault || now > Math.max(fault.at + FAULT_MS, this.ledger.refusedUntil) + options.ttl;
-      const isUp = stations.length > 0 && servers.every((server) => server.isUp);
+      const isUp = nodes.length > 0 && servers.every((server) => server.isUp);
       const since = Math.max(possibleSince, now - (Math.min(...clocks) - tick));
       const isPaused = [tick, ...clocks].some((at) => ticks.isPaused(at));
       const isByHand = ticks.record?.runs.some(({ by, ms }) => by && ms === undefined) || ticks.of(tick).completed;
