@@ -23,12 +23,12 @@ const REPEATED = 10;
  * @param {import('./fleet.mjs').Fleet} place.fleet
  * @param {import('./durable-redis.mjs').DurableRedis} place.redis
  * @param {import('../lib/mariadb-server.mjs').MariadbServer} place.mariadb
- * @param {import('./backstage.mjs').Backstage} place.backstage
+ * @param {import('./sale-admin.mjs').SaleAdmin} place.saleAdmin
  * @param {import('./crowd.mjs').Crowd} place.crowd
  * @param {{ fsync: import('./options.mjs').Fsync, ms: number }} options
  * @returns {{ faults: Record<string, Fault>, passed: () => Promise<void> }}
  */
-export function faultsOf({ fleet, redis, mariadb, backstage, crowd }, { fsync, ms }) {
+export function faultsOf({ fleet, redis, mariadb, saleAdmin, crowd }, { fsync, ms }) {
   const background = new Background();
 
   /** One of the nodes that are well. The last one stays so: without a node there is no sale that could go wrong. */
@@ -89,8 +89,8 @@ export function faultsOf({ fleet, redis, mariadb, backstage, crowd }, { fsync, m
       'MariaDB cut off': ofNetwork('mariadb', cut),
       'MariaDB hangs': ofNetwork('mariadb', hang),
       'MariaDB far away': ofNetwork('mariadb', slowDown),
-      'jobs run twice': ofRedis(() => backstage.runAgain(someOrders())),
-      'reservations moved twice': ofRedis(() => backstage.moveAgain(someOrders())),
+      'jobs run twice': ofRedis(() => saleAdmin.runAgain(someOrders())),
+      'reservations moved twice': ofRedis(() => saleAdmin.moveAgain(someOrders())),
     },
     passed: () => background.all(),
   };

@@ -1,6 +1,6 @@
 import { createDatabase } from '../lib/sale/database.mjs';
 import { startMariadb } from '../lib/servers.mjs';
-import { Backstage } from './backstage.mjs';
+import { SaleAdmin } from './sale-admin.mjs';
 import { DurableRedis } from './durable-redis.mjs';
 import { Fleet } from './fleet.mjs';
 
@@ -33,7 +33,7 @@ export async function buildPlace({ fsync, break: part, restarts }, nodes, cleanu
   const env = { REDIS_PREFIX: NAME, NODE_OPTIONS: imports.join(' ') };
   const fleet = await Fleet.start(nodes, { redis: redis.server, mariadb, database }, env, cleanup);
   if (part === 'index') await database.dropIndex();
-  const backstage = await Backstage.open(redis.server.url, NAME);
-  cleanup.add(() => backstage.close());
-  return { redis, mariadb, database, fleet, backstage, queuePrefix: `${NAME}:{sale}` };
+  const saleAdmin = await SaleAdmin.open(redis.server.url, NAME);
+  cleanup.add(() => saleAdmin.close());
+  return { redis, mariadb, database, fleet, saleAdmin, queuePrefix: `${NAME}:{sale}` };
 }

@@ -10,16 +10,16 @@ const QUIET_MS = 2_000;
  * @param {object} where
  * @param {readonly import('../lib/sale/node.mjs').SaleNode[]} where.nodes
  * @param {readonly import('./sales.mjs').Sale[]} where.sales
- * @param {import('./backstage.mjs').Backstage} where.backstage
+ * @param {import('./sale-admin.mjs').SaleAdmin} where.saleAdmin
  * @param {number} withinMs
  * @returns {Promise<Pick<import('./report.mjs').Siege, 'unfinished' | 'gates'>>} what is still under way, and what the gates have
  */
-export async function untilQuiet({ nodes, sales, backstage }, withinMs) {
+export async function untilQuiet({ nodes, sales, saleAdmin }, withinMs) {
   const deadline = performance.now() + withinMs;
   let quietSince = Infinity;
   for (;;) {
     const now = performance.now();
-    const unfinished = await backstage.unfinished();
+    const unfinished = await saleAdmin.unfinished();
     const books = await Promise.allSettled(
       sales.map(async ({ voucherId }, index) => nodes[index % nodes.length]?.books(voucherId)),
     );

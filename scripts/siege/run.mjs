@@ -46,7 +46,7 @@ export async function run(
 ) {
   const { ms, seed, restarts } = options;
   const place = await buildPlace(options, nodes, cleanup);
-  const { redis, database, fleet, backstage } = place;
+  const { redis, database, fleet, saleAdmin } = place;
   const rolling = restarts ? await rollingRestarts(place, restarts, cleanup) : undefined;
   const random = randomOf(seed);
   const sales = new Sales((stock) => newVoucher(database, stock), random, mixed);
@@ -68,7 +68,7 @@ export async function run(
   await crowd.leave();
   await passed();
   said('All is well again. Waiting for what was accepted …');
-  const quiet = await untilQuiet({ nodes: fleet.nodes, sales: sales.all, backstage }, settlesWithinMs);
+  const quiet = await untilQuiet({ nodes: fleet.nodes, sales: sales.all, saleAdmin }, settlesWithinMs);
   await fleet.stop();
   return {
     began,
@@ -82,7 +82,7 @@ export async function run(
     vouchers: await database.rows('SELECT id, stock FROM seckill_voucher'),
     orders: await database.rows('SELECT id, voucherId, userId, status, reason FROM voucher_order'),
     losses: redis.losses,
-    locks: await backstage.stuckLocks(),
+    locks: await saleAdmin.stuckLocks(),
     crashes: fleet.crashes,
     ...quiet,
     ...injected,

@@ -8,8 +8,8 @@ const LONGEST_LEASE_MS = 30_000;
 
 const app = new URL('../../apps/flash-sale/dist/', import.meta.url);
 
-/** What the sale has in Redis, seen and changed from behind. */
-export class Backstage {
+/** Reads and changes the sale's data in Redis directly. */
+export class SaleAdmin {
   #redis;
   #queue;
   #prefix;
@@ -27,7 +27,7 @@ export class Backstage {
   /** @param {string} redisUrl @param {string} prefix */
   static async open(redisUrl, prefix) {
     const { defaultJobOptions } = await import(new URL('queued/orders.queue.js', app).href);
-    return new Backstage(redisUrl, prefix, defaultJobOptions);
+    return new SaleAdmin(redisUrl, prefix, defaultJobOptions);
   }
 
   /**
