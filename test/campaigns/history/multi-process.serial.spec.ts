@@ -3,13 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Network } from '../../../scripts/lib/network.mjs';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
-import { Crowd, type CrowdOptions, type Member, type Outcome } from './crowd.js';
+import { WorkerPool, type WorkerPoolOptions, type Member, type Outcome } from './worker-pool.js';
 import { COUNTER_CLIENT } from '../../../scripts/lib/history/fenced-counter.mjs';
 
 /** No violation, and every process that was not killed has ended by itself, without an error. */
 const FLAWLESS: Outcome = { violations: [], failed: [], errors: '' };
 
-interface Disturbed extends Partial<CrowdOptions> {
+interface Disturbed extends Partial<WorkerPoolOptions> {
   /** What stands between the processes and Redis, by their number; the others have nothing between. */
   readonly proxies?: readonly Network[];
 }
@@ -17,21 +17,21 @@ interface Disturbed extends Partial<CrowdOptions> {
 describeWithRedisServer('The history of several processes has no violation', () => {
   const fixture = LockFixture.use();
 
-  /** A crowd that has come to work, and gets on with it after it was disturbed. */
+  /** A pool that has come to work, and gets on with it after it was disturbed. */
   async function run(
     { proxies = [], ...options }: Disturbed,
-    disturb: (crowd: Crowd) => Promise<void>,
+    disturb: (pool: WorkerPool) => Promise<void>,
   ): Promise<Outcome> {
     const { url } = fixture.server;
     const servers = (process: number): { connection: string } => ({ connection: proxies[process]?.url ?? url });
     const { prefix } = fixture;
-    const crowd = new Crowd({ servers, prefix, counterUrl: url, ...options }, (script, config) =>
+    const pool = new WorkerPool({ servers, prefix, counterUrl: url, ...options }, (script, config) =>
       fixture.process(script, config),
     );
-    await crowd.progress(3, 50);
-    await disturb(crowd);
-    await crowd.progress(3, 50);
-    const outcome = await crowd.finish();
+    await pool.progress(3, 50);
+    await disturb(pool);
+    await pool.progress(3, 50);
+    const outcome = await pool.finish();
     await fixture.expectNothingLeft();
     return outcome;
   }
@@ -53,15 +53,15 @@ describeWithRedisServer('The history of several processes has no violation', () 
   const anyOf = (members: readonly Member[]): Member => members[Math.floor(Math.random() * members.length)] as Member;
 
   /** Everything that can happen to processes and to their ways to Redis, one after the other. */
-  async function disturb(crowd: Crowd, [late, latest]: readonly Network[]): Promise<void> {
-    await crowd.progress(10, 100);
+  async function disturb(pool: WorkerPool, [late, latest]: readonly Network[]): Promise<void> {
+    await pool.progress(10, 100);
     // Longer than a lease, and than a grant that nobody has confirmed.
     for (const ms of [700, 3_300]) {
-      const { process } = anyOf(crowd.members);
+      const { process } = anyOf(pool.members);
       process.kill('SIGSTOP');
       await sleep(ms);
       process.kill('SIGCONT');
-      await crowd.progress(1, 10);
+      await pool.progress(1, 10);
     }
     // Now and then beyond a lease, and beyond the confirmation of a grant.
     const mostly = (often: number, seldom: number) => (): number =>
@@ -70,21 +70,21 @@ describeWithRedisServer('The history of several processes has no violation', () 
     latest?.delay('messages', mostly(50, 5_000));
     latest?.delay('commands', mostly(5, 1_000));
     await breakConnections(10);
-    await crowd.progress(1, 50);
+    await pool.progress(1, 50);
     late?.delay('answers', () => 0);
     latest?.delay('messages', () => 0);
     latest?.delay('commands', () => 0);
-    anyOf(crowd.members).kill();
-    await crowd.progress(3, 50);
+    anyOf(pool.members).kill();
+    await pool.progress(3, 50);
   }
 
   test('without faults', async () => {
-    const outcome = await run({}, async (crowd) => crowd.progress(30, 300));
+    const outcome = await run({}, async (pool) => pool.progress(30, 300));
     expect(outcome).toEqual(FLAWLESS);
   });
 
   test('with one key and only fair callers', async () => {
-    const outcome = await run({ keys: ['one'], fair: 1 }, async (crowd) => crowd.progress(15, 150));
+    const outcome = await run({ keys: ['one'], fair: 1 }, async (pool) => pool.progress(15, 150));
     expect(outcome).toEqual(FLAWLESS);
   });
 
@@ -93,6 +93,6 @@ describeWithRedisServer('The history of several processes has no violation', () 
     const keys = ['one', 'other', 'pool', 'document'];
     const kinds = { pool: 'semaphore', document: 'read/write' } as const;
     const options = { keys, kinds, fair: 0.2, together: 0.2, callers: 6, proxies };
-    expect(await run(options, async (crowd) => disturb(crowd, proxies))).toEqual(FLAWLESS);
+    expect(await run(options, async (pool) => disturb(pool, proxies))).toEqual(FLAWLESS);
   }, 120_000);
 });

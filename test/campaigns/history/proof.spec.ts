@@ -5,7 +5,7 @@ import { checkHistory, type Violation } from '../../../scripts/lib/history/histo
 import { PatchedCopy } from './patched-copy.js';
 import { RULES, type Rule } from './rules.js';
 import * as scenarios from './scenarios.js';
-import { Stage } from './stage.js';
+import { Harness } from './harness.js';
 
 interface Proof extends Rule {
   readonly scenario: scenarios.Scenario;
@@ -34,13 +34,13 @@ describeWithRedisServer('The history checker detects a library that lacks this r
 
   /** Plays a scenario with a copy of the library, and judges what was recorded. */
   async function play(scenario: scenarios.Scenario, copy: PatchedCopy): Promise<Violation[]> {
-    const stage = new Stage(fixture, copy);
+    const harness = new Harness(fixture, copy);
     try {
-      await scenario(stage);
+      await scenario(harness);
     } finally {
-      await stage.finish();
+      await harness.finish();
     }
-    return checkHistory(stage.records);
+    return checkHistory(harness.records);
   }
 
   test.each(proofs)('$rule', async ({ scenario, patch, kind = 'overlap' }) => {

@@ -1,78 +1,78 @@
 import type { LockHandle } from 'nestjs-redis-lock';
 import { waitFor } from '../../support/wait-for.js';
-import { KEY, type Actor, type Stage } from './stage.js';
+import { KEY, type Actor, type Harness } from './harness.js';
 
 const LONG = { ttl: '1m', wait: '1m' } as const;
 
-/** What is played on a stage; whoever is in a critical section at its end is in it until then. */
-export type Scenario = (stage: Stage) => Promise<void>;
+/** What is played on a harness; whoever is in a critical section at its end is in it until then. */
+export type Scenario = (harness: Harness) => Promise<void>;
 
 /** A release that comes after its lease has ended, when another caller has the lock. */
-export const lateRelease: Scenario = async (stage) => {
-  const release = await keepRelease(stage);
+export const lateRelease: Scenario = async (harness) => {
+  const release = await keepRelease(harness);
   await release();
-  const third = await stage.actor();
-  await stage.enter('third', third.client.tryAcquire(KEY, { ttl: LONG.ttl }));
+  const third = await harness.actor();
+  await harness.enter('third', third.client.tryAcquire(KEY, { ttl: LONG.ttl }));
 };
 
 /** The same, when one more waits for it. */
-export const lateReleaseBeforeAWaiter: Scenario = async (stage) => {
-  const release = await keepRelease(stage);
-  const third = await stage.actor();
-  stage.waits('third', third.client.acquire(KEY, LONG));
-  await stage.untilQueued(1);
-  await stage.untilListening(third);
+export const lateReleaseBeforeAWaiter: Scenario = async (harness) => {
+  const release = await keepRelease(harness);
+  const third = await harness.actor();
+  harness.waits('third', third.client.acquire(KEY, LONG));
+  await harness.untilQueued(1);
+  await harness.untilListening(third);
   await release();
-  await stage.untilReceived();
+  await harness.untilReceived();
 };
 
 /** The lease of a holder that is cut off ends, and the next one gets in. Returns what lets the release through. */
-async function keepRelease(stage: Stage): Promise<() => Promise<void>> {
-  const [late, next] = [await stage.actor(), await stage.actor()];
+async function keepRelease(harness: Harness): Promise<() => Promise<void>> {
+  const [late, next] = [await harness.actor(), await harness.actor()];
   const lock = await late.client.acquire(KEY, { ttl: 2_000 });
   const waiting = next.client.acquire(KEY, LONG);
-  await stage.untilQueued(1);
-  await stage.untilListening(next);
+  await harness.untilQueued(1);
+  await harness.untilListening(next);
   late.network.hold('commands');
-  await stage.enter('next', waiting);
+  await harness.enter('next', waiting);
   await waitFor(() => lock.lost);
   return async () => {
     late.network.release('commands');
-    await stage.untilQuiet(late);
+    await harness.untilQuiet(late);
   };
 }
 
 /** A holder that is cut off goes on beyond the end of its lease. */
-export const cutOffHolder: Scenario = async (stage) => {
-  const [cutOff, next] = [await stage.actor(), await stage.actor()];
-  await stage.enter('cut off', cutOff.client.acquire(KEY, { ttl: 2_000 }));
+export const cutOffHolder: Scenario = async (harness) => {
+  const [cutOff, next] = [await harness.actor(), await harness.actor()];
+  await harness.enter('cut off', cutOff.client.acquire(KEY, { ttl: 2_000 }));
   const waiting = next.client.acquire(KEY, LONG);
-  await stage.untilQueued(1);
+  await harness.untilQueued(1);
   cutOff.network.hold('commands');
-  await stage.enter('next', waiting);
+  await harness.enter('next', waiting);
 };
 
 /** The `acquired` reply arrives when half of the lease is over. */
-export const lateAnswer: Scenario = async (stage) => {
-  const [late, next] = [await stage.actor(), await stage.actor()];
+export const lateAnswer: Scenario = async (harness) => {
+  const [late, next] = [await harness.actor(), await harness.actor()];
   late.network.hold('answers');
   const acquiring = late.client.acquire(KEY, { ttl: 4_000, renew: false });
-  await waitFor(async () => stage.redis.exists(stage.lock).then(Boolean));
+  await waitFor(async () => harness.redis.exists(harness.lock).then(Boolean));
   const waiting = next.client.acquire(KEY, LONG);
-  await waitFor(async () => (await stage.redis.pttl(stage.lock)) < 2_000);
+  await waitFor(async () => (await harness.redis.pttl(harness.lock)) < 2_000);
   late.network.release('answers');
-  await stage.enter('late', acquiring);
-  await stage.enter('next', waiting);
+  await harness.enter('late', acquiring);
+  await harness.enter('next', waiting);
 };
 
 /** What an earlier caller has left behind is given back once more when a later one has the lock. */
-export const repeatedLeave: Scenario = async (stage) => {
+export const repeatedLeave: Scenario = async (harness) => {
   // The later one has to be in by then, on a busy machine too.
   const backoff = { initial: '10s', max: '10s' } as const;
-  const [late, next] = [await stage.actor({ backoff }), await stage.actor()];
-  await stage.listen(late);
+  const [late, next] = [await harness.actor({ backoff }), await harness.actor()];
+  await harness.listen(late);
   const caller = new AbortController();
-  const isThere = async (): Promise<boolean> => (await stage.redis.exists(stage.lock)) === 1;
+  const isThere = async (): Promise<boolean> => (await harness.redis.exists(harness.lock)) === 1;
   late.network.hold('answers');
   const abandoned = late.client.acquire(KEY, { ...LONG, signal: caller.signal }).catch(() => undefined);
   await waitFor(isThere);
@@ -81,75 +81,75 @@ export const repeatedLeave: Scenario = async (stage) => {
   await waitFor(async () => !(await isThere()));
   late.network.cut();
   late.network.release('answers');
-  await stage.untilConnected(late);
+  await harness.untilConnected(late);
   // The inbox reconnects too, and its commands must not pass for the repeated release.
-  await stage.listen(late);
-  await stage.enter('late', late.client.acquire(KEY, LONG));
-  await stage.untilQuiet(late);
-  await stage.untilSent(late);
-  await stage.enter('next', next.client.tryAcquire(KEY, { ttl: LONG.ttl }));
+  await harness.listen(late);
+  await harness.enter('late', late.client.acquire(KEY, LONG));
+  await harness.untilQuiet(late);
+  await harness.untilSent(late);
+  await harness.enter('next', next.client.tryAcquire(KEY, { ttl: LONG.ttl }));
 };
 
 /** A grant arrives after it has expired, when another caller has the lock. */
-export const lateGrant: Scenario = async (stage) => {
-  const late = await missTheGrant(stage);
+export const lateGrant: Scenario = async (harness) => {
+  const late = await missTheGrant(harness);
   late.network.release('messages');
-  await stage.untilReceived();
+  await harness.untilReceived();
   late.network.release('commands');
-  await stage.untilQuiet(late);
+  await harness.untilQuiet(late);
 };
 
 /** A waiter that is cut off is granted the lock and misses that, and the next one gets in. */
-async function missTheGrant(stage: Stage): Promise<Actor> {
-  const [first, late, next] = [await stage.actor(), await stage.actor(), await stage.actor()];
+async function missTheGrant(harness: Harness): Promise<Actor> {
+  const [first, late, next] = [await harness.actor(), await harness.actor(), await harness.actor()];
   const lock = await first.client.acquire(KEY, LONG);
-  stage.waits('late', late.client.acquire(KEY, LONG));
-  await stage.untilQueued(1);
-  await stage.untilListening(late);
-  await stage.untilQuiet(late);
+  harness.waits('late', late.client.acquire(KEY, LONG));
+  await harness.untilQueued(1);
+  await harness.untilListening(late);
+  await harness.untilQuiet(late);
   const waiting = next.client.acquire(KEY, LONG);
-  await stage.untilQueued(2);
+  await harness.untilQueued(2);
   late.network.hold('commands', 'messages');
   await lock.release();
-  await stage.enter('next', waiting);
+  await harness.enter('next', waiting);
   return late;
 }
 
 /** A grant that was confirmed is held for longer than one that was not. */
-export const confirmedGrant: Scenario = async (stage) => {
-  const [first, granted, next] = [await stage.actor(), await stage.actor(), await stage.actor()];
+export const confirmedGrant: Scenario = async (harness) => {
+  const [first, granted, next] = [await harness.actor(), await harness.actor(), await harness.actor()];
   const lock = await first.client.acquire(KEY, LONG);
   const waiting = granted.client.acquire(KEY, LONG);
-  await stage.untilQueued(1);
-  await stage.untilListening(granted);
+  await harness.untilQueued(1);
+  await harness.untilListening(granted);
   granted.network.hold('commands');
   await lock.release();
-  const voidAt = Number(await stage.redis.hget(stage.lock, '@until'));
+  const voidAt = Number(await harness.redis.hget(harness.lock, '@until'));
   granted.network.release('commands');
-  await stage.enter('granted', waiting);
+  await harness.enter('granted', waiting);
   await waitFor(async () => {
-    const [seconds, micros] = (await stage.redis.time()).map(Number) as [number, number];
+    const [seconds, micros] = (await harness.redis.time()).map(Number) as [number, number];
     return seconds * 1_000 + micros / 1_000 > voidAt;
   });
-  await stage.enter('next', next.client.tryAcquire(KEY, { ttl: LONG.ttl }));
+  await harness.enter('next', next.client.tryAcquire(KEY, { ttl: LONG.ttl }));
 };
 
 /** Callers of one process follow each other while the counter is ahead of the clock, as after a failover. */
-export const handOver: Scenario = async (stage) => {
-  const [one, other] = [await stage.actor(), await stage.actor()];
-  await stage.redis.set(`${stage.prefix}:fence`, 8e15);
+export const handOver: Scenario = async (harness) => {
+  const [one, other] = [await harness.actor(), await harness.actor()];
+  await harness.redis.set(`${harness.prefix}:fence`, 8e15);
   for (let round = 0; round < 5; round++) {
-    await stage.enter('first', one.client.acquire(KEY, LONG));
+    await harness.enter('first', one.client.acquire(KEY, LONG));
     const waiting = one.client.acquire(KEY, LONG);
     // Two hand-overs, because the next even token would be above a single one by chance.
     const last = one.client.acquire(KEY, LONG);
-    await stage.leaveAndRelease('first');
-    await stage.enter('second', waiting);
-    await stage.leaveAndRelease('second');
-    await stage.enter('third', last);
-    await stage.leaveAndRelease('third');
-    await stage.enter('other', other.client.acquire(KEY, LONG));
-    await stage.leaveAndRelease('other');
+    await harness.leaveAndRelease('first');
+    await harness.enter('second', waiting);
+    await harness.leaveAndRelease('second');
+    await harness.enter('third', last);
+    await harness.leaveAndRelease('third');
+    await harness.enter('other', other.client.acquire(KEY, LONG));
+    await harness.leaveAndRelease('other');
   }
 };
 
@@ -157,25 +157,25 @@ export const handOver: Scenario = async (stage) => {
  * The reply to the attempt that queued a waiter arrives after the waiter has received its grant, while it confirms
  * that grant.
  */
-export const answerBehindGrant: Scenario = async (stage) => {
-  const [first, late, next] = [await stage.actor(), await stage.actor(), await stage.actor()];
+export const answerBehindGrant: Scenario = async (harness) => {
+  const [first, late, next] = [await harness.actor(), await harness.actor(), await harness.actor()];
   // Its inbox is open from now on.
   let lock: LockHandle = await first.client.acquire(KEY, LONG);
   const earlier = late.client.acquire(KEY, LONG);
-  await stage.untilListening(late);
-  await stage.untilQuiet(late);
+  await harness.untilListening(late);
+  await harness.untilQuiet(late);
   await lock.release();
   await (await earlier).release();
 
   lock = await first.client.acquire(KEY, LONG);
   late.network.hold('answers');
   const waiting = late.client.acquire(KEY, LONG);
-  await stage.untilQueued(1);
+  await harness.untilQueued(1);
   const asked = late.network.passed('commands');
   await lock.release();
   await waitFor(() => late.network.passed('commands') > asked);
   late.network.release('answers');
-  await stage.enter('late', waiting);
-  await stage.untilQuiet(late);
-  await stage.enter('next', next.client.tryAcquire(KEY, { ttl: LONG.ttl }));
+  await harness.enter('late', waiting);
+  await harness.untilQuiet(late);
+  await harness.enter('next', next.client.tryAcquire(KEY, { ttl: LONG.ttl }));
 };

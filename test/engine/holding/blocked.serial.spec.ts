@@ -7,7 +7,7 @@ import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
 import { waitFor } from '../../support/wait-for.js';
 
-const PUPPET = new URL('../../support/puppet.mjs', import.meta.url);
+const LOCK_PROCESS = new URL('../../support/lock-process.mjs', import.meta.url);
 /** The thread steps in when half of the lease is left, and a busy machine may stall it for over a second. */
 const TTL_MS = 5_000;
 const BLOCKED_MS = 3 * TTL_MS;
@@ -41,7 +41,7 @@ describeWithRedisServer('A process whose event loop is blocked for three leases'
   ): Promise<[key: string, outcome: unknown[]]> {
     const hold = [{ key, options: { ttl: TTL_MS, ...options, ...both } }];
     const url = named(fixture.server.url, key);
-    const holder = fixture.process(PUPPET, { url, client: { maxBlocked: '1h', ...client }, hold }, ENV);
+    const holder = fixture.process(LOCK_PROCESS, { url, client: { maxBlocked: '1h', ...client }, hold }, ENV);
     await holder.waitForEvent('obtained');
     for (const redis of threadAt) {
       // For commands, for messages, and the thread's.
@@ -58,7 +58,7 @@ describeWithRedisServer('A process whose event loop is blocked for three leases'
   /** Lets a process hold a key, which is taken away while its event loop is blocked. Returns how the work ended. */
   async function takenAway(key: string): Promise<[key: string, outcome: unknown[]]> {
     const client = { watchdog: 'thread' };
-    const holder = fixture.process(PUPPET, { client, hold: [{ key, options: { ttl: TTL_MS } }] });
+    const holder = fixture.process(LOCK_PROCESS, { client, hold: [{ key, options: { ttl: TTL_MS } }] });
     await holder.waitForEvent('obtained');
     holder.writeLine(`block ${BLOCKED_MS}`);
     await holder.waitForEvent('blocking');

@@ -14,7 +14,7 @@ describeWithRedisServer('A watchdog with a thread', () => {
 
   // blocked.serial.spec.ts has the other kinds of locks, and the limits.
   test('keeps the lock of a process whose event loop is blocked for longer than the lease', async () => {
-    const holder = fixture.process(new URL('../../support/puppet.mjs', import.meta.url), {
+    const holder = fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
       url: `${fixture.server.url}?connectionName=holder`,
       client: { watchdog: 'thread', maxBlocked: '1h' },
       hold: [{ key: 'order', options: { ttl: '6s' } }],

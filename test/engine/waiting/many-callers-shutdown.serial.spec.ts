@@ -8,8 +8,8 @@ import { LockFixture } from '../../support/lock-fixture.js';
 describeWithRedisServer('Many callers and the end of their process', () => {
   const fixture = LockFixture.use();
 
-  const puppet = (config: object): ChildProcess =>
-    fixture.process(new URL('../../support/puppet.mjs', import.meta.url), {
+  const lockProcess = (config: object): ChildProcess =>
+    fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
       ...config,
     });
 
@@ -17,7 +17,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     process.events.filter((each) => each.event === event);
 
   test('case 22: SIGTERM rejects 100 callers queued behind a local holder, releases the lock and leaves nothing behind', async () => {
-    const process = puppet({
+    const process = lockProcess({
       hold: [{ key: 'order', options: { ttl: '10m' } }],
       wait: [{ key: 'order', options: { ttl: '10m', wait: '1m' }, callers: 100 }],
     });
@@ -41,7 +41,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
   test('case 22: SIGTERM rejects 100 callers with their own places behind another process, and removes them from the queue', async () => {
     const holder = fixture.client();
     const first = await holder.acquire('order', { ttl: '10m' });
-    const process = puppet({ wait: [{ key: 'order', options: { wait: '1m', fair: true }, callers: 100 }] });
+    const process = lockProcess({ wait: [{ key: 'order', options: { wait: '1m', fair: true }, callers: 100 }] });
     await untilQueued(fixture, 'order', 100);
     await untilListening(fixture, 1);
     process.kill('SIGTERM');
@@ -56,7 +56,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
 
   test('case 22: when the work outlasts the drain after SIGTERM, another process gets the lock, and none of the 100 callers does', async () => {
     const next = fixture.client();
-    const process = puppet({
+    const process = lockProcess({
       drain: '200ms',
       hold: [{ key: 'order', options: { ttl: '10m' } }],
       wait: [{ key: 'order', options: { wait: '1m' }, callers: 100 }],
@@ -77,7 +77,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
   test('case 22: after SIGKILL of a holder with 100 callers, another process gets the lock by itself when the lease expires', async () => {
     const next = fixture.client();
     await openInboxes(fixture, next);
-    const process = puppet({
+    const process = lockProcess({
       hold: [{ key: 'order', options: { ttl: '2s' } }],
       wait: [{ key: 'order', options: { wait: '1m' }, callers: 100 }],
     });
@@ -103,7 +103,7 @@ describeWithRedisServer('Many callers and the end of their process', () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, next);
     const first = await holder.acquire('order', { ttl: '1m' });
-    const process = puppet({ wait: [{ key: 'order', options: { wait: '1m', fair: true }, callers: 100 }] });
+    const process = lockProcess({ wait: [{ key: 'order', options: { wait: '1m', fair: true }, callers: 100 }] });
     await untilQueued(fixture, 'order', 100);
     await untilListening(fixture, 2);
     const acquiring = next.acquire('order', { ttl: '1m', wait: '1m' });

@@ -15,7 +15,7 @@ describeWithRedisServer('Many callers that wait', () => {
   const onlyOurs = async (): Promise<number> => waitFor(async () => (await connections()) === 1 && 1);
 
   test('case 7: 100 callers that wait 4 s for one key wake the process fewer than 100 times, and send at most 6 commands before they time out', async () => {
-    const process = fixture.process(new URL('../../support/puppet.mjs', import.meta.url), {
+    const process = fixture.process(new URL('../../support/lock-process.mjs', import.meta.url), {
       wait: [{ key: 'order', options: { wait: '4s' }, callers: 100 }],
       late: true,
     });

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import type { Redis } from 'ioredis';
 import { startRedis, type RedisServer } from '../../../scripts/lib/servers.mjs';
-import { Crowd } from '../../campaigns/history/crowd.js';
+import { WorkerPool } from '../../campaigns/history/worker-pool.js';
 import { describeWithFaketime, describeWithRedisServer, newRedis, uniquePrefix } from '../../support/redis.js';
 import { leftOf, waitFor } from '../../support/wait-for.js';
 
@@ -18,7 +18,7 @@ class Trial {
     private readonly servers: readonly RedisServer[],
     private readonly counters: RedisServer,
     private readonly prefix: string,
-    private readonly crowd: Crowd,
+    private readonly pool: WorkerPool,
   ) {}
 
   /** @param clockOffset the clock offset of the last server */
@@ -29,13 +29,13 @@ class Trial {
     const options = { nodes: servers.map(({ url }) => url) };
     const prefix = uniquePrefix();
     const common = { servers: () => options, prefix, counterUrl: counters.url };
-    const crowd = new Crowd({ ...common, processes: PROCESSES, callers: 2, ttls: LEASES });
-    return new Trial(servers, counters, prefix, crowd);
+    const pool = new WorkerPool({ ...common, processes: PROCESSES, callers: 2, ttls: LEASES });
+    return new Trial(servers, counters, prefix, pool);
   }
 
   /** Waits until every process has held a lock twice more. */
   async waitForProgress(): Promise<void> {
-    await this.crowd.progress(2, 50, this.crowd.alive, 120_000);
+    await this.pool.progress(2, 50, this.pool.alive, 120_000);
   }
 
   /** Kills servers, and restarts them empty. */
@@ -58,13 +58,13 @@ class Trial {
 
   /** Ends the processes, and returns their outcome. */
   async finish(): Promise<object> {
-    const outcome = await this.crowd.finish();
+    const outcome = await this.pool.finish();
     const left = await leftOf(async () => this.leftoverKeys());
-    return { ...outcome, neverLocked: this.crowd.longestGap() > 30_000, left };
+    return { ...outcome, neverLocked: this.pool.longestGap() > 30_000, left };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.crowd.kill();
+    this.pool.kill();
     await Promise.all([this.counters, ...this.servers].map(async (server) => server.stop()));
   }
 

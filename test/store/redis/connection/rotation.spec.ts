@@ -9,7 +9,7 @@ import { LockFixture } from '../../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../../support/redis.js';
 import { waitFor } from '../../../support/wait-for.js';
 
-const PUPPET = new URL('../../../support/puppet.mjs', import.meta.url);
+const LOCK_PROCESS = new URL('../../../support/lock-process.mjs', import.meta.url);
 
 describeWithRedisServer('A held lock and its queue survive a rotation', () => {
   const fixture = LockFixture.use();
@@ -88,7 +88,7 @@ describeWithRedisServer('A held lock and its queue survive a rotation', () => {
     await closeToOthers([server]);
     await rotatePassword([server], 'first');
     const hold = [{ key: 'order', options: { ttl: '6s' } }];
-    const holder = fixture.process(PUPPET, {
+    const holder = fixture.process(LOCK_PROCESS, {
       url: server.url,
       password: 'first',
       client: { watchdog: 'thread' },

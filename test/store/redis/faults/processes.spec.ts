@@ -8,13 +8,13 @@ import { callsOf, inboxes, openInboxes, pass, queueOf, untilListening, untilQueu
 describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
   const fixture = LockFixture.use();
 
-  const puppet = (config: object): ChildProcess =>
-    fixture.process(new URL('../../../support/puppet.mjs', import.meta.url), {
+  const lockProcess = (config: object): ChildProcess =>
+    fixture.process(new URL('../../../support/lock-process.mjs', import.meta.url), {
       ...config,
     });
 
   test('a holder that is stopped for longer than its lease loses the lock to a waiter, learns that on SIGCONT, and does no harm', async () => {
-    const process = puppet({ hold: [{ key: 'order', options: { ttl: '2s' } }] });
+    const process = lockProcess({ hold: [{ key: 'order', options: { ttl: '2s' } }] });
     const { fencingToken } = await process.waitForEvent('obtained');
     const client = fixture.client();
     const acquiring = client.acquire('order', { ttl: '1m', wait: '1m' });
@@ -32,7 +32,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
   });
 
   test('a holder that is stopped for less than its lease still holds the lock when it resumes', async () => {
-    const process = puppet({ hold: [{ key: 'order', options: { ttl: '6s' } }] });
+    const process = lockProcess({ hold: [{ key: 'order', options: { ttl: '6s' } }] });
     await process.waitForEvent('obtained');
     process.kill('SIGSTOP');
     await waitFor(async () => (await fixture.lease('order')) < 3_500);
@@ -47,7 +47,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
   test('a stopped waiter keeps its place', async () => {
     const holder = fixture.client();
     const first = await holder.acquire('order', { ttl: '1m' });
-    const process = puppet({ wait: [{ key: 'order', options: { wait: '1m' } }] });
+    const process = lockProcess({ wait: [{ key: 'order', options: { wait: '1m' } }] });
     await untilQueued(fixture, 'order', 1);
     await untilListening(fixture, 1);
     const behind = fixture.client().acquire('order', { wait: '1m' });
@@ -69,7 +69,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     await openInboxes(fixture, holder, next);
     const first = await holder.acquire('order', { ttl: '1m' });
     const options = { fair: true, wait: '1m' };
-    const process = puppet({ wait: [{ key: 'order', options, callers: 2 }] });
+    const process = lockProcess({ wait: [{ key: 'order', options, callers: 2 }] });
     const stopped = await untilQueued(fixture, 'order', 2);
     await untilListening(fixture, 2);
     const acquiring = next.acquire('order', { ttl: '1m', wait: '1m' });
@@ -104,7 +104,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, holder, next);
     const first = await holder.acquire('order', { ttl: '1m' });
-    const process = puppet({ wait: [{ key: 'order', options: { ttl: '1m', wait: '1m' } }] });
+    const process = lockProcess({ wait: [{ key: 'order', options: { ttl: '1m', wait: '1m' } }] });
     await untilQueued(fixture, 'order', 1);
     await untilListening(fixture, 2);
     const acquiring = next.acquire('order', { ttl: '1m', wait: '1m' });
@@ -128,7 +128,7 @@ describeWithRedisServer('Processes that are stopped, blocked or killed', () => {
     const [holder, next] = [fixture.client(), fixture.client()];
     await openInboxes(fixture, holder, next);
     const first = await holder.acquire('order', { ttl: '1m' });
-    const process = puppet({ wait: [{ key: 'order', options: { wait: '1m' } }] });
+    const process = lockProcess({ wait: [{ key: 'order', options: { wait: '1m' } }] });
     await untilQueued(fixture, 'order', 1);
     await untilListening(fixture, 2);
     const acquiring = next.acquire('order', { ttl: '1m', wait: '1m' });

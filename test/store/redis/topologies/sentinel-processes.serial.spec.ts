@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startRedis, type RedisServer } from '../../../../scripts/lib/servers.mjs';
 import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
-import { Crowd } from '../../../campaigns/history/crowd.js';
+import { WorkerPool } from '../../../campaigns/history/worker-pool.js';
 import { describeWithRedisServer, newRedis, uniquePrefix } from '../../../support/redis.js';
 import { leftOf, waitFor } from '../../../support/wait-for.js';
 
@@ -23,7 +23,7 @@ describeWithRedisServer('Ten processes, and a master with replicas and Sentinels
   test('case 43: all keep working without overlap, and with growing tokens, when the master is killed', async () => {
     const prefix = uniquePrefix();
     const { connection } = group;
-    const crowd = new Crowd({
+    const pool = new WorkerPool({
       servers: () => ({ connection }),
       prefix,
       counterUrl: counters.url,
@@ -33,22 +33,22 @@ describeWithRedisServer('Ten processes, and a master with replicas and Sentinels
       fair: 0.3,
     });
     try {
-      await crowd.progress(2, 100, crowd.alive, 120_000);
+      await pool.progress(2, 100, pool.alive, 120_000);
       const failed = await group.currentMaster();
       await failed.kill();
       await waitFor(async () => (await group.currentMaster()) !== failed, { timeoutMs: 60_000 });
-      await crowd.progress(2, 100, crowd.alive, 120_000);
-      const outcome = await crowd.finish();
+      await pool.progress(2, 100, pool.alive, 120_000);
+      const outcome = await pool.finish();
       expect(outcome).toEqual({ violations: [], failed: [], errors: '' });
       // About 2 s until the Sentinels agree, and what the clients need to find the new master.
-      expect(crowd.longestGap()).toBeLessThan(60_000);
+      expect(pool.longestGap()).toBeLessThan(60_000);
 
       const redis = newRedis((await group.currentMaster()).url);
       const left = async (): Promise<string[]> =>
         (await redis.keys(`${prefix}*`)).filter((key) => !key.endsWith(':fence'));
       expect(await leftOf(left).finally(() => redis.disconnect())).toEqual([]);
     } finally {
-      crowd.kill();
+      pool.kill();
     }
   }, 400_000);
 });

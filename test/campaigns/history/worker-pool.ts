@@ -8,7 +8,7 @@ import { SEED } from '../../support/seed.js';
 
 const WORKER = new URL('../../../scripts/lib/history/worker.mjs', import.meta.url);
 
-export interface CrowdOptions {
+export interface WorkerPoolOptions {
   /** Where the locks are for a process, by its number. */
   readonly servers: (process: number) => Pick<LockClientOptions, 'connection' | 'nodes'>;
   readonly prefix: string;
@@ -30,7 +30,7 @@ export interface CrowdOptions {
   readonly library?: string;
 }
 
-/** What became of a crowd. */
+/** What became of a pool. */
 export interface Outcome {
   readonly violations: readonly Violation[];
   /** How the processes ended that did not end by themselves. */
@@ -38,7 +38,7 @@ export interface Outcome {
   readonly errors: string;
 }
 
-/** One process of a crowd. */
+/** One process of a pool. */
 export class Member {
   killedAt: number | undefined;
 
@@ -64,14 +64,14 @@ export class Member {
 }
 
 /** Processes that want the same few keys. */
-export class Crowd {
+export class WorkerPool {
   readonly members: Member[];
   private readonly keys: readonly string[];
   private readonly counterUrl: string;
 
   /** `start` makes the processes; default: they are to be ended by {@link kill}. */
   constructor(
-    { servers, processes = 4, ...options }: CrowdOptions,
+    { servers, processes = 4, ...options }: WorkerPoolOptions,
     start = (script: URL, config: object): ChildProcess => ChildProcess.start(script, config),
   ) {
     const config = { callers: 4, keys: ['one', 'other'], ...options };

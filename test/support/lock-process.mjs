@@ -17,7 +17,7 @@ createHook({
   },
 }).enable();
 
-/** @type {{ url: string, prefix: string, drain?: import('nestjs-redis-lock').Duration, hold?: Wish[], wait?: Wish[], late?: boolean, client?: import('nestjs-redis-lock').LockClientOptions }} */
+/** @type {{ url: string, prefix: string, drain?: import('nestjs-redis-lock').Duration, hold?: LockRequest[], wait?: LockRequest[], late?: boolean, client?: import('nestjs-redis-lock').LockClientOptions }} */
 const {
   url,
   prefix,
@@ -28,7 +28,7 @@ const {
   client = {},
 } = JSON.parse(process.argv[2] ?? '{}');
 
-/** @typedef {{ key: string, options?: object, callers?: number }} Wish */
+/** @typedef {{ key: string, options?: object, callers?: number }} LockRequest */
 
 /** @param {string} event @param {object} [details] */
 const say = (event, details) => process.stdout.write(`${JSON.stringify({ event, ...details })}\n`);
@@ -48,7 +48,7 @@ locks.events.on('lost', ({ key, reason }) => say('lost', { key, reason }));
 /** @type {Map<string, () => void>} */
 const releases = new Map();
 
-/** @param {Wish} wish */
+/** @param {LockRequest} request */
 async function work({ key, options }) {
   try {
     await locks.run(
@@ -70,7 +70,7 @@ async function work({ key, options }) {
 /** @type {Promise<void>[]} */
 const all = [];
 function ask() {
-  for (const wish of [...hold, ...wait]) for (let n = 0; n < (wish.callers ?? 1); n++) all.push(work(wish));
+  for (const request of [...hold, ...wait]) for (let n = 0; n < (request.callers ?? 1); n++) all.push(work(request));
   say('asked');
 }
 if (late) await locks.isLocked('ready').then(() => say('ready'));

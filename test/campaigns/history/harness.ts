@@ -21,7 +21,7 @@ function engineOf(client: LockClient): object {
 }
 
 /** Where clients of one copy of the library play a scenario under a prefix of their own. What they hold is recorded. */
-export class Stage {
+export class Harness {
   readonly prefix = uniquePrefix();
   readonly records: HoldRecord[] = [];
   private readonly open = new Map<string, { lock: LockHandle; section: CriticalSection }>();
