@@ -1,10 +1,10 @@
 import { Progress } from '../../scripts/lib/progress.mjs';
 import { competitors as all } from '../competitors/index.mjs';
-import { scout } from '../works/scout.mjs';
-import { defaultRetryMs, works } from '../works/index.mjs';
+import { calibration } from '../workloads/calibration.mjs';
+import { defaultRetryMs, workloads } from '../workloads/index.mjs';
 import { figuresOf } from './figures.mjs';
 import { machineOf } from './machine.mjs';
-import { runRound, runWork } from './rounds.mjs';
+import { runRound, runWorkload } from './rounds.mjs';
 import { SHORT_RUN } from './short-run.mjs';
 
 /**
@@ -13,15 +13,15 @@ import { SHORT_RUN } from './short-run.mjs';
  * @returns {Promise<import('./report.mjs').Run>}
  */
 export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, only, among }, url) {
-  const unknown = only?.filter((name) => !works.some((work) => work.name === name)) ?? [];
+  const unknown = only?.filter((name) => !workloads.some((work) => work.name === name)) ?? [];
   if (unknown.length > 0) {
-    throw new Error(`There is no ${unknown.join(', ')}; known are ${works.map(({ name }) => name).join(', ')}`);
+    throw new Error(`There is no ${unknown.join(', ')}; known are ${workloads.map(({ name }) => name).join(', ')}`);
   }
   const wanted = all.filter(({ name }) =>
     name.startsWith('baseline') ? baseline !== undefined : (among?.some((part) => name.includes(part)) ?? true),
   );
   const started = performance.now();
-  const chosen = works
+  const chosen = workloads
     .filter(({ name }) => (isShort ? name in SHORT_RUN : (only?.includes(name) ?? true)))
     .map((work) => {
       const rounds = work.staysWarm ? 21 : isShort ? 3 : (work.rounds ?? 7);
@@ -43,7 +43,7 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, onl
   for (const { name } of lockers) {
     progress.begin('Which commands are requests');
     const found = /** @type {{ nested?: string, both?: string, error?: Error }} */ (
-      await runRound({ ...base, nested: [], work: scout.name, competitor: name })
+      await runRound({ ...base, nested: [], work: calibration.name, competitor: name })
     );
     if (found.error) throw found.error;
     nested.set(name, found.nested?.split(' ') ?? []);
@@ -56,7 +56,7 @@ export async function runBenchmark({ lib, baseline, isShort, retryMs, quick, onl
   for (const { work, takers, rounds } of chosen) {
     const patience = { retryMs: retryMs ?? work.retryMs ?? defaultRetryMs };
     const jobFor = (/** @type {string} */ name) => ({ ...base, ...patience, nested: nested.get(name) ?? [] });
-    const rows = await runWork(work, takers, rounds, jobFor, (round) => {
+    const rows = await runWorkload(work, takers, rounds, jobFor, (round) => {
       progress.begin(`${work.title}: round ${round + 1} of ${rounds}`);
       progress.step();
     });

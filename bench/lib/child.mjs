@@ -3,8 +3,8 @@
 import { once } from 'node:events';
 import { competitors } from '../competitors/index.mjs';
 import { UnavailableError } from '../competitors/unavailable.mjs';
-import { works } from '../works/index.mjs';
-import { scout } from '../works/scout.mjs';
+import { workloads } from '../workloads/index.mjs';
+import { calibration } from '../workloads/calibration.mjs';
 import { RedisCounters } from './redis-counters.mjs';
 import { Workers, workerSide } from './workers.mjs';
 
@@ -16,16 +16,16 @@ const job = JSON.parse(process.argv[2] ?? '');
 const { url, retryMs, quick, isShort } = job;
 const lib = job.competitor.startsWith('baseline') ? job.baseline : job.lib;
 const competitor = competitors.find(({ name }) => name === job.competitor);
-const work = [...works, scout].find(({ name }) => name === job.work);
+const work = [...workloads, calibration].find(({ name }) => name === job.work);
 if (!competitor || !work) throw new Error(`There is no ${job.work} with ${job.competitor}`);
 
-/** @param {import('../works/index.mjs').RoundResult | { unavailable: string } | { error: Error }} message */
+/** @param {import('../workloads/index.mjs').RoundResult | { unavailable: string } | { error: Error }} message */
 function answer(message) {
   // Waiting callers, timers and connections end with the process.
   process.send?.(message, () => process.exit());
 }
 
-/** @type {import('../works/index.mjs').RoundContext} */
+/** @type {import('../workloads/index.mjs').RoundContext} */
 const context = {
   url,
   lib,

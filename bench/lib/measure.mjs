@@ -1,5 +1,5 @@
 /**
- * What a round has found out; all of it is optional, since works differ.
+ * What a round has found out; all of it is optional, since workloads differ.
  *
  * @typedef {{ [figure: string]: number | string | undefined }} RoundResult
  */

@@ -1,5 +1,5 @@
 import { textTable } from '../../scripts/lib/table.mjs';
-import { works } from '../works/index.mjs';
+import { workloads } from '../workloads/index.mjs';
 import { cellsOf, usualColumns } from './table.mjs';
 
 /**
@@ -14,7 +14,7 @@ import { cellsOf, usualColumns } from './table.mjs';
 
 /** @param {string} name */
 function workOf(name) {
-  return /** @type {import('../works/index.mjs').Work} */ (works.find((work) => work.name === name));
+  return /** @type {import('../workloads/index.mjs').Workload} */ (workloads.find((work) => work.name === name));
 }
 
 /**

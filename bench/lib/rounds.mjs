@@ -45,14 +45,14 @@ async function resultOf(child) {
 /**
  * Rounds of all competitors, alternating, so that a change of the machine meets all of them.
  *
- * @param {import('../works/index.mjs').Work} work
+ * @param {import('../workloads/index.mjs').Workload} work
  * @param {import('../competitors/index.mjs').Competitor[]} competitors
  * @param {number} rounds
  * @param {(competitor: string) => Omit<import('./start-child.mjs').Job, 'work' | 'competitor'>} jobFor
  * @param {(round: number, competitor: string) => void} tell
  * @returns {Promise<Row[]>}
  */
-export async function runWork(work, competitors, rounds, jobFor, tell) {
+export async function runWorkload(work, competitors, rounds, jobFor, tell) {
   /** @type {Map<string, Record<string, unknown>[]>} */
   const results = new Map(competitors.map(({ name }) => [name, []]));
   const names = [...results.keys()];

@@ -1,4 +1,4 @@
-/** @typedef {import('../works/index.mjs').Column} Column */
+/** @typedef {import('../workloads/index.mjs').Column} Column */
 
 const wantedBursts = 50;
 

@@ -5,7 +5,7 @@ import { sustain } from './sustained.mjs';
  * What order costs must not depend on how many wait.
  *
  * @param {number} count
- * @returns {import('./index.mjs').Work}
+ * @returns {import('./index.mjs').Workload}
  */
 function fairWith(count) {
   return {
@@ -16,4 +16,4 @@ function fairWith(count) {
   };
 }
 
-export const fairWorks = [10, 100, 1_000].map(fairWith);
+export const fairWorkloads = [10, 100, 1_000].map(fairWith);

@@ -4,7 +4,7 @@ import { waitsOf } from '../lib/numbers.mjs';
 import { usualColumns } from '../lib/table.mjs';
 import { waiting } from './takes.mjs';
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const wake = {
   name: 'wake',
   title: 'Release until the waiter in another client runs',

@@ -2,13 +2,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 
 /**
- * No work, but what has to be known before: which commands a competitor sends from inside of its scripts only. The
+ * Runs before the workloads, to find out which commands a competitor sends from inside of its scripts only. The
  * counters of Redis count those too, MONITOR tells them apart, and would slow down a round that is measured.
  *
- * @type {import('./index.mjs').Work}
+ * @type {import('./index.mjs').Workload}
  */
-export const scout = {
-  name: 'scout',
+export const calibration = {
+  name: 'calibration',
   title: 'Which commands are requests',
   takes: () => true,
   rounds: 1,

@@ -6,8 +6,8 @@ const CONNECTIONS = 64;
 
 /** @typedef {'Express' | 'Fastify'} Platform */
 
-/** @type {import('./index.mjs').Work[]} */
-export const routeWorks = [
+/** @type {import('./index.mjs').Workload[]} */
+export const routeWorkloads = [
   routeWork('route', 'Express', 'orders'),
   routeWork('route-fastify', 'Fastify', 'orders'),
   routeWork('plain-route', 'Express', 'views'),
@@ -18,7 +18,7 @@ export const routeWorks = [
  * @param {string} name
  * @param {Platform} platform
  * @param {'orders' | 'views'} route only an order takes a lock
- * @returns {import('./index.mjs').Work}
+ * @returns {import('./index.mjs').Workload}
  */
 function routeWork(name, platform, route) {
   return {
@@ -58,7 +58,7 @@ function isOwn(competitor) {
   return competitor === own || competitor === baseline;
 }
 
-/** @type {NonNullable<import('./index.mjs').Work['worker']>} */
+/** @type {NonNullable<import('./index.mjs').Workload['worker']>} */
 async function sendRequests(_, { send, told }) {
   const { Pool } = await import('undici');
   send('ready');

@@ -17,7 +17,7 @@ async function usACall(call, ms) {
   return (1_000 * (performance.now() - started)) / calls;
 }
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const decorated = {
   name: 'decorated',
   title: '`@Locked` on a provider, over the bare client (in memory: without Redis)',

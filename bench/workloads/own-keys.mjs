@@ -25,7 +25,7 @@ export async function onFreeKeys({ open, counters, repeat }, count, keyOf) {
   });
 }
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const single = {
   name: 'single',
   title: 'One caller, a new key each time',
@@ -34,7 +34,7 @@ export const single = {
   run: (context) => onFreeKeys(context, 1, (_, turn) => `key:${turn}`),
 };
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const ownKeys = {
   name: 'own-keys',
   title: '64 callers of one process, each on a key of its own',
@@ -43,7 +43,7 @@ export const ownKeys = {
   run: (context) => onFreeKeys(context, 64, (caller) => `key:${caller}`),
 };
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const ownKeys8 = {
   name: 'own-keys-8',
   title: '8 callers of one process, each on a key of its own',

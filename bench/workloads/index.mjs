@@ -21,7 +21,7 @@
  * @property {string} figure of the round's result
  * @property {number} [digits]
  *
- * @typedef {object} Work
+ * @typedef {object} Workload
  * @property {string} name for --only
  * @property {string} title
  * @property {(competitor: Competitor) => boolean} takes whether this competitor does this work
@@ -33,7 +33,7 @@
  * @property {(context: RoundContext, worker: import('../lib/workers.mjs').WorkerSide) => Promise<void>} [worker]
  */
 import { burst1000, burst200, coldBurst } from './burst.mjs';
-import { fairWorks } from './fair.mjs';
+import { fairWorkloads } from './fair.mjs';
 import { held } from './held.mjs';
 import { decorated } from './decorated.mjs';
 import { memory } from './memory.mjs';
@@ -44,24 +44,24 @@ import { sustained1000, sustained200 } from './sustained.mjs';
 import { wake } from './wake.mjs';
 import { distant } from './distant.mjs';
 import { replicated } from './replicated.mjs';
-import { routeWorks } from './route.mjs';
+import { routeWorkloads } from './route.mjs';
 
 /** The shortest default among the peers. */
 export const defaultRetryMs = 10;
 
-/** @type {Work[]} a new work needs its file and a line here */
-export const works = [
+/** @type {Workload[]} a new work needs its file and a line here */
+export const workloads = [
   single,
   ownKeys8,
   ownKeys,
   distant,
-  ...routeWorks,
+  ...routeWorkloads,
   coldBurst,
   burst200,
   burst1000,
   sustained200,
   sustained1000,
-  ...fairWorks,
+  ...fairWorkloads,
   processes,
   distantProcesses,
   semaphore,

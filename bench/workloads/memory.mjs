@@ -14,7 +14,7 @@ async function heapBytes() {
   return median(readings);
 }
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const memory = {
   name: 'memory',
   title: `Memory of a caller that waits (${count.toLocaleString('en')} wait for one key)`,

@@ -1,7 +1,7 @@
 import { Callers } from '../lib/callers.mjs';
 import { waitsOf } from '../lib/numbers.mjs';
 
-/** For works with servers of their own, whose commands aren't counted. */
+/** For workloads with servers of their own, whose commands aren't counted. */
 export const columns = [
   { title: 'ops/s', figure: 'opsPerSecond' },
   { title: 'p50 wait, ms', figure: 'p50', digits: 3 },
@@ -24,7 +24,7 @@ async function one({ open, seconds, quick }) {
   return { ops, opsPerSecond, ...waitsOf(callers.waits), failures: callers.failures };
 }
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const nodes = {
   name: 'nodes',
   title: 'One caller, a new key each time, on five independent servers',
@@ -33,7 +33,7 @@ export const nodes = {
   run: one,
 };
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const replicas = {
   name: 'replicas',
   title: 'One caller, a new key each time, while other locks wait for a replica',

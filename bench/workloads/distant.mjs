@@ -13,7 +13,7 @@ export const behindProxy = (context, count, keyOf) =>
     return onFreeKeys({ ...context, open: () => context.open({}, String(url)) }, count, keyOf);
   });
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const distant = {
   name: 'distant',
   title: `One caller, a new key each time, ${DELAY_MS} ms added to each round trip`,

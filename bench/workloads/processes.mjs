@@ -25,10 +25,10 @@ const callersEach = 25;
 /**
  * Processes whose callers want one key again and again.
  *
- * @param {Pick<import('./index.mjs').Work, 'name' | 'title' | 'takes' | 'columns'>} about
+ * @param {Pick<import('./index.mjs').Workload, 'name' | 'title' | 'takes' | 'columns'>} about
  * @param {number} [limit] how many permits the lock has
  * @param {(url: string) => Promise<string>} [reach] gives the URL under which the processes reach Redis
- * @returns {import('./index.mjs').Work}
+ * @returns {import('./index.mjs').Workload}
  */
 function contended(about, limit = 1, reach = async (url) => url) {
   return {

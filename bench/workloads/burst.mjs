@@ -50,7 +50,7 @@ async function burst(user, key, count, cutOffMs) {
  * @param {number} count
  * @param {object} options
  * @param {number} options.retryMs shorter is better here: nobody comes back
- * @returns {import('./index.mjs').Work}
+ * @returns {import('./index.mjs').Workload}
  */
 function burstOf(count, { retryMs }) {
   return {
@@ -89,7 +89,7 @@ function burstOf(count, { retryMs }) {
 export const burst200 = burstOf(200, { retryMs: 5 });
 export const burst1000 = burstOf(1_000, { retryMs: 10 });
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const coldBurst = {
   name: 'cold-burst',
   title: 'The first burst of a new process: 200 callers on one key',

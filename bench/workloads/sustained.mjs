@@ -24,7 +24,7 @@ export async function sustain({ open, counters, seconds, quick }, count, keyOf) 
 /**
  * @param {number} count
  * @param {number} retryMs longer is better here: who has just released takes the lock again, and the others disturb
- * @returns {import('./index.mjs').Work}
+ * @returns {import('./index.mjs').Workload}
  */
 function onOneKey(count, retryMs) {
   return {

@@ -6,7 +6,7 @@ import { DELAY_MS, startSlowLink } from '../lib/slow-link.mjs';
 import { behindProxy } from './distant.mjs';
 import { columns } from './nodes.mjs';
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const replicated = {
   name: 'replicated',
   title: `64 callers, a key each, on a master with a replica, ${DELAY_MS} ms added to each round trip`,

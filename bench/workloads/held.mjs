@@ -4,7 +4,7 @@ import { TimerCount } from '../lib/timer-count.mjs';
 
 const count = 10_000;
 
-/** @type {import('./index.mjs').Work} */
+/** @type {import('./index.mjs').Workload} */
 export const held = {
   name: 'held',
   title: `${count.toLocaleString('en')} locks of one client held and renewed, with a ttl of 30 s`,
