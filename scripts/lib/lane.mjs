@@ -4,11 +4,13 @@ export class Lane {
   #pieces = [];
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
+  /** @type {NodeJS.Immediate | undefined} */
+  #poll;
   /** @type {(() => void)[]} */
   #waiting = [];
   #rules;
 
-  /** @param {{ isHeld(): boolean, delayMs(): number, send(chunk: Buffer): void }} rules */
+  /** @param {{ isHeld(): boolean, isPrecise(): boolean, delayMs(): number, send(chunk: Buffer): void }} rules */
   constructor(rules) {
     this.#rules = rules;
   }
@@ -31,10 +33,12 @@ export class Lane {
 
   flush() {
     clearTimeout(this.#timer);
+    clearImmediate(this.#poll);
     for (let [first] = this.#pieces; first && !this.#rules.isHeld(); [first] = this.#pieces) {
       const early = first.dueAt - performance.now();
       if (early > 0) {
-        this.#timer = setTimeout(() => this.flush(), Math.ceil(early));
+        if (this.#rules.isPrecise()) this.#poll = setImmediate(() => this.flush());
+        else this.#timer = setTimeout(() => this.flush(), Math.ceil(early));
         return;
       }
       this.#pieces.shift();

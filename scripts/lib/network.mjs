@@ -41,6 +41,9 @@ export class Network {
   #answersToDrop = 0;
   #rewritten = (/** @type {Buffer} */ chunk) => chunk;
 
+  /** Times delays by polling the clock, because a timer can be 1 ms off. That keeps a core busy. */
+  isPrecise = false;
+
   /**
    * Called for each new connection. What it returns rewrites that connection's commands; see `service-profiles.mjs`.
    *
@@ -280,6 +283,7 @@ export class Network {
     };
     const lane = new Lane({
       isHeld: () => this.#hangs > 0 || (of((traffic) => this.#held.has(traffic)) ?? false),
+      isPrecise: () => this.isPrecise,
       delayMs: () => this.#delayMs + (of((traffic) => this.#delays.get(traffic)?.()) ?? 0),
       send: (chunk) => {
         if (link.frozen || to.destroyed) return;

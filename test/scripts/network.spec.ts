@@ -161,7 +161,8 @@ describeWithRedis('The network between clients and Redis', () => {
     subscriber.disconnect();
   });
 
-  test('delay slows one kind of traffic, and keeps the order', async () => {
+  test.each([false, true])('delay slows one kind of traffic, in order (precise: %s)', async (isPrecise) => {
+    proxy.isPrecise = isPrecise;
     const delays = [120, 0];
     proxy.delay('answers', () => delays.shift() ?? 0);
     const started = performance.now();
