@@ -48,6 +48,10 @@ export default {
   workerIdleMemoryLimit: '700MB',
   // A worker needs more than the default 500 ms to free its memory. environment.mjs finds what a spec leaves open.
   workerGracefulExitTimeout: 10_000,
+  // For `npm test -- --coverage`. V8 leaves the code as it is, and the library reads parameter names from source text.
+  coverageProvider: 'v8',
+  collectCoverageFrom: ['libs/redis-lock/src/**/*.ts', '!**/*.{spec,d}.ts'],
+  coverageReporters: ['text-summary', 'lcov'],
   testSequencer: here('scripts/test/longest-first.cjs'),
   projects: [
     { ...common, displayName: 'parallel', testMatch: ['**/!(*.serial).spec.ts', '!**/contract/versions.spec.ts'] },
