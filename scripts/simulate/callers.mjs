@@ -29,7 +29,7 @@ export class Caller {
     const { world, node } = this;
     node.busy.add(this.name);
     while (!world.isOver && !this.isGone) {
-      if (!(await this.do(async () => this.#act()))) await world.sleep(1 + this.random() * 20);
+      if (!(await this.do(async () => this.act()))) await world.sleep(1 + this.random() * 20);
       if (this.random() < 0.3) await world.sleep(this.random() * 10);
     }
     node.busy.delete(this.name);
@@ -70,7 +70,8 @@ export class Caller {
     return faults.length === 0 && slow === 0 && !operations.includes('interruption');
   }
 
-  async #act() {
+  /** Performs one operation. */
+  async act() {
     const { plan } = this.world;
     const ttl = this.any(plan.ttls);
     const key = plan.keys > 1 && this.random() < 0.5 ? 'b' : 'a';

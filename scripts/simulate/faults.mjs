@@ -1,4 +1,5 @@
 import { RedisServer } from './redis/server.mjs';
+import { tamper } from './tampering.mjs';
 import { PHASE } from './world/scheduler.mjs';
 
 /**
@@ -55,14 +56,14 @@ const FAULTS = {
     world.nodes.splice(world.nodes.indexOf(node), 1);
     world.leaving.push(node);
     world.startNode();
-    world.on(node.machine, () => void node.client.close());
+    world.on(node.machine, () => void world.closeNode(node));
     return `${node.name} shuts down`;
   },
   deployment(world, { share }) {
     const awayMs = share * longAbsence(world);
     for (const node of world.nodes.splice(0)) {
       world.leaving.push(node);
-      world.on(node.machine, () => void node.client.close());
+      world.on(node.machine, () => void world.closeNode(node));
       later(world, awayMs + world.random() * AWAY_MS, () => world.startNode());
     }
     return `all clients shut down, and new ones start in ${ms(awayMs)}`;
@@ -127,6 +128,9 @@ const FAULTS = {
     else world.ledger.forgetCooldowns();
     return `the clock of ${server.machine.name} is set by ${ms(byMs)}`;
   },
+  'lock is deleted': tamper,
+  'lock expires': tamper,
+  'queue is deleted': tamper,
   failover(world, { pick, share }) {
     const old = serverOf(world, pick);
     if (world.isFailingOver) return `${old.machine.name} is failing already`;

@@ -13,6 +13,10 @@ const built = fileURLToPath(new URL('../../libs/redis-lock/dist/esm', import.met
  * @property {typeof import('nestjs-redis-lock').MemoryLockStore} MemoryLockStore
  * @property {typeof import('nestjs-redis-lock').currentLock} currentLock
  * @property {typeof import('nestjs-redis-lock').currentTask} currentTask
+ * @property {typeof import('nestjs-redis-lock').LockUnavailableError} LockUnavailableError
+ * @property {new (options: object) => Required<import('nestjs-redis-lock/store').LockStore>} RedisLockStore
+ * @property {typeof import('nestjs-redis-lock/store')} port
+ * @property {() => number} leaseNow the memory store's clock
  * @property {import('./world/install.mjs').Time} time
  * @property {Map<string, string>} scripts the names of its scripts, by their Lua
  */
@@ -20,11 +24,15 @@ const built = fileURLToPath(new URL('../../libs/redis-lock/dist/esm', import.met
 /** Loads the built library. @param {string} [folder] of another copy @returns {Promise<Library>} */
 export async function loadLibrary(folder = built) {
   const load = async (/** @type {string} */ path) => import(pathToFileURL(join(folder, path)).href);
-  const [{ createLockClient }, { isLockError }, { MemoryLockStore }, { time }] = await Promise.all(
-    ['create-lock-client.js', 'shared/lock.errors.js', 'store/memory/memory.store.js', 'shared/time.js'].map(load),
-  );
+  const [{ createLockClient }, { isLockError, LockUnavailableError }, { MemoryLockStore }, { time }] =
+    await Promise.all(
+      ['create-lock-client.js', 'shared/lock.errors.js', 'store/memory/memory.store.js', 'shared/time.js'].map(load),
+    );
   const { currentLock } = await load('client/current-lock.js');
   const { currentTask } = await load('client/tasks/current-task.js');
+  const { RedisLockStore } = await load('store/redis/redis.store.js');
+  const { leaseNow } = await load('store/memory/lease-clock.js');
+  const port = await load('store/lock-store.js');
   const scripts = new Map();
   for (const store of ['redis', 'redlock']) {
     const names = await readdir(join(folder, 'store', store, 'scripts'), { recursive: true });
@@ -34,5 +42,17 @@ export async function loadLibrary(folder = built) {
       }
     }
   }
-  return { createLockClient, isLockError, MemoryLockStore, currentLock, currentTask, time, scripts };
+  return {
+    createLockClient,
+    isLockError,
+    LockUnavailableError,
+    MemoryLockStore,
+    RedisLockStore,
+    port,
+    leaseNow,
+    currentLock,
+    currentTask,
+    time,
+    scripts,
+  };
 }

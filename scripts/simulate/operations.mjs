@@ -13,9 +13,9 @@ import { survive } from './interruption.mjs';
  * @property {{ ttl: number, wait: number }} options
  */
 
-const PERMITS = 3;
+export const PERMITS = 3;
 /** Each reader counts as one of so many, and a writer as all of them. */
-const READERS = 1_000;
+export const READERS = 1_000;
 
 /** What callers do. Each may be refused. @type {Record<import('./plan.mjs').Operation, (caller: Caller, request: Request) => Promise<void>>} */
 export const OPERATIONS = {

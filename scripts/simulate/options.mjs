@@ -1,9 +1,10 @@
 import { oneOf, readCampaign, UsageError } from '../lib/campaign/options.mjs';
 import { TOPOLOGIES } from './plan.mjs';
 
-export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [--minutes 1] [--seeds 1000] [--seed 1234] [--ticks 100000] [--plan '{…}'] [--json]
+export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [--minutes 1] [--seeds 1000] [--seed 1234] [--calls usual|mixed] [--ticks 100000] [--plan '{…}'] [--json]
   --seed     the first seed; the others follow it
   --seeds    how many, if not as many as there is time for
+  --calls    mixed: callers combine options at random, and the order and duration of waits are checked
   --ticks    plays at least this many ticks of a scheduled task instead of callers, however long that takes
   --plan     prints the trace of a plan that was printed before
   --library  the folder of another build of the library`;
@@ -15,18 +16,23 @@ export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [
  * @throws UsageError
  */
 export function readOptions(args) {
-  const { plan, topology, seeds, ticks, ...options } = readCampaign(args, {
+  const { plan, topology, seeds, ticks, calls, ...options } = readCampaign(args, {
     topology: {},
     plan: {},
     seeds: {},
     ticks: {},
+    calls: {},
     library: {},
   });
   if (ticks !== undefined && (topology ?? 'single') !== 'single') {
     throw new UsageError('--ticks simulates a single server: leave out --topology');
   }
+  if (calls === 'mixed' && (ticks !== undefined || topology === 'redlock')) {
+    throw new UsageError('--calls mixed needs a queue and callers: leave out --topology redlock and --ticks');
+  }
   return {
     ...options,
+    ...(calls === undefined ? {} : { calls: oneOf('calls', calls, /** @type {const} */ (['usual', 'mixed'])) }),
     ...(topology === undefined ? {} : { topology: oneOf('topology', topology, TOPOLOGIES) }),
     ...(plan === undefined ? {} : { plan: checkedPlan(plan) }),
     ...(seeds === undefined ? {} : { seeds: checkedCount('seeds', seeds) }),

@@ -66,7 +66,7 @@ const CYCLE = 8;
  *
  * @typedef {object} Fault
  * @property {number} at in ms
- * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server refuses'} kind
+ * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server refuses' | import('./tampering.mjs').Tampering} kind
  * @property {import('../lib/campaign/refusals.mjs').Refusal} [refusal] what a server that refuses replies
  * @property {number} pick whom it hits, from 0 to 1
  * @property {number} share of the longest time that it may take, from 0 to 1
@@ -88,6 +88,7 @@ const CYCLE = 8;
  * @property {Fault[]} faults
  * @property {import('./tasks/plan.mjs').TaskPlan} [task]
  * @property {import('./tasks/deployment-plan.mjs').DeploymentPlan} [deployments]
+ * @property {import('./mixed/plan.mjs').MixedPlan} [mixed]
  */
 
 /**

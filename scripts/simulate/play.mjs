@@ -1,6 +1,7 @@
 import { World } from './world/world.mjs';
 import { heal, inject } from './faults.mjs';
 import { describe, Violation } from './ledger.mjs';
+import { MixedWorld } from './mixed/mixed-world.mjs';
 import { DeploymentWorld } from './tasks/deployment-world.mjs';
 import { TaskWorld } from './tasks/task-world.mjs';
 
@@ -28,7 +29,7 @@ const SETTLED_MS = 60_000;
  * @returns {Promise<Outcome>}
  */
 export async function play(library, plan, records) {
-  const world = new (plan.deployments ? DeploymentWorld : plan.task ? TaskWorld : World)(library, plan, records);
+  const world = new (worldOf(plan))(library, plan, records);
   /** @type {string[]} */
   let ticks = [];
   const { scheduler, violations, ledger } = world;
@@ -50,6 +51,13 @@ export async function play(library, plan, records) {
   return { violations, ticks, acquired: ledger.acquired, digest: world.digest, trace: world.trace?.lines ?? [] };
 }
 
+/** @param {import('./plan.mjs').Plan} plan @returns {typeof World} */
+function worldOf({ deployments, task, mixed }) {
+  if (deployments) return DeploymentWorld;
+  if (task) return TaskWorld;
+  return mixed ? MixedWorld : World;
+}
+
 /** Everybody gets what they still wait for, and nothing is left behind. @param {World} world */
 async function finish(world) {
   const { scheduler, violations } = world;
@@ -65,17 +73,19 @@ async function finish(world) {
     }
   }
   if (violations.length > 0) return;
+  if (world instanceof MixedWorld) {
+    // No process has crashed, so nothing may stay until it expires or its client closes.
+    await scheduler.run(scheduler.now + world.rules.stallMs);
+    checkNoKeys(world);
+  }
   world.isClosing = true;
   let closed = 0;
-  for (const { machine, client } of all) {
-    world.on(machine, () => void client.close().then(() => closed++));
+  for (const node of all) {
+    world.on(node.machine, () => void world.closeNode(node).then(() => closed++));
   }
   await scheduler.run(scheduler.now + SETTLED_MS);
   if (closed < all.length) world.violated(new Violation('liveness', `${all.length - closed} clients don't close`));
-  for (const { machine, data } of world.servers.map((server) => (server.tick(scheduler.now), server))) {
-    const left = data.keys().filter((key) => !/:fence$|:answer/.test(key));
-    if (left.length > 0) world.violated(new Violation('left behind', `${left.join(', ')} on ${machine.name}`));
-  }
+  checkNoKeys(world);
   await closeStore(world);
   const [timer, ...others] = scheduler.pending;
   if (timer) {
@@ -84,12 +94,24 @@ async function finish(world) {
   }
 }
 
+/** @param {World} world */
+function checkNoKeys(world) {
+  const { scheduler, store, home } = world;
+  for (const { machine, data } of world.servers.map((server) => (server.tick(scheduler.now), server))) {
+    const left = data.keys().filter((key) => !/:fence$|:answer/.test(key));
+    if (left.length > 0) world.violated(new Violation('left behind', `${left.join(', ')} on ${machine.name}`));
+  }
+  if (!home) return;
+  const { holds, shares, queues } = /** @type {any} */ (store);
+  const parts = [holds, shares, queues.queues, shares.queues.queues];
+  const keys = scheduler.as(home, () => parts.flatMap((part) => [...part.keys()]));
+  if (keys.length > 0) world.violated(new Violation('left behind', `${keys.join(', ')} in memory`));
+}
+
 /** The store in memory belongs to no client. @param {World} world */
 async function closeStore(world) {
   const { scheduler, store, home } = world;
   if (!store || !home) return;
-  const keys = scheduler.as(home, () => ['holds', 'shares'].flatMap((part) => Reflect.get(store, part).keys()));
-  if (keys.length > 0) world.violated(new Violation('left behind', `${keys.join(', ')} in memory`));
   world.on(home, () => void store.close());
   await scheduler.run(scheduler.now + 1);
 }

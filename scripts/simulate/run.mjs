@@ -1,5 +1,6 @@
 import { zero } from '../lib/campaign/figures.mjs';
 import { loadLibrary } from './library.mjs';
+import { mixedPlanOf } from './mixed/plan.mjs';
 import { parsePlan, planOf } from './plan.mjs';
 import { play } from './play.mjs';
 import { shrink } from './shrink.mjs';
@@ -23,6 +24,7 @@ const LINES = 150;
  * @property {number} ms
  * @property {number} [seeds] how many at most
  * @property {number} [ticks] how many of a scheduled task; replaces the callers and the time limit
+ * @property {'usual' | 'mixed'} [calls]
  * @property {import('./plan.mjs').Topology} [topology]
  * @property {(line: string) => void} said
  *
@@ -41,7 +43,7 @@ const LINES = 150;
  * @param {Search} options
  * @returns {Promise<Found>}
  */
-async function search({ library, seed, ms, seeds = Infinity, ticks, topology, said }) {
+async function search({ library, seed, ms, seeds = Infinity, ticks, calls, topology, said }) {
   const began = performance.now();
   const cpu = process.cpuUsage();
   /** @type {Found} */
@@ -49,7 +51,7 @@ async function search({ library, seed, ms, seeds = Infinity, ticks, topology, sa
   const goesOn = (/** @type {number} */ elapsed) => (ticks ? found.ticks.length < ticks : elapsed < ms);
   for (let elapsed = 0, saysAt = SAYS_MS; goesOn(elapsed) && found.seeds < seeds && !found.broken;) {
     const next = (seed + found.seeds++) % 2 ** 32;
-    const plan = ticks ? taskPlanOf(next) : planOf(next, topology);
+    const plan = ticks ? taskPlanOf(next) : (calls === 'mixed' ? mixedPlanOf : planOf)(next, topology);
     const { acquired, digest, violations, ticks: results } = await play(library, plan);
     found.ticks.push(...results);
     found.acquired += acquired;
@@ -110,7 +112,9 @@ async function explain(library, { plan, kind }, said) {
   await replay(library, smallest, said);
   said(`This trace again: npm run simulate -- --plan '${JSON.stringify(smallest)}'`);
   const mode = (plan.task ?? plan.deployments) ? '--ticks 1' : `--topology ${plan.topology}`;
-  said(`The whole of it: npm run simulate -- --seed ${plan.seed} --seeds 1 ${mode}`);
+  said(
+    `The whole of it: npm run simulate -- --seed ${plan.seed} --seeds 1 ${mode}${plan.mixed ? ' --calls mixed' : ''}`,
+  );
 }
 
 /** Plays a plan, and tells how it ends. @param {Library} library @param {Plan} plan @param {(line: string) => void} said */

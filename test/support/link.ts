@@ -28,8 +28,6 @@ export interface Faults {
   lostGrants: number;
   /** Replies that arrive late. */
   lateReplies: number;
-  /** Commands that reach the store late, so that others overtake them. */
-  lateCommands: number;
   /** Grants that arrive late. */
   lateGrants: number;
   /** The delay, in ms. */
@@ -41,7 +39,6 @@ const NO_FAULTS: Faults = {
   lostCommands: 0,
   lostGrants: 0,
   lateReplies: 0,
-  lateCommands: 0,
   lateGrants: 0,
   byMs: 0,
 };
@@ -60,13 +57,7 @@ export class Link implements LockStore {
   }
 
   acquire(command: AcquireCommand): Promise<AcquireReply> {
-    const called = performance.now();
-    const { key, withinMs } = command;
-    this.lastAcquire = this.pass(key, async () => {
-      const left = withinMs - (performance.now() - called);
-      if (left <= 0) throw new LockUnavailableError(key, 'it came too late', { mayHaveRun: false, late: true });
-      return this.inner.acquire({ ...command, withinMs: left });
-    });
+    this.lastAcquire = this.pass(command.key, async () => this.inner.acquire(command));
     return this.lastAcquire;
   }
 
@@ -117,7 +108,6 @@ export class Link implements LockStore {
     if (this.take('lostCommands')) throw new LockUnavailableError(key, 'the command was lost');
     const isLost = this.take('lostReplies');
     const isLate = this.take('lateReplies');
-    if (this.take('lateCommands')) await sleep(byMs);
     const reply = await carryOut();
     if (isLost) throw new LockUnavailableError(key, 'the answer was lost');
     if (isLate) await sleep(byMs);

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { LockService } from 'nestjs-redis-lock';
-import { runs, timeoutOf, violation } from '../campaigns/random-callers/runs.js';
+import { runs, timeoutOf, violation } from '../support/property.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { describeWithMariadb, describeWithRedis } from '../support/redis.js';
 import { DatabaseFixture, upTo } from './support/database.js';

@@ -106,7 +106,7 @@ export class World {
     const name = `client ${++this.#machines}`;
     const machine = this.home ?? this.newMachine(name);
     this.on(machine, () => {
-      const node = { name, machine, client: this.#connect(name), busy: new Set() };
+      const node = { name, machine, client: this.connect(name), busy: new Set() };
       this.nodes.push(node);
       this.begin(node);
     });
@@ -125,7 +125,7 @@ export class World {
   }
 
   /** @param {string} name */
-  #connect(name) {
+  connect(name) {
     const options = {
       shutdown: { drain: 2_000 },
       logger: {
@@ -136,14 +136,23 @@ export class World {
       },
     };
     if (this.store) return this.library.createLockClient({ ...options, store: this.store });
-    const addresses = this.servers.map(
-      (_, index) => new SimulatedRedis(this.network, () => /** @type {RedisServer} */ (this.servers[index]), {}),
-    );
-    const connections = /** @type {any[]} */ (addresses);
+    const connections = this.connections();
     return this.library.createLockClient({
       ...options,
       ...(this.plan.topology === 'redlock' ? { nodes: connections } : { connection: connections[0] }),
     });
+  }
+
+  /** A stand-in for an ioredis client, for each server. @returns {any[]} */
+  connections() {
+    return this.servers.map(
+      (_, index) => new SimulatedRedis(this.network, () => /** @type {RedisServer} */ (this.servers[index]), {}),
+    );
+  }
+
+  /** @param {Node} node */
+  closeNode(node) {
+    return node.client.close();
   }
 
   /** Does something in another process. @param {Node} node @param {string} name @param {(guest: Caller) => Promise<void>} act */

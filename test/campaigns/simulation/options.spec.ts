@@ -24,6 +24,8 @@ describe('The options of a simulation', () => {
     [['--seeds', '0'], '--seeds is "0"'],
     [['--ticks', 'many'], '--ticks is "many"'],
     [['--ticks', '9', '--topology', 'redlock'], 'leave out --topology'],
+    [['--calls', 'odd'], '--calls is "odd"'],
+    [['--calls', 'mixed', '--topology', 'redlock'], 'needs a queue'],
     [['--plan', '{}'], '--plan must be a plan'],
     [['--plan', 'x'], '--plan must be a plan'],
   ])('reject %j', (args, message) => {

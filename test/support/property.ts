@@ -1,5 +1,5 @@
 import fc, { type IAsyncProperty, type Parameters } from 'fast-check';
-import { SEED } from '../../support/seed.js';
+import { SEED } from './seed.js';
 
 /** What one run may take, in ms. */
 const RUN_MS = 10_000;

@@ -1,0 +1,71 @@
+/**
+ * @typedef {import('nestjs-redis-lock/store').LockStore} LockStore
+ * @typedef {LockStore & { lastAcquire?: ReturnType<LockStore['acquire']> }} FaultyStore
+ */
+
+const DELAYS_MS = [5, 50, 300, 700];
+
+/**
+ * Loses or delays single commands, replies and grants. Unlike on the network, they can overtake each other.
+ *
+ * @param {import('./mixed-world.mjs').MixedWorld} world
+ * @param {LockStore & Required<Pick<LockStore, 'holders' | 'reduce'>>} inner
+ * @returns {FaultyStore}
+ */
+export function faultyStore(world, inner) {
+  const {
+    random,
+    scheduler,
+    library: { LockUnavailableError },
+  } = world;
+  const delay = () => world.sleep(DELAYS_MS[Math.floor(random() * DELAYS_MS.length)] ?? 0);
+  /** @param {string} what */
+  const drawFault = (what) => {
+    if (world.isOver || random() >= world.mixed.storeFaults) return undefined;
+    const fault = random() < 0.5 ? 'lost' : 'late';
+    world.note(5, () => `FAULT: a ${what} is ${fault}`);
+    return fault;
+  };
+  /** @template Reply @param {string} key @param {() => Promise<Reply>} run */
+  const send = async (key, run) => {
+    const before = drawFault('command');
+    if (before === 'lost') throw new LockUnavailableError(key, 'the command was lost');
+    if (before === 'late') await delay();
+    const reply = await run();
+    const after = drawFault('reply');
+    if (after === 'lost') throw new LockUnavailableError(key, 'the reply was lost');
+    if (after === 'late') await delay();
+    return reply;
+  };
+  /** @type {FaultyStore} */
+  const store = {
+    acquire(command) {
+      const deadline = scheduler.now + command.withinMs;
+      store.lastAcquire = send(command.key, async () => {
+        const withinMs = deadline - scheduler.now;
+        if (withinMs > 0) return inner.acquire({ ...command, withinMs });
+        throw new LockUnavailableError(command.key, 'it came too late', { mayHaveRun: false, late: true });
+      });
+      return store.lastAcquire;
+    },
+    release: (command) => send(command.key, () => inner.release(command)),
+    renew: (commands) =>
+      commands.map((command) => send(command.key, async () => inner.renew([command])[0] ?? { status: 'gone' })),
+    reduce: (command) => send(command.key, () => inner.reduce(command)),
+    holders: (key) => inner.holders(key),
+    inspect: (key) => inner.inspect(key),
+    grants: (instance, listener) =>
+      inner.grants(instance, {
+        granted(grant) {
+          const fault = drawFault('grant');
+          if (fault === 'late') void delay().then(() => listener.granted(grant));
+          else if (!fault) listener.granted(grant);
+        },
+        opened: () => listener.opened(),
+        refused: () => listener.refused(),
+      }),
+    // The memory store is shared with other clients.
+    close: async () => (inner === world.store ? undefined : inner.close()),
+  };
+  return store;
+}

@@ -1,0 +1,146 @@
+import { Caller } from '../callers.mjs';
+import { ALONE, isStillOurs, Violation } from '../ledger.mjs';
+import { PERMITS, READERS } from '../operations.mjs';
+import { COMMAND_TIMEOUT_MS, LONG_WAIT_MS } from './waiting-rules.mjs';
+
+/**
+ * @typedef {import('nestjs-redis-lock').LockHandle} LockHandle
+ * @typedef {import('./waiting-rules.mjs').Call} Call
+ *
+ * @typedef {object} MixedRequest
+ * @property {string} key
+ * @property {import('../callers.mjs').Share} share
+ * @property {import('nestjs-redis-lock').LockOptions & Call['options'] & { minHold: number }} options
+ */
+
+/** A caller that draws every option of a call, and extends, downgrades and re-enters its locks. */
+export class MixedCaller extends Caller {
+  get #world() {
+    return /** @type {import('./mixed-world.mjs').MixedWorld} */ (this.world);
+  }
+
+  /** Equal calls come in bursts, so that locks are handed over within a client. @override */
+  async act() {
+    const request = this.#draw(this.any(this.#world.mixed.keys));
+    await Promise.all(Array.from({ length: this.any([1, 1, 2, 4]) }, () => this.#call(request)));
+    await this.world.sleep(this.any([1, 3, 10, 30, 80]));
+  }
+
+  /** @param {string} key @returns {MixedRequest} */
+  #draw(key) {
+    const { plan, mixed } = this.#world;
+    const options = {
+      ttl: this.any(plan.ttls),
+      wait: this.random() < 0.5 ? LONG_WAIT_MS : this.any([0, 40, 300]),
+      fair: this.random() < 0.5,
+      renew: !mixed.expiries || this.random() < 0.75,
+      minHold: mixed.expiries && this.random() < 0.2 ? 60 : 0,
+      ...(this.random() < 0.4 && { maxWaiters: this.any([0, 1, 3]) }),
+    };
+    if (key === 'pool') {
+      const take = this.any([1, 1, 1, 2, 3]);
+      return { key, share: { permits: take, limit: PERMITS }, options: { ...options, permits: PERMITS, take } };
+    }
+    if (key !== 'doc') return { key, share: ALONE, options };
+    const mode = this.random() < 0.25 ? 'write' : 'read';
+    return { key, share: { permits: mode === 'write' ? READERS : 1, limit: READERS }, options: { ...options, mode } };
+  }
+
+  /** @param {MixedRequest} request @param {LockHandle} [outer] */
+  async #call(request, outer) {
+    const world = this.#world;
+    const { rules, scheduler } = world;
+    const number = ++rules.calls;
+    const name = `${this.name}, call ${number}`;
+    /** @type {Call} */
+    const call = { ...request, name, node: this.node, outer, number, calledAt: scheduler.now, passedBy: [] };
+    world.note(2, () => `${name}${outer ? ', nested,' : ''} wants "${call.key}" ${JSON.stringify(call.options)}`);
+    rules.waiting.add(call);
+    const lock = await this.#acquire(call).catch((error) => rules.rejected(call, error));
+    rules.waiting.delete(call);
+    if (lock) await this.#work(call, request, lock);
+    else world.note(1, () => `${name} gets nothing`);
+  }
+
+  /** @param {Call} call */
+  async #acquire(call) {
+    const { rules, scheduler } = this.#world;
+    const { key, options, outer } = call;
+    const controller = new AbortController();
+    if (this.random() < 0.15) {
+      void this.world.sleep(this.random() * this.any([3, 100, 2_000])).then(() => {
+        if (!rules.waiting.has(call)) return;
+        call.abortedAt = scheduler.now;
+        controller.abort();
+      });
+    }
+    const method = options.wait === 0 && this.random() < 0.5 ? 'tryAcquire' : 'acquire';
+    const acquire = () => this.client[method](key, { ...options, signal: controller.signal });
+    const store = this.#world.storeOf(this.node);
+    const before = store.lastAcquire;
+    const acquiring = outer ? outer.run(acquire) : acquire();
+    // A fair caller sends its own command, at once.
+    if (options.fair && store.lastAcquire !== before) {
+      store.lastAcquire?.then(
+        (reply) => {
+          if (reply.status === 'held' && reply.place?.listening) call.queuedAfter = rules.calls;
+        },
+        () => undefined,
+      );
+    }
+    return acquiring;
+  }
+
+  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock */
+  async #work(call, request, lock) {
+    const world = this.#world;
+    const { ledger, rules, machine } = world;
+    const { key, share } = request;
+    const token = lock.fencingToken;
+    const isEntered = call.outer?.fencingToken === token;
+    const permits = isEntered && share.limit > 1 ? 0 : share.permits;
+    const isHeld = () => isStillOurs(lock);
+    world.note(token, () => `${call.name} has "${key}", token ${token}`);
+    const section = ledger.enter({ ...share, key, who: call.name, machine, token, permits, isEntered, isHeld });
+    rules.acquired(call, token);
+    if (!isEntered) world.checkUnique(key, token);
+    rules.held.set(lock, this.node);
+    // It may outlive this lock.
+    const nested = lock.held && this.random() < 0.15 ? this.#call(this.#draw(key), lock) : undefined;
+    if (this.random() < 0.7) await world.sleep(this.random() < 0.03 ? 400 : this.any([1, 10, 40]));
+    if (lock.held && this.random() < 0.15) await this.#tolerate(lock.extend(this.any(world.plan.ttls)));
+    if (lock.held && key === 'doc' && this.random() < 0.3) {
+      // Readers may get in before the reply arrives.
+      section.permits = Math.min(permits, 1);
+      world.note(4, () => `${call.name} downgrades`);
+      await Promise.all([this.#tolerate(lock.downgrade()), world.sleep(this.random() * 10)]);
+    }
+    ledger.leave(section);
+    rules.held.delete(lock);
+    await this.#release(call, request, lock);
+    await nested;
+  }
+
+  /** @param {Call} call @param {MixedRequest} request @param {LockHandle} lock */
+  async #release({ name, outer }, { key, share, options }, lock) {
+    const world = this.#world;
+    const { ledger, rules, scheduler } = world;
+    const [token, startedAt] = [lock.fencingToken, scheduler.now];
+    const outcome = await lock.release();
+    world.note(token + 1, () => `${name} releases "${key}": ${outcome}`);
+    if (scheduler.now - startedAt > 2 * COMMAND_TIMEOUT_MS) {
+      world.violated(new Violation('liveness', `the release of ${name} outlasts the command timeout`));
+    }
+    if (outcome !== 'released') rules.hasExpiries = true;
+    if (outcome === 'kept' && !outer && share.limit === 1 && token > ledger.lostBelow) {
+      ledger.startCooldown(key, Math.floor(token / 1_000) + Math.min(options.minHold, Number(options.ttl)));
+    }
+  }
+
+  /** Lets a change to a held lock fail with one of the library's errors. @param {Promise<unknown>} change */
+  async #tolerate(change) {
+    await change.catch((error) => {
+      if (!this.world.library.isLockError(error)) throw error;
+    });
+  }
+}

@@ -1,0 +1,54 @@
+import { randomOf } from '../../lib/campaign/plan.mjs';
+import { planOf } from '../plan.mjs';
+
+/**
+ * @typedef {object} MixedPlan
+ * @property {string[]} keys `pool` is a semaphore, `doc` a read/write lock, and any other a plain lock
+ * @property {boolean} expiries whether callers use `minHold` and `renew: false`, whose end sends no message
+ * @property {number} storeFaults the part of the commands, replies and grants that is lost or late
+ */
+
+/** Faults that cost no waiter its place or its grant. @type {import('../plan.mjs').Fault['kind'][]} */
+export const HARMLESS = ['replace', 'server forgets scripts'];
+
+/**
+ * The plan of a seed whose callers combine options at random. Clocks are right and no process stops, so that the order
+ * and the duration of every wait can be judged.
+ *
+ * @param {number} seed
+ * @param {import('../plan.mjs').Topology} [topology]
+ * @returns {import('../plan.mjs').Plan}
+ */
+export function mixedPlanOf(seed, topology = seed % 2 === 0 ? 'single' : 'memory') {
+  const random = randomOf(seed ^ 0x313d);
+  /** @template T @param {readonly T[]} values */
+  const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
+  const severity = oneOf(['none', 'tampering', 'failures']);
+  const kinds = HARMLESS.filter((kind) => topology === 'single' || kind === 'replace');
+  if (severity !== 'none') kinds.push('lock is deleted', 'lock expires', 'queue is deleted');
+  if (severity === 'failures' && topology === 'single') kinds.push('cut');
+  const ms = oneOf([100, 500, 2_000]);
+  const faults = Array.from({ length: oneOf([0, 2, 4, 8]) }, () => ({
+    at: Math.floor(random() * ms),
+    kind: oneOf(kinds),
+    pick: random(),
+    share: random(),
+  }));
+  return {
+    ...planOf(seed, topology),
+    ms,
+    keys: 0,
+    operations: [],
+    ttls: oneOf([[300], [5_000], [50, 100, 300, 5_000]]),
+    slow: 0,
+    lateGrants: 0,
+    clockError: 0,
+    aheadMs: 0,
+    faults: faults.sort((one, other) => one.at - other.at),
+    mixed: {
+      keys: oneOf([['a'], ['a', 'a', 'b'], ['pool'], ['doc'], ['pool', 'doc']]),
+      expiries: random() < 0.5,
+      storeFaults: severity === 'failures' ? oneOf([0.02, 0.1, 0.3]) : 0,
+    },
+  };
+}
