@@ -54,7 +54,6 @@ const LONG = [
   '(docs|docs-run|getting-started)',
   'package/(api-reference|bundled-app|command-line|links|package|public-surface|store-entry)',
   'releases',
-  'store/redis/rolling-upgrade',
 ];
 
 /** The slow specs that sit beside their source, by file name. */

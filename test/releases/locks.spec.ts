@@ -35,7 +35,7 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
 
   describeWithRedisServer(`Locks on ${topology}:`, () => {
     describeBothWays(topology, ({ release, first, second, servers, queued }) => {
-      test.each([{}, { prefix: 'my-app:v1.locks' }])('any key excludes the other version, with %j', async (options) => {
+      test.each([{}, { prefix: 'my-app:v1.locks' }])('case 55: any key is exclusive, with %j', async (options) => {
         const [holder, other] = [first.client(options), second.client(options)];
         for (const key of KEYS) {
           const lock = await holder.acquire(key);
@@ -92,7 +92,10 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
       test.each(conflicts)('minHold of %s outlasts the release', async (_, held, wanted) => {
         const lock = await first.locks.acquire('key', { ...held, minHold: '1m' });
         expect(await lock.release()).toBe('kept');
-        expect(await second.locks.tryAcquire('key', wanted)).toBeNull();
+        await expect(second.locks.acquire('key', { ...wanted, wait: 0 })).rejects.toMatchObject({
+          code: 'LOCK_BUSY',
+          ...(!isRedlock && { holder: { holder: 'minHold' } }),
+        });
       });
 
       test('several keys are taken together or not at all', async () => {
@@ -176,6 +179,17 @@ for (const topology of ['one Redis', 'a Cluster', 'Redlock'] as const) {
         test('inspect shows the size of a semaphore', async () => {
           await first.locks.acquire('key', { permits: 4 });
           expect(await second.locks.inspect('key')).toMatchObject({ kind: 'semaphore', permits: 4 });
+        });
+      } else if (second.checkout === today) {
+        test("inspect shows the size of a semaphore only once today's version has used it", async () => {
+          await first.locks.acquire('key', { permits: 4 });
+          expect(await second.locks.inspect('key')).toMatchObject({
+            kind: 'semaphore',
+            permits: undefined,
+            holders: [{}],
+          });
+          await second.locks.run('key', () => {}, { permits: 4 });
+          expect(await second.locks.inspect('key')).toMatchObject({ permits: 4 });
         });
       }
 

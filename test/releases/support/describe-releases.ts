@@ -12,11 +12,11 @@ const CACHE = join(root, 'node_modules/.cache/releases');
 const BUILD_TIMEOUT_MS = 15 * 60_000;
 
 /** A `describe` for each release, which is built before its tests run. */
-export function describeReleases(tests: (release: Checkout) => void): void {
+export function describeReleases(tests: (release: Checkout) => void, commits = RELEASES): void {
   const available = RELEASES.filter(
     (commit) => spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0,
   );
-  for (const commit of RELEASES) {
+  for (const commit of commits) {
     const release = new Checkout(commit.slice(0, 7), join(CACHE, commit));
     if (process.env.CI && !available.includes(commit)) {
       throw new Error(`CI must test release ${release.name}, which isn't in this clone: run git fetch --unshallow`);

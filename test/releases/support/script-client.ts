@@ -1,24 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import { waitFor } from '../../../support/wait-for.js';
 
 export type ScriptTexts = Readonly<Record<'acquire' | 'release' | 'renew' | 'inspect', string>>;
 
-/** The scripts as version 0.1 sent them. Never changed: the next protocol gets a folder of its own beside them. */
-export const SCRIPTS_0_1: ScriptTexts = {
-  acquire: frozen('acquire'),
-  release: frozen('release'),
-  renew: frozen('renew'),
-  inspect: frozen('inspect'),
-};
-
-function frozen(name: string): string {
-  return readFileSync(new URL(`./scripts-0.1/${name}.lua`, import.meta.url), 'utf8');
-}
-
-/** Speaks to Redis as another process of version 0.1 does. It uses nothing of this library. */
-export class FrozenClient {
+/** Runs the scripts of a plain lock directly, without the library. */
+export class ScriptClient {
   readonly instance = `old-host-1-${randomBytes(16).toString('hex')}`;
   /** `<token> <member> <name of the lock>`, as they came. */
   readonly messages: string[] = [];
@@ -29,15 +15,10 @@ export class FrozenClient {
     private readonly inbox: Redis,
     private readonly prefix: string,
     private readonly scripts: ScriptTexts,
-    private readonly slot: string,
   ) {}
 
-  /**
-   * @param scripts others than those of 0.1, to compare what they do.
-   * @param slot what the name of the counter ends with on a Cluster: `:{<tag of the slot>}`.
-   */
-  static async connect(url: string, prefix: string, scripts = SCRIPTS_0_1, slot = ''): Promise<FrozenClient> {
-    const client = new FrozenClient(new Redis(url), new Redis(url), prefix, scripts, slot);
+  static async connect(url: string, prefix: string, scripts: ScriptTexts): Promise<ScriptClient> {
+    const client = new ScriptClient(new Redis(url), new Redis(url), prefix, scripts);
     client.inbox.on('message', (_, message: string) => message && client.messages.push(message));
     await client.inbox.subscribe(`${prefix}:inbox:${client.instance}`);
     return client;
@@ -81,29 +62,6 @@ export class FrozenClient {
     return (await this.redis.eval(this.scripts.inspect, 2, name, `${name}:queue`)) as unknown[] | null;
   }
 
-  /** Waits as 0.1 does: listens for a grant, polls now and then, and confirms the grant. Returns the token. */
-  async wait(key: string, member: string, leaseMs: number): Promise<string> {
-    let arrival = '0';
-    let asked = -Infinity;
-    return waitFor(
-      async () => {
-        const token = this.grantTo(member);
-        if (token) return (await this.renew(key, `${member}/${token}`, leaseMs)) > 0 && token;
-        if (performance.now() - asked < 500) return undefined;
-        asked = performance.now();
-        const answer = await this.acquire(key, member, leaseMs, arrival);
-        if (answer[0] === 'held') {
-          arrival = String(answer[4]);
-          return undefined;
-        }
-        const own = String(answer[1]);
-        // The fourth says that it is a grant.
-        return answer[3] && (await this.renew(key, `${member}/${own}`, leaseMs)) < 0 ? undefined : own;
-      },
-      { what: `${member} obtains ${key}` },
-    );
-  }
-
   /** The token of a grant that was delivered to this member. */
   grantTo(member: string): string | undefined {
     const message = this.messages.findLast((each) => each.split(' ')[1] === member);
@@ -117,7 +75,7 @@ export class FrozenClient {
 
   private async eval(script: 'acquire' | 'release', key: string, args: (string | number)[]): Promise<unknown[]> {
     const name = this.nameOf(key);
-    const keys = [name, `${name}:queue`, `${this.prefix}:fence${this.slot}`];
+    const keys = [name, `${name}:queue`, `${this.prefix}:fence`];
     const answer: unknown = await this.redis.eval(this.scripts[script], 3, ...keys, ...args);
     if (Array.isArray(answer)) return answer as unknown[];
     // Later versions say less about a lock that nobody else wants.
