@@ -19,6 +19,7 @@ function inRedis(world, server, name, kind) {
   const { data } = server;
   if (kind === 'queue is deleted') return void data.entries.delete(`${name}:queue`);
   world.allowLoss(server);
+  if (!data.EXISTS(name)) return;
   const holders = data.entries.get(name)?.value;
   if (kind === 'lock is deleted') data.DEL(name);
   else if (Array.isArray(holders))
