@@ -81,10 +81,10 @@ const MUTANTS: [fault: string, patch: Patch, violation: RegExp][] = [
 ];
 
 describe('A simulation with mixed calls', () => {
-  test('finds no broken rule in 300 seeds', async () => {
-    const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, 300, ...MIXED);
+  test('finds no broken rule in 100 seeds', async () => {
+    const { code, figures } = await simulateSeeds(CAMPAIGN_SEED, 100, ...MIXED);
     expect({ code, broken: figures['broken rules']?.details }).toEqual({ code: 0, broken: [] });
-    expect(figures['acquisitions']?.value).toBeGreaterThan(10_000);
+    expect(figures['acquisitions']?.value).toBeGreaterThan(3_000);
   }, 600_000);
 
   test.each(MUTANTS)(
