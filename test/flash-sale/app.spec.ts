@@ -1,5 +1,6 @@
-import { beforeAll, expect, test } from '@jest/globals';
+import { afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
+import { Billing } from '../../apps/flash-sale/src/orders/billing.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { useNodes } from './support/use-nodes.js';
@@ -43,16 +44,36 @@ describeWithMariadb('POST /orders/:id/process', () => {
   const { nodes, node } = useNodes(2);
   let app: TestApp;
   beforeAll(() => void (app = node(0)));
+  afterEach(() => void jest.restoreAllMocks());
 
   const newOrder = async (): Promise<string> => String((await app.buy(await app.newVoucher(), '', 7)).body.orderId);
 
-  test('completes an order once, however many requests reach whichever nodes', async () => {
+  test('charges for an order once, however many requests reach whichever nodes', async () => {
+    const charge = jest.spyOn(Billing.prototype, 'charge');
     const id = await newOrder();
     const [first, ...others] = await Promise.all(
       [...nodes, ...nodes].map((each) => each.post(`/orders/${id}/process`)),
     );
     expect(first).toMatchObject({ status: 200, body: { id, status: 'completed', fence: expect.any(Number) } });
     for (const other of others) expect(other).toMatchObject({ status: 200, body: first?.body });
+    expect(charge.mock.calls).toEqual([[7, { idempotencyKey: `order:${id}` }]]);
+  });
+
+  test.each(['completed', 'refused'] as const)("doesn't charge for a %s order", async (status) => {
+    const charge = jest.spyOn(Billing.prototype, 'charge');
+    const id = await newOrder();
+    await app.orders.update({ id }, { status });
+    expect(await app.post(`/orders/${id}/process`)).toMatchObject({ status: 200, body: { status, fence: 0 } });
+    expect(charge).not.toHaveBeenCalled();
+  });
+
+  test('leaves the order pending if the charge fails, so that the next request tries again', async () => {
+    const charge = jest.spyOn(Billing.prototype, 'charge').mockRejectedValueOnce(new Error('The provider is down'));
+    const id = await newOrder();
+    expect((await app.post(`/orders/${id}/process`)).status).toBe(500);
+    expect(await app.orders.findOneBy({ id })).toMatchObject({ status: 'pending' });
+    expect((await app.post(`/orders/${id}/process`)).body.status).toBe('completed');
+    expect(charge).toHaveBeenCalledTimes(2);
   });
 
   test("writes nothing if the holder's fencing token is stale", async () => {

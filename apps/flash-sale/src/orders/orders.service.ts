@@ -3,22 +3,30 @@ import { InjectRepository } from '@nestjs/typeorm';
 import { currentLock, Locked } from 'nestjs-redis-lock';
 import { fencedUpdate } from 'nestjs-redis-lock/typeorm';
 import { Repository } from 'typeorm';
+import { Billing } from './billing.js';
 import { VoucherOrder } from './voucher-order.entity.js';
 
 @Injectable()
 export class OrdersService {
-  constructor(@InjectRepository(VoucherOrder) private readonly orders: Repository<VoucherOrder>) {}
+  constructor(
+    @InjectRepository(VoucherOrder) private readonly orders: Repository<VoucherOrder>,
+    private readonly billing: Billing,
+  ) {}
 
-  /**
-   * Completes a pending order, and leaves any other order unchanged. The UPDATE compares fencing tokens, so a node that
-   * was paused past its lease can't overwrite what a later holder has written.
-   */
+  /** Charges for a pending order and completes it. Returns any other order unchanged. */
   @Locked('order:process:<id>', { ttl: '60s' })
   async process(id: string): Promise<VoucherOrder> {
-    const lock = currentLock();
-    await fencedUpdate(this.orders.manager, VoucherOrder, { id, status: 'pending' }, { status: 'completed' }, lock);
     const order = await this.orders.findOneBy({ id });
     if (!order) throw new NotFoundException('No such order');
-    return order;
+    if (order.status !== 'pending') return order;
+
+    // Your work goes here. If this node crashes or loses the lock before the update, the next call repeats the work,
+    // so give other systems a key by which they recognise the repeat.
+    await this.billing.charge(order.userId, { idempotencyKey: `order:${id}` });
+
+    // Compares fencing tokens, so a node that was paused past its lease can't overwrite what a later holder has written.
+    const lock = currentLock();
+    await fencedUpdate(this.orders.manager, VoucherOrder, { id, status: 'pending' }, { status: 'completed' }, lock);
+    return this.orders.findOneByOrFail({ id });
   }
 }
