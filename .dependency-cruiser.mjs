@@ -15,6 +15,7 @@ export const LAYERS = {
 };
 
 const src = '^libs/redis-lock/src/';
+const app = '^apps/flash-sale/src/';
 const error = /** @type {const} */ ('error');
 
 /** @param {readonly string[]} names @param {string} path */
@@ -91,10 +92,16 @@ export default {
       from: { path: src, pathNot: `${src}store/` },
       to: { path: '^node_modules/ioredis/' },
     },
+    {
+      name: 'only-the-root-imports-demo-and-compat',
+      severity: error,
+      from: { path: app, pathNot: `${app}(demo/|compat/|(app\\.module|main)\\.ts$)` },
+      to: { path: `${app}(demo|compat)/` },
+    },
   ],
   options: {
     tsPreCompilationDeps: true,
-    doNotFollow: { path: 'node_modules' },
+    doNotFollow: { path: 'node_modules|^dist/' },
     exclude: { path: '[.]spec[.]ts$' },
   },
 };

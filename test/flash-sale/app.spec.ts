@@ -1,6 +1,10 @@
 import { afterEach, beforeAll, expect, jest, test } from '@jest/globals';
+import { ModulesContainer } from '@nestjs/core';
 import { AppConfig } from '../../apps/flash-sale/src/config/app-config.js';
 import { Billing } from '../../apps/flash-sale/src/orders/billing.js';
+import { PendingOrdersReport } from '../../apps/flash-sale/src/report/pending-orders.report.js';
+import { SeckillService } from '../../apps/flash-sale/src/seckill/seckill.service.js';
+import { StockService } from '../../apps/flash-sale/src/stock/stock.service.js';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { useNodes } from './support/use-nodes.js';
@@ -26,6 +30,16 @@ describeWithMariadb('The example app', () => {
     } finally {
       await guarded.close();
     }
+  });
+
+  test.each([
+    ['DemoSeckillService', SeckillService],
+    ['TwoFenceStockService', StockService],
+    ['DemoReport', PendingOrdersReport],
+  ])('has one %s, and no instance of the plain service', (name, service) => {
+    const providers = [...node(0).app.get(ModulesContainer).values()].flatMap((each) => [...each.providers.values()]);
+    const names = providers.flatMap(({ instance }) => (instance instanceof service ? [instance.constructor.name] : []));
+    expect(names).toEqual([name]);
   });
 
   test('creates its tables once when several nodes start at the same time', async () => {

@@ -7,8 +7,12 @@ import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { AdminGuard } from './admin/admin.guard.js';
 import { KeepAlive } from './http/keep-alive.js';
 import { RedisModule } from './redis/redis.module.js';
+import { DemoReport } from './demo/demo-report.js';
+import { DemoSeckillService } from './demo/demo-seckill.service.js';
 import { StatsModule } from './demo/stats.module.js';
 import { CatalogueModule } from './catalogue/catalogue.module.js';
+import { CompatModule } from './compat/compat.module.js';
+import { TwoFenceStockService } from './compat/two-fence-stock.service.js';
 import { AppConfig } from './config/app-config.js';
 import { ConfigModule } from './config/config.module.js';
 import { DatabaseModule } from './database/database.module.js';
@@ -24,11 +28,13 @@ import { ReportModule } from './report/report.module.js';
 import { SeckillModule } from './seckill/seckill.module.js';
 import { StockModule } from './stock/stock.module.js';
 
+/** The whole app, with `demo` and `compat`. For an app of your own, start from starter.module.ts. */
 @Module({
   imports: [
     ConfigModule,
     ScheduleModule.forRoot(),
     DatabaseModule,
+    CompatModule,
     RedisModule,
     RedisLockModule.forRootAsync({
       inject: [AppConfig],
@@ -44,12 +50,12 @@ import { StockModule } from './stock/stock.module.js';
     StatsModule,
     MetricsModule,
     HealthModule,
-    SeckillModule,
+    SeckillModule.using(DemoSeckillService),
     QueuedModule,
     PageModule,
     OrdersModule,
-    StockModule,
-    ReportModule,
+    StockModule.using(TwoFenceStockService),
+    ReportModule.using(DemoReport),
     PaymentsModule,
     LabelsModule,
     CatalogueModule,

@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http';
 import {
   ForbiddenException,
   Injectable,
@@ -5,9 +6,13 @@ import {
   type CanActivate,
   type ExecutionContext,
 } from '@nestjs/common';
-import type { FastifyReply, FastifyRequest } from 'fastify';
 import { AppConfig } from '../config/app-config.js';
 import { hasPassword, isFromThisMachine } from './admin-access.js';
+
+/** A response of Express or Fastify. */
+interface HttpResponse {
+  header(name: string, value: string): unknown;
+}
 
 /**
  * Requires ADMIN_PASSWORD, which browsers prompt for and then send with every request of the page. If no password is
@@ -19,14 +24,14 @@ export class AdminGuard implements CanActivate {
 
   canActivate(context: ExecutionContext): boolean {
     const http = context.switchToHttp();
-    const request = http.getRequest<FastifyRequest>();
+    const request = http.getRequest<IncomingMessage>();
     const { ADMIN_PASSWORD } = this.config;
     if (!ADMIN_PASSWORD) {
       if (isFromThisMachine(request)) return true;
       throw new ForbiddenException('Set ADMIN_PASSWORD to open this page from elsewhere');
     }
     if (hasPassword(request, ADMIN_PASSWORD)) return true;
-    void http.getResponse<FastifyReply>().header('WWW-Authenticate', 'Basic realm="admin", charset="UTF-8"');
+    http.getResponse<HttpResponse>().header('WWW-Authenticate', 'Basic realm="admin", charset="UTF-8"');
     throw new UnauthorizedException();
   }
 }

@@ -1,5 +1,5 @@
+import type { IncomingMessage } from 'node:http';
 import { ForbiddenException, Injectable, type CanActivate, type ExecutionContext } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
 
 /**
  * Allows only requests from the app's own pages. Another site can send requests too, and the browser would add the
@@ -8,7 +8,7 @@ import type { FastifyRequest } from 'fastify';
 @Injectable()
 export class SameOriginGuard implements CanActivate {
   canActivate(context: ExecutionContext): boolean {
-    const { headers } = context.switchToHttp().getRequest<FastifyRequest>();
+    const { headers } = context.switchToHttp().getRequest<IncomingMessage>();
     if (headers['sec-fetch-site'] === 'same-origin') return true;
     throw new ForbiddenException('Only the page itself may do that, over HTTPS or on this machine');
   }

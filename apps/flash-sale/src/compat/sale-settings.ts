@@ -1,4 +1,4 @@
-import { Injectable } from '@nestjs/common';
+import { Injectable, type OnModuleInit } from '@nestjs/common';
 import { DataSource } from 'typeorm';
 import { AppConfig } from '../config/app-config.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
@@ -9,7 +9,7 @@ import { inTimeZone } from './time-zone.js';
  * the clients of both, so a database keeps the formats of the release that created it.
  */
 @Injectable()
-export class SaleSettings {
+export class SaleSettings implements OnModuleInit {
   hasNumberedOrders = false;
 
   constructor(
@@ -17,8 +17,7 @@ export class SaleSettings {
     private readonly config: AppConfig,
   ) {}
 
-  /** Call it once, after the migrations. */
-  async load(): Promise<void> {
+  async onModuleInit(): Promise<void> {
     const [{ orderIds = 'uuid', timeZone = 'UTC' } = {}] = await this.dataSource.query<Record<string, string>[]>(
       'SELECT orderIds, timeZone FROM sale_settings',
     );

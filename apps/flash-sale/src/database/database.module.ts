@@ -1,10 +1,10 @@
 import { Global, Module } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
-import { SaleSettings } from '../compat/sale-settings.js';
 import { AppConfig } from '../config/app-config.js';
 import { migrations } from './migrations/index.js';
 import { Migrator } from './migrator.js';
 
+/** Global, because Nest initialises global modules first: the tables exist before another module uses them. */
 @Global()
 @Module({
   imports: [
@@ -20,7 +20,6 @@ import { Migrator } from './migrator.js';
       }),
     }),
   ],
-  providers: [Migrator, SaleSettings],
-  exports: [SaleSettings],
+  providers: [Migrator],
 })
 export class DatabaseModule {}

@@ -1,7 +1,6 @@
 import { Injectable, type OnModuleInit } from '@nestjs/common';
 import { LockService } from 'nestjs-redis-lock';
 import { DataSource } from 'typeorm';
-import { SaleSettings } from '../compat/sale-settings.js';
 
 /**
  * Runs the migrations under a lock. If several nodes start together, one migrates and the others find nothing to do.
@@ -11,7 +10,6 @@ export class Migrator implements OnModuleInit {
   constructor(
     private readonly dataSource: DataSource,
     private readonly locks: LockService,
-    private readonly settings: SaleSettings,
   ) {}
 
   async onModuleInit(): Promise<void> {
@@ -19,6 +17,5 @@ export class Migrator implements OnModuleInit {
     const migrate = (): Promise<unknown> => this.dataSource.runMigrations({ transaction: 'none' });
     // Nodes of the first release change the tables under the lock `schema`.
     await this.locks.run('migrations', () => this.locks.run('schema', migrate, { wait: '1m' }), { wait: '10m' });
-    await this.settings.load();
   }
 }

@@ -1,9 +1,9 @@
+import type { IncomingMessage } from 'node:http';
 import { createParamDecorator, type ExecutionContext } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
 import { PositiveIntPipe } from './positive-int.pipe.js';
 
 const RequestHeader = createParamDecorator(
-  (name: string, context: ExecutionContext) => context.switchToHttp().getRequest<FastifyRequest>().headers[name],
+  (name: string, context: ExecutionContext) => context.switchToHttp().getRequest<IncomingMessage>().headers[name],
 );
 
 /** The id of the requesting user. Anyone can forge this header, so a real app takes the user from its auth guard. */

@@ -1,11 +1,9 @@
-import { Controller, HttpCode, Param, Post, UseInterceptors } from '@nestjs/common';
+import { Controller, HttpCode, Param, Post } from '@nestjs/common';
 import { OrderIdPipe } from '../http/order-id.pipe.js';
-import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js';
 import { OrdersService } from './orders.service.js';
 import type { VoucherOrder } from './voucher-order.entity.js';
 
 @Controller('orders')
-@UseInterceptors(OrderNumbersInterceptor)
 export class OrdersController {
   constructor(private readonly orders: OrdersService) {}
 

@@ -4,7 +4,6 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 import { OpenStreams } from '../http/open-streams.js';
 import { AppConfig } from '../config/app-config.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
-import { SeckillModule } from '../seckill/seckill.module.js';
 import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { BooksService } from './books.service.js';
 import { ClosedGate } from './closed-gate.js';
@@ -18,10 +17,10 @@ import { Relay } from './relay.js';
 import { Reservations } from './reservations.js';
 import { SaleRedisModule } from './sale-redis.module.js';
 
+/** Needs SeckillModule in the root module. */
 @Module({
   imports: [
     SaleRedisModule,
-    SeckillModule,
     TypeOrmModule.forFeature([SeckillVoucher, VoucherOrder]),
     BullModule.registerQueueAsync({
       name: ORDERS,

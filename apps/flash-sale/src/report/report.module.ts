@@ -1,6 +1,5 @@
-import { Module } from '@nestjs/common';
+import { Module, type DynamicModule, type Type } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
-import { DemoReport } from '../demo/demo-report.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { PendingOrdersReport } from './pending-orders.report.js';
 import { ReportController } from './report.controller.js';
@@ -8,7 +7,11 @@ import { ReportController } from './report.controller.js';
 @Module({
   imports: [TypeOrmModule.forFeature([VoucherOrder])],
   controllers: [ReportController],
-  // The subclass adds the demo's statistics. In your app, provide PendingOrdersReport itself.
-  providers: [{ provide: PendingOrdersReport, useClass: DemoReport }],
+  providers: [PendingOrdersReport],
 })
-export class ReportModule {}
+export class ReportModule {
+  /** This module with a subclass in place of PendingOrdersReport. If you have none, import the module itself. */
+  static using(subclass: Type<PendingOrdersReport>): DynamicModule {
+    return { module: ReportModule, providers: [{ provide: PendingOrdersReport, useClass: subclass }] };
+  }
+}

@@ -1,14 +1,12 @@
-import { Controller, Param, Post, UseInterceptors } from '@nestjs/common';
+import { Controller, Param, Post } from '@nestjs/common';
 import { lockKey, Locked } from 'nestjs-redis-lock';
 import { PositiveIntPipe } from '../http/positive-int.pipe.js';
 import { UserId } from '../http/user-id.decorator.js';
-import { OrderNumbersInterceptor } from '../compat/order-numbers.interceptor.js';
 import { ProcessLocks } from './process-locks.js';
 import { SeckillService, type Purchase } from './seckill.service.js';
 
 /** Three ways to lock the same method. Copy the first; the other two are here for comparison. */
 @Controller('voucher-order/seckill')
-@UseInterceptors(OrderNumbersInterceptor)
 export class SeckillController {
   constructor(
     private readonly seckill: SeckillService,

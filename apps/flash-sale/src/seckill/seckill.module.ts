@@ -1,17 +1,22 @@
-import { Module } from '@nestjs/common';
+import { Global, Module, type DynamicModule, type Type } from '@nestjs/common';
 import { TypeOrmModule } from '@nestjs/typeorm';
-import { DemoSeckillService } from '../demo/demo-seckill.service.js';
 import { VoucherOrder } from '../orders/voucher-order.entity.js';
 import { ProcessLocks } from './process-locks.js';
 import { SeckillVoucher } from './seckill-voucher.entity.js';
 import { SeckillController } from './seckill.controller.js';
 import { SeckillService } from './seckill.service.js';
 
+/** Global, so that the queued route shares the service that the root module has chosen. Import it only there. */
+@Global()
 @Module({
   imports: [TypeOrmModule.forFeature([SeckillVoucher, VoucherOrder])],
   controllers: [SeckillController],
-  // The subclass adds the demo's switch and statistics. In your app, provide SeckillService itself.
-  providers: [{ provide: SeckillService, useClass: DemoSeckillService }, ProcessLocks],
+  providers: [SeckillService, ProcessLocks],
   exports: [SeckillService],
 })
-export class SeckillModule {}
+export class SeckillModule {
+  /** This module with a subclass in place of SeckillService. If you have none, import the module itself. */
+  static using(subclass: Type<SeckillService>): DynamicModule {
+    return { module: SeckillModule, providers: [{ provide: SeckillService, useClass: subclass }] };
+  }
+}

@@ -1,11 +1,14 @@
-import { Module } from '@nestjs/common';
-import { TwoFenceStockService } from '../compat/two-fence-stock.service.js';
+import { Module, type DynamicModule, type Type } from '@nestjs/common';
 import { StockController } from './stock.controller.js';
 import { StockService } from './stock.service.js';
 
 @Module({
   controllers: [StockController],
-  // The subclass supports nodes of earlier releases. In your app, provide StockService itself.
-  providers: [{ provide: StockService, useClass: TwoFenceStockService }],
+  providers: [StockService],
 })
-export class StockModule {}
+export class StockModule {
+  /** This module with a subclass in place of StockService. If you have none, import the module itself. */
+  static using(subclass: Type<StockService>): DynamicModule {
+    return { module: StockModule, providers: [{ provide: StockService, useClass: subclass }] };
+  }
+}

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
-import { hasPassword, isFromThisMachine } from './admin-access.js';
+import { hasPassword, isFromThisMachine } from '../../apps/flash-sale/src/admin/admin-access.js';
 
 const request = (headers: IncomingHttpHeaders, remoteAddress = '127.0.0.1'): IncomingMessage =>
   ({ headers, socket: { remoteAddress } }) as unknown as IncomingMessage;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { readConfig } from './app-config.js';
+import { readConfig } from '../../apps/flash-sale/src/config/app-config.js';
 
 describe('The configuration', () => {
   test('has a default for every required variable', () => {
