@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 
-/** @typedef {(detail: string) => string | Promise<string>} Wish does it, or begins to, and returns what to tell the user */
+/** @typedef {(detail: string) => string | Promise<string>} Action does it, or begins to, and returns what to tell the user */
 
 /**
  * Where the nodes pass on what the buttons of the sale's page ask for. Nobody else knows the path, so pages of other
@@ -12,8 +12,8 @@ import { json } from 'node:stream/consumers';
 export class Control {
   #server = createServer((request, response) => void this.#answer(request, response));
   #path = `/${randomUUID()}`;
-  /** By the names that the page uses. @type {Record<string, Wish>} */
-  wishes = {};
+  /** By the names that the page uses. @type {Record<string, Action>} */
+  actions = {};
 
   /** @param {import('../lib/cleanup.mjs').Cleanup} cleanup @returns {Promise<string>} its address */
   async listen(cleanup) {
@@ -26,14 +26,14 @@ export class Control {
 
   /** @param {import('node:http').IncomingMessage} request @param {import('node:http').ServerResponse} response */
   async #answer(request, response) {
-    const message = request.url === this.#path ? await this.#fulfil(request) : 'There is nothing here';
+    const message = request.url === this.#path ? await this.#perform(request) : 'There is nothing here';
     response.setHeader('content-type', 'application/json').end(JSON.stringify({ message }));
   }
 
   /** @param {import('node:http').IncomingMessage} request */
-  async #fulfil(request) {
-    const { wish, detail } = /** @type {{ wish: string, detail: string }} */ (await json(request));
-    const fulfil = this.wishes[wish];
-    return fulfil ? fulfil(detail) : 'The demo is measuring: the buttons work as soon as it has printed its figures';
+  async #perform(request) {
+    const { wish: name, detail } = /** @type {{ wish: string, detail: string }} */ (await json(request));
+    const perform = this.actions[name];
+    return perform ? perform(detail) : 'The demo is measuring: the buttons work as soon as it has printed its figures';
   }
 }

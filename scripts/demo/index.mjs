@@ -15,7 +15,7 @@ import { killRun } from './killed-run.mjs';
 import { measureSpeed, runSale } from './sale.mjs';
 import { startServers, UnreachableError } from './servers.mjs';
 import { measureTakeover } from './takeover.mjs';
-import { wishes } from './wishes.mjs';
+import { actions } from './actions.mjs';
 
 const json = process.argv.includes('--json');
 const staysOpen = process.argv.includes('--open');
@@ -73,7 +73,7 @@ async function run() {
   ]);
   const killedRun = await step('Killing the node that runs the job', () => killRun(where));
   const results = { unprotected, protected: guarded, speed, cron, takeover, killedRun };
-  control.wishes = wishes(where, redis, cleanup);
+  control.actions = actions(where, redis, cleanup);
   return { results, broken: brokenClaims(results, wrongTicks), url: nodes.urls[0] ?? '' };
 }
 

@@ -1,7 +1,7 @@
 import { Control } from '../demo/control.mjs';
 import { newSale } from '../demo/sale.mjs';
 import { startServers } from '../demo/servers.mjs';
-import { wishes } from '../demo/wishes.mjs';
+import { actions } from '../demo/actions.mjs';
 import { createDatabase } from '../lib/sale/database.mjs';
 import { Nodes } from '../lib/sale/nodes.mjs';
 
@@ -18,7 +18,7 @@ export async function openSale(cleanup) {
   const env = { REDIS_URL: redis.url, REDIS_PREFIX: name, DATABASE_URL: database.url };
   const nodes = await Nodes.start(3, { ...env, DEMO_CONTROL_URL: await control.listen(cleanup) }, cleanup);
   const where = { nodes, database };
-  control.wishes = wishes(where, redis, cleanup);
+  control.actions = actions(where, redis, cleanup);
   await newSale(where, 2_000);
   return nodes.urls[0] ?? '';
 }

@@ -8,7 +8,7 @@ import type { BrowserContextOptions, Page } from 'playwright-core';
 import { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { Control } from '../../scripts/demo/control.mjs';
 import { newSale } from '../../scripts/demo/sale.mjs';
-import { wishes } from '../../scripts/demo/wishes.mjs';
+import { actions } from '../../scripts/demo/actions.mjs';
 import { Cleanup } from '../../scripts/lib/cleanup.mjs';
 import { createDatabase, type Database } from '../../scripts/lib/sale/database.mjs';
 import { startNode } from '../../scripts/lib/sale/node.mjs';
@@ -39,7 +39,7 @@ describeWithMariadb("The sale's page", () => {
     const control = new Control();
     env = { REDIS_URL: redis.url, REDIS_PREFIX: 'page', DATABASE_URL: database.url };
     nodes = await Nodes.start(2, { ...env, DEMO_CONTROL_URL: await control.listen(cleanup) }, cleanup);
-    control.wishes = wishes({ nodes, database }, redis, cleanup, 2_000);
+    control.actions = actions({ nodes, database }, redis, cleanup, 2_000);
   });
 
   afterAll(() => cleanup.run());

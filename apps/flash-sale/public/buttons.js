@@ -8,11 +8,11 @@ export function listenToButtons() {
   });
 }
 
-/** @param {DOMStringMap} wish @returns {Promise<string>} */
-async function send({ wish, detail }) {
+/** @param {DOMStringMap} dataset @returns {Promise<string>} */
+async function send({ action, detail }) {
   try {
     const headers = { 'content-type': 'application/json' };
-    const body = JSON.stringify({ wish, detail });
+    const body = JSON.stringify({ wish: action, detail });
     const response = await fetch('page/wishes', { method: 'POST', headers, body });
     return (await response.json()).message;
   } catch {

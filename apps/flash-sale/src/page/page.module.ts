@@ -5,11 +5,11 @@ import { SeckillVoucher } from '../seckill/seckill-voucher.entity.js';
 import { LiveSale } from './live-sale.js';
 import { NodeReporter } from './node-reporter.js';
 import { PageController } from './page.controller.js';
-import { WishesController } from './wishes.controller.js';
+import { ActionsController } from './actions.controller.js';
 
 @Module({
   imports: [QueuedModule, TypeOrmModule.forFeature([SeckillVoucher])],
-  controllers: [PageController, WishesController],
+  controllers: [PageController, ActionsController],
   providers: [LiveSale, NodeReporter],
 })
 export class PageModule {}

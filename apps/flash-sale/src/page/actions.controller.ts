@@ -3,23 +3,23 @@ import { ApiExcludeController } from '@nestjs/swagger';
 import { AdminGuard } from '../admin/admin.guard.js';
 import { SameOriginGuard } from '../admin/same-origin.guard.js';
 import { AppConfig } from '../config/app-config.js';
-import { WishDto } from './wish.dto.js';
+import { ActionDto } from './action.dto.js';
 
 /** Forwards the buttons' actions to the demo that started this node, since a node must not be able to restart Redis. */
 @ApiExcludeController()
 @Controller('page/wishes')
 @UseGuards(AdminGuard, SameOriginGuard)
-export class WishesController {
+export class ActionsController {
   constructor(private readonly config: AppConfig) {}
 
   @Post()
   @HttpCode(200)
-  async forward(@Body() wish: WishDto): Promise<unknown> {
+  async forward(@Body() action: ActionDto): Promise<unknown> {
     const { DEMO_CONTROL_URL } = this.config;
     if (!DEMO_CONTROL_URL)
       throw new ServiceUnavailableException('The demo is not running. Start it with npm run demo -- --open');
     const headers = { 'content-type': 'application/json' };
-    const response = await fetch(DEMO_CONTROL_URL, { method: 'POST', headers, body: JSON.stringify(wish) });
+    const response = await fetch(DEMO_CONTROL_URL, { method: 'POST', headers, body: JSON.stringify(action) });
     return response.json();
   }
 }

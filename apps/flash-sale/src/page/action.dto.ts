@@ -1,7 +1,8 @@
 import { IsIn, IsOptional, IsString } from 'class-validator';
 
 /** The action that a button requests. */
-export class WishDto {
+export class ActionDto {
+  /** The action's name. Pages and demos of earlier releases use this field too. */
   @IsIn(['burst', 'kill', 'restart-redis'])
   wish!: string;
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { burst } from './burst.mjs';
 
-/** The node that passes a wish on may be the one to kill: first it gets its answer. */
+/** The node that passes an action on may be the one to kill: first it gets its answer. */
 const answerMs = 200;
 
 /**
@@ -11,9 +11,9 @@ const answerMs = 200;
  * @param {import('./servers.mjs').Server} redis
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
  * @param {number} [awayMs] how long a node that was killed is gone
- * @returns {Record<string, import('./control.mjs').Wish>}
+ * @returns {Record<string, import('./control.mjs').Action>}
  */
-export function wishes(where, redis, cleanup, awayMs = 5_000) {
+export function actions(where, redis, cleanup, awayMs = 5_000) {
   let isBusy = false;
   let isRestarting = false;
 
