@@ -10,7 +10,7 @@ const expectedAnswers = ['201', '202', '400', '429'];
  * @typedef {object} Results what --json prints
  * @property {Record<Route, import('./sale.mjs').SaleResult>} unprotected
  * @property {Record<Route, import('./sale.mjs').SaleResult>} protected
- * @property {Record<Route, import('./sale.mjs').Speed>} speed
+ * @property {Record<Route, import('./speed.mjs').Speed>} speed
  * @property {import('./cron.mjs').CronResult} cron
  * @property {{ ms: number, ttl: number }} takeover
  * @property {import('./killed-run.mjs').KilledRun} killedRun

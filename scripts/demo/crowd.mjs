@@ -1,6 +1,4 @@
-import { Clicks } from '../lib/sale/clicks.mjs';
-
-const connectionsPerNode = 32;
+export const connectionsPerNode = 32;
 
 /**
  * @typedef {object} Rush
@@ -12,12 +10,12 @@ const connectionsPerNode = 32;
 /**
  * All users click at the same moment, each on all nodes. Who finds no free connection waits in line.
  *
+ * @param {import('../lib/sale/clicks.mjs').Clicks} clicks
  * @param {string[]} urls of the route on each node
  * @param {number} users
  * @returns {Promise<Rush>}
  */
-export async function rush(urls, users) {
-  const clicks = new Clicks(connectionsPerNode);
+export async function rush(clicks, urls, users) {
   /** @type {Record<string, number>} */
   const answers = {};
   /** @type {number[]} */
@@ -35,6 +33,5 @@ export async function rush(urls, users) {
       });
     }),
   );
-  clicks.close();
   return { answers, waits, ms: performance.now() - started };
 }

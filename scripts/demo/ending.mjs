@@ -1,6 +1,7 @@
 import { routes } from '../lib/sale/clicks.mjs';
 import { textTable } from '../lib/table.mjs';
-import { bigSale, sale } from './sale.mjs';
+import { sale } from './sale.mjs';
+import { rounds, speedSale } from './speed.mjs';
 
 /** What the demo calls the routes. @type {Record<import('../lib/sale/clicks.mjs').Route, string>} */
 export const ways = {
@@ -29,11 +30,12 @@ ${sale.stock} vouchers, ${sale.users} users, and each of them clicked on three n
 3. So the database has the last word, with a unique index and "stock > 0" in its statement. Then every
    way sold ${sold}.
 4. It is faster to decide early. A gate in Redis says at once who gets a voucher, and a queue writes the
-   orders later. ${bigSale.users} users clicked again, on three nodes each, and there was a voucher for everybody:
+   orders later. The ways took turns at ${rounds} more sales each, with ${speedSale.users} users and a voucher for everybody:
 
 ${speedTable(speed)}
 
-   The gate answered ${faster.toFixed(1)} times as many clicks a second as the lock.
+   The gate answered ${faster.toFixed(1)} times as many clicks a second as the lock. The mutex needs no Redis, but makes
+   more work for the database, which in step 3 rolled back ${orders(guarded['in-process'].indexHits)} that the mutex let through.
 5. A scheduled job was due ${cron.ticks} times on three nodes, and ran ${cron.runs} times in all.
 6. A process was killed while it held a lock. The next one had to wait for ${seconds(takeover.ms)}: until the lease of
    ${seconds(takeover.ttl)} was over.
@@ -53,7 +55,7 @@ function speedTable(speed) {
   const head = ['', 'responses/s', 'p50', 'p99', 'all orders saved in'];
   const rows = routes.map((route) => {
     const { perSecond, p50, p99, written } = speed[route];
-    return [ways[route], perSecond, seconds(p50), seconds(p99), seconds(written)];
+    return [ways[route], perSecond, `${p50} ms`, `${p99} ms`, `${written} ms`];
   });
   return textTable([head, ...rows], [0]).replace(/^/gm, '   ');
 }

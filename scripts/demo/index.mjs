@@ -7,21 +7,22 @@ import { Progress } from '../lib/progress.mjs';
 import { routes } from '../lib/sale/clicks.mjs';
 import { createDatabase } from '../lib/sale/database.mjs';
 import { Nodes } from '../lib/sale/nodes.mjs';
+import { actions } from './actions.mjs';
 import { brokenClaims } from './claims.mjs';
 import { Control } from './control.mjs';
 import { watchCron, watchedSeconds } from './cron.mjs';
 import { ending, ways } from './ending.mjs';
 import { killRun } from './killed-run.mjs';
-import { measureSpeed, runSale } from './sale.mjs';
+import { runSale } from './sale.mjs';
 import { startServers, UnreachableError } from './servers.mjs';
+import { measureSpeed, turns } from './speed.mjs';
 import { measureTakeover } from './takeover.mjs';
-import { actions } from './actions.mjs';
 
 const json = process.argv.includes('--json');
 const staysOpen = process.argv.includes('--open');
 const cleanup = new Cleanup();
 const control = new Control();
-const progress = new Progress(4 + 3 * routes.length + watchedSeconds);
+const progress = new Progress(4 + 2 * routes.length + turns.length + watchedSeconds);
 
 /**
  * @template T
@@ -48,33 +49,62 @@ async function byEachRoute(label, work) {
   return results;
 }
 
-async function run() {
-  const { redis, database, name } = await step('Redis and MariaDB', () => startServers(cleanup));
-  const common = { REDIS_URL: redis.url, REDIS_PREFIX: name };
-  const env = staysOpen ? { ...common, DEMO_CONTROL_URL: await control.listen(cleanup) } : common;
+/**
+ * Starts three nodes with a database and keys of their own, and sells by each route.
+ *
+ * @param {import('./servers.mjs').Servers} servers
+ * @param {'on' | 'off'} safetyNets
+ * @param {NodeJS.ProcessEnv} buttons the variable that turns on the page's buttons, if any
+ */
+async function startAndSell(servers, safetyNets, buttons = {}) {
+  const label = safetyNets === 'on' ? 'With the safety nets of the database' : 'The locks alone';
+  const database = await createDatabase(servers.database.url, `${servers.name}_${safetyNets}`, cleanup);
+  const env = {
+    ...buttons,
+    REDIS_URL: servers.redis.url,
+    REDIS_PREFIX: `${servers.name}:${safetyNets}`,
+    DATABASE_URL: database.url,
+    FLASH_SALE_SAFETY_NETS: safetyNets,
+  };
+  const nodes = await step(`${label}: starting three nodes`, () => Nodes.start(3, env, cleanup));
+  progress.tell(`Watch ${safetyNets === 'on' ? 'the rest' : 'the first sales'} live: ${nodes.urls[0]}`);
+  const where = { nodes, database };
+  return { where, sales: await byEachRoute(label, (route) => runSale(route, where)) };
+}
 
-  const bare = await createDatabase(database.url, `${name}_a`, cleanup);
-  const nodes = await step('Starting three nodes, without the safety nets of the database', () =>
-    Nodes.start(3, { ...env, DATABASE_URL: bare.url, FLASH_SALE_SAFETY_NETS: 'off' }, cleanup),
-  );
-  progress.tell(`Watch it live: ${nodes.urls[0]}`);
-  const unprotected = await byEachRoute('The locks alone', (route) => runSale(route, { nodes, database: bare }));
+/** @param {import('./servers.mjs').Servers} servers */
+async function sellWithSafetyNets(servers) {
+  const buttons = staysOpen ? { DEMO_CONTROL_URL: await control.listen(cleanup) } : {};
+  const { where, sales } = await startAndSell(servers, 'on', buttons);
+  progress.begin('How fast: the four ways take turns');
+  const speed = await measureSpeed(where, () => progress.step());
+  progress.begin('A scheduled job, and two crashes');
+  return { where, sales, speed };
+}
 
-  const where = { nodes, database: await createDatabase(database.url, `${name}_b`, cleanup) };
-  const guardedEnv = { DATABASE_URL: where.database.url, FLASH_SALE_SAFETY_NETS: 'on' };
-  await step('Starting them again, with the safety nets', () => nodes.restart(guardedEnv));
-  const guarded = await byEachRoute('With the safety nets', (route) => runSale(route, where));
-  const speed = await byEachRoute('How fast', (route) => measureSpeed(route, where));
-
-  progress.begin('A scheduled job, and a crash');
+/** @param {import('./servers.mjs').Servers} servers @param {import('./sale.mjs').Where} where its nodes are stopped afterwards */
+async function watchJobAndCrashes({ redis, name }, where) {
   const [{ result: cron, wrongTicks }, takeover] = await Promise.all([
-    watchCron(nodes, () => progress.step()),
+    watchCron(where.nodes, () => progress.step()),
     measureTakeover({ redisUrl: redis.url, prefix: `${name}:takeover`, cleanup }),
   ]);
-  const killedRun = await step('Killing the node that runs the job', () => killRun(where));
-  const results = { unprotected, protected: guarded, speed, cron, takeover, killedRun };
-  control.actions = actions(where, redis, cleanup);
-  return { results, broken: brokenClaims(results, wrongTicks), url: nodes.urls[0] ?? '' };
+  const killedRun = await killRun(where);
+  await where.nodes.stop();
+  progress.step();
+  return { cron, takeover, killedRun, wrongTicks };
+}
+
+async function run() {
+  const servers = await step('Redis and MariaDB', () => startServers(cleanup));
+  const bare = await startAndSell(servers, 'off');
+  // Ticks and leases take time but little work, so the first nodes wait for them while new nodes sell.
+  const [{ where, sales, speed }, { wrongTicks, ...watched }] = await Promise.all([
+    sellWithSafetyNets(servers),
+    watchJobAndCrashes(servers, bare.where),
+  ]);
+  const results = { unprotected: bare.sales, protected: sales, speed, ...watched };
+  control.actions = actions(where, servers.redis, cleanup);
+  return { results, broken: brokenClaims(results, wrongTicks), url: where.nodes.urls[0] ?? '' };
 }
 
 cleanUpOnSignals(cleanup);

@@ -14,7 +14,7 @@ const ttl = 10_000;
  */
 
 /**
- * Kills the node that is running the report, waits until another one has finished that tick, and starts the node again.
+ * Kills the node that is running the report, and waits until another one has finished that tick.
  *
  * @param {{ nodes: import('../lib/sale/nodes.mjs').Nodes, database: import('../lib/sale/database.mjs').Database }} where
  * @returns {Promise<KilledRun>}
@@ -24,7 +24,6 @@ export async function killRun({ nodes, database }) {
   const killedAt = Date.now();
   const others = nodes.all.filter((other) => other !== node);
   const retry = await findRun(others, 'finished the killed run', (run) => run.tick === tick && run.done === true);
-  await node.start();
   return { killed: node.name, finishedBy: retry.node.name, attempt: retry.attempt ?? 0, ms: retry.at - killedAt, ttl };
 }
 

@@ -1,11 +1,9 @@
-import { pathOf } from '../lib/sale/clicks.mjs';
+import { Clicks, pathOf } from '../lib/sale/clicks.mjs';
 import { until } from '../lib/until.mjs';
-import { rush } from './crowd.mjs';
+import { connectionsPerNode, rush } from './crowd.mjs';
 
 /** Each user clicks once on each of three nodes. */
 export const sale = { stock: 100, users: 300, clicks: 3 };
-/** For the speed more users come, and there's a voucher for each: what counts is how fast a way takes orders. */
-export const bigSale = { stock: 600, users: 600, clicks: 3 };
 
 /** @typedef {import('../lib/sale/clicks.mjs').Route} Route */
 
@@ -28,15 +26,6 @@ export const bigSale = { stock: 600, users: 600, clicks: 3 };
  */
 
 /**
- * @typedef {object} Speed
- * @property {number} requests
- * @property {number} perSecond how many were answered
- * @property {number} p50 how long half of the users waited for an answer at most, in ms
- * @property {number} p99
- * @property {number} written after how many ms all orders were in the database
- */
-
-/**
  * One flash sale of a new voucher.
  *
  * @param {Route} route
@@ -46,7 +35,8 @@ export const bigSale = { stock: 600, users: 600, clicks: 3 };
 export async function runSale(route, where) {
   const { nodes, database } = where;
   const hitsBefore = await nodes.indexHits();
-  const { voucherId, answers, ms } = await sell(route, where, sale);
+  const clicks = new Clicks(connectionsPerNode);
+  const { voucherId, answers, ms } = await sell(route, where, clicks, sale).finally(() => clicks.close());
   const { orders, users, stockLeft } = await database.soldOf(voucherId);
   return {
     requests: sale.users * sale.clicks,
@@ -60,21 +50,13 @@ export async function runSale(route, where) {
   };
 }
 
-/** @param {Route} route @param {Where} where @returns {Promise<Speed>} */
-export async function measureSpeed(route, where) {
-  const { waits, ms, written } = await sell(route, where, bigSale);
-  const requests = waits.length;
-  const percentile = (/** @type {number} */ share) => Math.round(waits[Math.ceil(share * requests) - 1] ?? 0);
-  const perSecond = Math.round((1_000 * requests) / ms);
-  return { requests, perSecond, p50: percentile(0.5), p99: percentile(0.99), written: Math.round(written) };
-}
-
-/** @param {Route} route @param {Where} where @param {typeof sale} size */
-async function sell(route, where, { stock, users }) {
-  const voucherId = await newSale(where, stock);
+/** @param {Route} route @param {Where} where @param {Clicks} clicks @param {{ stock: number, users: number }} size */
+export async function sell(route, where, clicks, { stock, users }) {
+  const voucherId = await (route === 'queued' ? newSale(where, stock) : where.database.newVoucher(stock));
   const path = pathOf(route, voucherId);
   const started = performance.now();
   const result = await rush(
+    clicks,
     where.nodes.urls.map((url) => url + path),
     users,
   );
@@ -83,8 +65,7 @@ async function sell(route, where, { stock, users }) {
 }
 
 /**
- * Puts a voucher on sale, and returns when its gate is open; also for routes without a gate, so that all of them find the
- * nodes equally busy.
+ * Puts a voucher on sale, and returns when its gate is open.
  *
  * @param {Where} where
  * @param {number} stock

@@ -2,6 +2,8 @@ import { describe, expect, test } from '@jest/globals';
 import { brokenClaims, type Results } from '../../scripts/demo/claims.mjs';
 import { Cleanup } from '../../scripts/lib/cleanup.mjs';
 import { countTicks } from '../../scripts/demo/cron.mjs';
+import { speedOf, turns } from '../../scripts/demo/speed.mjs';
+import { routes } from '../../scripts/lib/sale/clicks.mjs';
 
 const firing = (at: number, ran: boolean) => ({ at, ran });
 const node = (...firings: { at: number; ran: boolean }[]) => ({ indexHits: 0, firings });
@@ -26,6 +28,22 @@ describe('countTicks', () => {
     expect(countTicks([node(firing(9_999, true)), node(firing(10_001, false))], 10, 10)).toMatchObject({
       result: { ticks: 1, runs: 1 },
     });
+  });
+});
+
+describe('The speed of a route', () => {
+  test('is the same for equal routes on nodes that get steadily faster', () => {
+    const samples = turns.map((route, turn) => ({ route, waits: [1], ms: 17.5 - turn, written: 1 }));
+    expect(routes.map((route) => speedOf(route, samples).perSecond)).toEqual([100, 100, 100, 100]);
+  });
+
+  test("covers all of its rounds, and no other route's", () => {
+    const speed = speedOf('locked', [
+      { route: 'locked', waits: [90, 300], ms: 300, written: 320 },
+      { route: 'queued', waits: [1, 2], ms: 2, written: 900 },
+      { route: 'locked', waits: [20, 100], ms: 100, written: 120 },
+    ]);
+    expect(speed).toEqual({ requests: 4, perSecond: 10, p50: 90, p99: 300, written: 220 });
   });
 });
 

@@ -36,17 +36,6 @@ export class Nodes {
     return (await this.stats()).reduce((sum, { indexHits }) => sum + indexHits, 0);
   }
 
-  /** Ends them, and starts them again at the same ports. @param {NodeJS.ProcessEnv} env what changes in theirs */
-  async restart(env) {
-    await Promise.all(
-      this.all.map(async (node) => {
-        await node.end();
-        node.env = { ...node.env, ...env };
-        await node.start();
-      }),
-    );
-  }
-
   async stop() {
     await Promise.all(this.all.map((node) => node.stop()));
   }
