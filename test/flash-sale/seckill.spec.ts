@@ -1,6 +1,9 @@
 import { afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { LockService } from 'nestjs-redis-lock';
 import { StatsService } from '../../apps/flash-sale/src/demo/stats.service.js';
+import { NodeReporter } from '../../apps/flash-sale/src/page/node-reporter.js';
+import type { NodeReport } from '../../apps/flash-sale/src/page/reports.js';
+import { SaleRedis } from '../../apps/flash-sale/src/queued/sale-redis.js';
 import type { TestApp } from '../../apps/flash-sale/test/test-app.js';
 import { describeWithMariadb } from '../support/redis.js';
 import { waitFor } from '../support/wait-for.js';
@@ -116,5 +119,17 @@ describeWithMariadb('the flash sale', () => {
     // The nodes are in one process, and the last one has its log.
     expect(node(1).errors.join()).toContain('disk on fire');
     expect(await app.buy(voucherId, '', 7)).toMatchObject({ status: 201 });
+  });
+
+  test.each([...routes, '/queued'])('counts a refusal at seckill/:voucherId%s as turned away', async (route) => {
+    const publish = jest.spyOn(app.app.get(SaleRedis).client, 'publish');
+    const turnedAway = async (): Promise<number> => {
+      await app.app.get(NodeReporter).report();
+      return (JSON.parse(String(publish.mock.lastCall?.[1])) as NodeReport).turnedAway;
+    };
+    const voucherId = await app.newVoucher({ stock: 0 });
+    const before = await turnedAway();
+    await app.buy(voucherId, route, 7);
+    expect(await turnedAway()).toBe(before + 1);
   });
 });

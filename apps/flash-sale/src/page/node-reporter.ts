@@ -37,7 +37,7 @@ export class NodeReporter implements OnModuleInit {
     if (method === 'POST' && url.startsWith('/voucher-order/seckill/')) {
       this.counts.requests++;
       if (statusCode < 300) this.counts.accepted++;
-      else if (url.endsWith('/queued')) this.counts.turnedAway++;
+      else this.counts.turnedAway++;
     }
     done();
   };

@@ -8,7 +8,7 @@ export interface NodeReport {
   /** Requests to buy, by any route. */
   readonly requests: number;
   readonly accepted: number;
-  /** Requests that the gate refused, so that the database never saw them. */
+  /** Requests that got no order, for any reason. */
   readonly turnedAway: number;
   /** How many order locks were acquired, and the total time that callers waited for them, in ms. */
   readonly locks: number;
