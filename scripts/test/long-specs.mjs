@@ -34,7 +34,7 @@ const LONG = [
   'store/redis/topologies/cluster-certificate',
   'scripts/(demo|no-skips|prepare|servers|topologies)',
   // The example app, except for its start and one route
-  'flash-sale/(catalogue|labels|node|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',
+  'flash-sale/(bad-data|catalogue|instructions|labels|node|payments|plain-services|queued|queued-redis|rates|report|seckill|shutdown|stock|upgrade)',
   // An app for each of many combinations, or with another library
   'nest/entry-points/(bullmq-recipe|grpc|transactional)',
   'nest/guest',

@@ -58,4 +58,11 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
       expect(await app.post('/stock/1/deduct', body)).toMatchObject({ status: 400, body: { error: 'Bad Request' } });
     },
   );
+
+  test.each(['ten', 'NaN', 'Infinity', '2.5', '1,000', '1e30'])('sells nothing from a stock of %s', async (stock) => {
+    await app.redis.set(product(5), stock);
+    const message = expect.stringContaining('not a whole number');
+    expect(await app.post('/stock/5/deduct', { quantity: 1 })).toMatchObject({ status: 409, message });
+    expect(await app.redis.get(product(5))).toBe(stock);
+  });
 });

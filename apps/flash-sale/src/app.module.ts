@@ -1,4 +1,4 @@
-import { Module, ValidationPipe } from '@nestjs/common';
+import { Module } from '@nestjs/common';
 import { APP_PIPE } from '@nestjs/core';
 import { ScheduleModule } from '@nestjs/schedule';
 import { RedisLockModule } from 'nestjs-redis-lock';
@@ -6,6 +6,7 @@ import { LockDashboardModule } from 'nestjs-redis-lock/dashboard';
 import { openTelemetry } from 'nestjs-redis-lock/otel';
 import { AdminGuard } from './admin/admin.guard.js';
 import { KeepAlive } from './http/keep-alive.js';
+import { StrictValidationPipe } from './http/strict-validation.pipe.js';
 import { RedisModule } from './redis/redis.module.js';
 import { DemoReport } from './demo/demo-report.js';
 import { DemoSeckillService } from './demo/demo-seckill.service.js';
@@ -61,9 +62,6 @@ import { StockModule } from './stock/stock.module.js';
     CatalogueModule,
     RatesModule,
   ],
-  providers: [
-    KeepAlive,
-    { provide: APP_PIPE, useFactory: () => new ValidationPipe({ whitelist: true, forbidNonWhitelisted: true }) },
-  ],
+  providers: [KeepAlive, { provide: APP_PIPE, useClass: StrictValidationPipe }],
 })
 export class AppModule {}

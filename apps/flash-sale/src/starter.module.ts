@@ -1,10 +1,11 @@
-import { Module, ValidationPipe } from '@nestjs/common';
+import { Module } from '@nestjs/common';
 import { APP_PIPE } from '@nestjs/core';
 import { ScheduleModule } from '@nestjs/schedule';
 import { RedisLockModule } from 'nestjs-redis-lock';
 import { AppConfig } from './config/app-config.js';
 import { ConfigModule } from './config/config.module.js';
 import { DatabaseModule } from './database/database.module.js';
+import { StrictValidationPipe } from './http/strict-validation.pipe.js';
 import { OrdersModule } from './orders/orders.module.js';
 import { RedisModule } from './redis/redis.module.js';
 import { ReportModule } from './report/report.module.js';
@@ -33,8 +34,6 @@ import { StockModule } from './stock/stock.module.js';
     StockModule,
     ReportModule,
   ],
-  providers: [
-    { provide: APP_PIPE, useFactory: () => new ValidationPipe({ whitelist: true, forbidNonWhitelisted: true }) },
-  ],
+  providers: [{ provide: APP_PIPE, useClass: StrictValidationPipe }],
 })
 export class StarterModule {}

@@ -1,5 +1,5 @@
 import { Type } from 'class-transformer';
-import { ArrayMaxSize, ArrayUnique, IsInt, IsString, Length, Max, Min, ValidateNested } from 'class-validator';
+import { ArrayMaxSize, ArrayUnique, IsInt, IsObject, Matches, Max, Min, ValidateNested } from 'class-validator';
 
 export class CatalogueItemDto {
   @IsInt()
@@ -7,8 +7,8 @@ export class CatalogueItemDto {
   @Max(1_000_000_000)
   id!: number;
 
-  @IsString()
-  @Length(1, 255)
+  // Counts code points, as the column does, and refuses half a surrogate pair. @Length skips variation selectors.
+  @Matches(/^[^\ud800-\udfff]{1,255}$/u, { message: 'name must be a text of 1 to 255 characters' })
   name!: string;
 
   @IsInt()
@@ -19,7 +19,9 @@ export class CatalogueItemDto {
 
 export class CatalogueDto {
   @ArrayMaxSize(1_000)
-  @ArrayUnique(({ id }: CatalogueItemDto) => id)
+  @ArrayUnique((item: CatalogueItemDto | null) => item?.id)
+  // ValidateNested alone accepts an array in place of an item.
+  @IsObject({ each: true })
   @ValidateNested({ each: true })
   @Type(() => CatalogueItemDto)
   items!: CatalogueItemDto[];

@@ -1,11 +1,18 @@
 import { hostname } from 'node:os';
 import { plainToInstance, Transform } from 'class-transformer';
-import { IsIn, IsOptional, IsPort, IsString, Matches, validateSync } from 'class-validator';
+import { IsIn, IsOptional, IsPort, IsString, Matches, ValidateBy, validateSync } from 'class-validator';
+
+/** An address of the given form, with a valid host and port. The drivers have their own rules for the password. */
+function IsAddress(form: RegExp, example: string): PropertyDecorator {
+  const validate = (value: string): boolean =>
+    form.test(value) && URL.canParse(value.replace(/\/\/[^/]*@/, '//'), 'file:');
+  return ValidateBy({ name: 'isAddress', validator: { validate } }, { message: `must be an address like ${example}` });
+}
 
 /** The app's environment variables and their defaults. Inject this class to read them. */
 export class AppConfig {
   /** A URL, or the path of a socket. */
-  @Matches(/^(rediss?:\/\/|\/)[^/]/, { message: 'must be an address like redis://127.0.0.1:6379' })
+  @IsAddress(/^(rediss?:\/\/[^/?]+(\/\d*\/?)?\s*($|\?)|\/[^/])/, 'redis://127.0.0.1:6379')
   readonly REDIS_URL: string = 'redis://127.0.0.1:6379';
 
   /** The prefix of every key that this app writes to Redis. */
@@ -13,9 +20,7 @@ export class AppConfig {
   readonly REDIS_PREFIX: string = 'flash-sale';
 
   /** MariaDB or MySQL. */
-  @Matches(/^(mysql|mariadb)[\w+]*:\/\/[^/]+\/./, {
-    message: 'must be an address like mysql://user:password@127.0.0.1:3306/flash_sale',
-  })
+  @IsAddress(/^(mysql|mariadb)[\w+]*:\/\/[^/]+\/[^?]/, 'mysql://user:password@127.0.0.1:3306/flash_sale')
   readonly DATABASE_URL: string = 'mysql://root@127.0.0.1:3306/flash_sale';
 
   /** 0 picks a free port. */
@@ -45,7 +50,7 @@ export class AppConfig {
 
   /** The URL at which the demo handles the page's buttons. Without it, the page shows no buttons. */
   @IsOptional()
-  @Matches(/^http:\/\/[^/]/, { message: 'must be an address like http://127.0.0.1:4000' })
+  @IsAddress(/^http:\/\/[^/]/, 'http://127.0.0.1:4000')
   readonly DEMO_CONTROL_URL?: string;
 }
 

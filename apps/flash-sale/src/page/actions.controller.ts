@@ -5,6 +5,8 @@ import { SameOriginGuard } from '../admin/same-origin.guard.js';
 import { AppConfig } from '../config/app-config.js';
 import { ActionDto } from './action.dto.js';
 
+const NO_DEMO = 'The demo is not running. Start it with npm run demo -- --open';
+
 /** Forwards the buttons' actions to the demo that started this node, since a node must not be able to restart Redis. */
 @ApiExcludeController()
 @Controller('page/wishes')
@@ -16,10 +18,13 @@ export class ActionsController {
   @HttpCode(200)
   async forward(@Body() action: ActionDto): Promise<unknown> {
     const { DEMO_CONTROL_URL } = this.config;
-    if (!DEMO_CONTROL_URL)
-      throw new ServiceUnavailableException('The demo is not running. Start it with npm run demo -- --open');
+    if (!DEMO_CONTROL_URL) throw new ServiceUnavailableException(NO_DEMO);
     const headers = { 'content-type': 'application/json' };
-    const response = await fetch(DEMO_CONTROL_URL, { method: 'POST', headers, body: JSON.stringify(action) });
-    return response.json();
+    try {
+      const response = await fetch(DEMO_CONTROL_URL, { method: 'POST', headers, body: JSON.stringify(action) });
+      return await response.json();
+    } catch (cause) {
+      throw new ServiceUnavailableException(NO_DEMO, { cause });
+    }
   }
 }

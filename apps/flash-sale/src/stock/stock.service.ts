@@ -1,4 +1,4 @@
-import { BadRequestException, Injectable } from '@nestjs/common';
+import { BadRequestException, ConflictException, Injectable } from '@nestjs/common';
 import { Redis } from 'ioredis';
 import { currentLock, fencedSet, Locked } from 'nestjs-redis-lock';
 
@@ -11,7 +11,11 @@ export class StockService {
   @Locked('stock:<productId>', { ttl: '10s' })
   async deduct(productId: number, quantity: number): Promise<number> {
     const key = `product:${productId}`;
-    const remaining = Number(await this.redis.get(key)) - quantity;
+    const stock = Number(await this.redis.get(key));
+    if (!Number.isSafeInteger(stock)) {
+      throw new ConflictException(`The stock of product ${productId} is not a whole number. Correct it in Redis`);
+    }
+    const remaining = stock - quantity;
     if (remaining < 0) throw new BadRequestException('Insufficient stock');
     await this.save(key, remaining);
     return remaining;
