@@ -92,7 +92,8 @@ describeWithMariadb('Bad data', () => {
   test('in DEMO_CONTROL_URL, such as the address of a demo that has ended, gives the buttons a 503', async () => {
     const demo = new Cleanup();
     const env = { DEMO_CONTROL_URL: await new Control().listen(demo) };
-    const app = await TestApp.start(node(0).app.get(AppConfig).DATABASE_URL, undefined, env).finally(() => demo.run());
+    const app = await TestApp.start(node(0).app.get(AppConfig).DATABASE_URL, undefined, env);
+    await demo.run();
     try {
       expect((await app.post('/page/wishes', { wish: 'burst' }, headers)).status).toBe(503);
     } finally {

@@ -24,8 +24,8 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
     const responses = await Promise.all(Array.from({ length: 50 }, (_, i) => deduct(node(i % 2))));
     const left = responses.flatMap(({ status, body }) => (status === 200 ? [Number(body.stock)] : []));
     expect(left.sort((a, b) => a - b)).toEqual(Array.from({ length: 30 }, (_, stock) => stock));
-    const refused = responses.filter(({ status, message }) => status === 400 && message === 'Insufficient stock');
-    expect(refused).toHaveLength(20);
+    const refused = responses.flatMap(({ status, message }) => (status === 200 ? [] : [[status, message]]));
+    expect(refused).toEqual(Array.from({ length: 20 }, () => [400, 'Insufficient stock']));
     expect(await app.redis.get(product(1))).toBe('0');
   });
 
