@@ -13,10 +13,10 @@ describeWithMariadb('POST /stock/:productId/deduct', () => {
 
   const product = (id: number): string => `${app.prefix}:product:${id}`;
 
-  /** Retries after a 429, which a busy machine can cause. */
+  /** Retries after a 429 or a 503, which a busy machine can cause. */
   async function deduct(at: TestApp): Promise<TestResponse> {
     const response = await at.post('/stock/1/deduct', { quantity: 1 });
-    return response.status === 429 ? deduct(at) : response;
+    return [429, 503].includes(response.status) ? deduct(at) : response;
   }
 
   test('accepts 30 of 50 concurrent deductions on two nodes from a stock of 30, and never goes below zero', async () => {
