@@ -133,7 +133,9 @@ export class DeploymentLedger {
     }
     if (last?.outcome === 'failed') return last.isLast || undefined;
     const newest = Math.max(...this.#ticks.keys());
-    const isOpen = version.kind === 'cron' && this.#ticks.get(newest)?.startsWith('not run');
+    // A tick that was missed before an interval was deployed may show until that has run.
+    const hasTicks = version.kind === 'cron' || last?.tick !== undefined;
+    const isOpen = hasTicks && this.#ticks.get(newest)?.startsWith('not run');
     // The run of an interval doesn't make up for a tick.
     const latest = version.kind === 'cron' ? this.#runs.findLast(({ tick }) => tick !== undefined) : last;
     return isOpen || (latest?.from ?? 0) < this.#downUntil ? undefined : false;
