@@ -122,7 +122,7 @@ export interface HoldTelemetry {
    * come in several parts, as that of an async iterable does.
    */
   run?<T>(work: () => T): T;
-  /** A renewal failed. Nothing is lost yet. */
+  /** Renewals have begun to fail. Nothing is lost yet. */
   renewalFailed?(cause: unknown): void;
   /** The lock was released or lost. */
   ended?(how: HoldEnd): void;

@@ -65,7 +65,7 @@ export interface LockEvents {
   ];
   /** The last attempt at a tick has failed. `cause` is what it threw; undefined if it was abandoned. */
   exhausted: [LockEvent & { readonly tick: number; readonly attempt: number; readonly cause: unknown }];
-  /** A renewal failed. Nothing is lost yet: it's retried until `remainingMs` have passed. */
+  /** Renewals have begun to fail. Nothing is lost yet: they're retried until `remainingMs` have passed. */
   renewalFailed: [LockEvent & { readonly fencingToken: number; readonly remainingMs: number; readonly cause: unknown }];
   /** A lock without `maxHold` has been held for a minute. The work takes long, or never returns. */
   heldLong: [LockEvent & { readonly fencingToken: number; readonly heldMs: number }];
