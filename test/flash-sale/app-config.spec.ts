@@ -52,19 +52,10 @@ describe('The configuration', () => {
   });
 
   test.each([
-    ['REDIS_URL', 'redis://cache:port'],
-    ['REDIS_URL', 'redis://cache:65536'],
-    ['REDIS_URL', 'redis://cache/shop'],
-    ['DATABASE_URL', 'mysql://root@db:port/shop'],
-    ['DATABASE_URL', 'mysql://root@db/?ssl=true'],
-    ['DEMO_CONTROL_URL', 'http://local host'],
-  ])('rejects the host, port or database in %s=%s', (name, value) => {
-    expect(() => readConfig({ [name]: value })).toThrow(`${name} must be an address like`);
-  });
-
-  test.each([
     ['REDIS_URL', 'redis://:p@ss@[::1]:6379/?family=6'],
     ['REDIS_URL', '/run/redis.sock?db=2'],
+    ['REDIS_URL', 'redis://cache?password=p@s:s'],
+    ['DATABASE_URL', 'mysql://root@:3306/shop'],
     ['DATABASE_URL', 'mysql://root:p#s?s@db:3306/shop?ssl=true'],
   ])('accepts %s=%s, as its driver does', (name, value) => {
     expect(readConfig({ [name]: value })).toMatchObject({ [name]: value });

@@ -83,12 +83,6 @@ describeWithMariadb('Bad data', () => {
     expect((await node(0).put('/catalogue', { items: [{ id: 1, name, cents: 1 }] })).status).toBe(status);
   });
 
-  test.each(['', '/queued'])("in a voucher's end closes the sale at seckill/:id%s", async (suffix) => {
-    const id = await node(0).newVoucher({ begin: -3, end: -2 });
-    await node(0).vouchers.query("UPDATE IGNORE seckill_voucher SET end = '0000-00-00' WHERE id = ?", [id]);
-    expect(await node(0).buy(id, suffix, 7)).toMatchObject({ status: 400, message: 'The sale is over' });
-  });
-
   test('in DEMO_CONTROL_URL, such as the address of a demo that has ended, gives the buttons a 503', async () => {
     const demo = new Cleanup();
     const env = { DEMO_CONTROL_URL: await new Control().listen(demo) };

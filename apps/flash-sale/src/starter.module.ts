@@ -1,11 +1,9 @@
 import { Module } from '@nestjs/common';
-import { APP_PIPE } from '@nestjs/core';
 import { ScheduleModule } from '@nestjs/schedule';
 import { RedisLockModule } from 'nestjs-redis-lock';
 import { AppConfig } from './config/app-config.js';
 import { ConfigModule } from './config/config.module.js';
 import { DatabaseModule } from './database/database.module.js';
-import { StrictValidationPipe } from './http/strict-validation.pipe.js';
 import { OrdersModule } from './orders/orders.module.js';
 import { RedisModule } from './redis/redis.module.js';
 import { ReportModule } from './report/report.module.js';
@@ -13,9 +11,12 @@ import { StockModule } from './stock/stock.module.js';
 
 /**
  * The order, stock and report modules with all that they need, on Express or Fastify. Import it in your root module,
- * and call `app.enableShutdownHooks()` in main.ts.
+ * and call `app.enableShutdownHooks()` in main.ts. It creates all of the example's tables, and runs the report every
+ * second.
  *
- * To get an order to process: `INSERT INTO voucher_order (id, userId, voucherId) VALUES ('1', 7, 1)`.
+ * - An order: `INSERT INTO voucher_order (id, userId, voucherId) VALUES ('1', 7, 1)`, then `POST /orders/1/process`.
+ *   Its id is a number or a UUID.
+ * - Stock: `SET flash-sale:product:1 10` in Redis, then `POST /stock/1/deduct` with `{"quantity":2}`.
  */
 @Module({
   imports: [
@@ -34,6 +35,5 @@ import { StockModule } from './stock/stock.module.js';
     StockModule,
     ReportModule,
   ],
-  providers: [{ provide: APP_PIPE, useClass: StrictValidationPipe }],
 })
 export class StarterModule {}

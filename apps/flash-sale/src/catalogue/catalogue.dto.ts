@@ -1,5 +1,20 @@
 import { Type } from 'class-transformer';
-import { ArrayMaxSize, ArrayUnique, IsInt, IsObject, Matches, Max, Min, ValidateNested } from 'class-validator';
+import {
+  ArrayMaxSize,
+  ArrayUnique,
+  IsInt,
+  IsObject,
+  Length,
+  Max,
+  Min,
+  ValidateBy,
+  ValidateNested,
+} from 'class-validator';
+
+/** Counts code points, as the column does, and refuses half a surrogate pair. `@Length` skips variation selectors. */
+function fitsColumn(name: unknown): boolean {
+  return typeof name === 'string' && /^[^\ud800-\udfff]{0,255}$/u.test(name);
+}
 
 export class CatalogueItemDto {
   @IsInt()
@@ -7,8 +22,11 @@ export class CatalogueItemDto {
   @Max(1_000_000_000)
   id!: number;
 
-  // Counts code points, as the column does, and refuses half a surrogate pair. @Length skips variation selectors.
-  @Matches(/^[^\ud800-\udfff]{1,255}$/u, { message: 'name must be a text of 1 to 255 characters' })
+  @Length(1, 255)
+  @ValidateBy(
+    { name: 'fitsColumn', validator: { validate: fitsColumn } },
+    { message: 'name must be valid text of up to 255 characters' },
+  )
   name!: string;
 
   @IsInt()

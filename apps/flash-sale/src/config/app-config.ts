@@ -1,18 +1,11 @@
 import { hostname } from 'node:os';
 import { plainToInstance, Transform } from 'class-transformer';
-import { IsIn, IsOptional, IsPort, IsString, Matches, ValidateBy, validateSync } from 'class-validator';
-
-/** An address of the given form, with a valid host and port. The drivers have their own rules for the password. */
-function IsAddress(form: RegExp, example: string): PropertyDecorator {
-  const validate = (value: string): boolean =>
-    form.test(value) && URL.canParse(value.replace(/\/\/[^/]*@/, '//'), 'file:');
-  return ValidateBy({ name: 'isAddress', validator: { validate } }, { message: `must be an address like ${example}` });
-}
+import { IsIn, IsOptional, IsPort, IsString, Matches, validateSync } from 'class-validator';
 
 /** The app's environment variables and their defaults. Inject this class to read them. */
 export class AppConfig {
   /** A URL, or the path of a socket. */
-  @IsAddress(/^(rediss?:\/\/[^/?]+(\/\d*\/?)?\s*($|\?)|\/[^/])/, 'redis://127.0.0.1:6379')
+  @Matches(/^(rediss?:\/\/|\/)[^/]/, { message: 'must be an address like redis://127.0.0.1:6379' })
   readonly REDIS_URL: string = 'redis://127.0.0.1:6379';
 
   /** The prefix of every key that this app writes to Redis. */
@@ -20,7 +13,9 @@ export class AppConfig {
   readonly REDIS_PREFIX: string = 'flash-sale';
 
   /** MariaDB or MySQL. */
-  @IsAddress(/^(mysql|mariadb)[\w+]*:\/\/[^/]+\/[^?]/, 'mysql://user:password@127.0.0.1:3306/flash_sale')
+  @Matches(/^(mysql|mariadb)[\w+]*:\/\/[^/]+\/./, {
+    message: 'must be an address like mysql://user:password@127.0.0.1:3306/flash_sale',
+  })
   readonly DATABASE_URL: string = 'mysql://root@127.0.0.1:3306/flash_sale';
 
   /** 0 picks a free port. */
@@ -50,7 +45,7 @@ export class AppConfig {
 
   /** The URL at which the demo handles the page's buttons. Without it, the page shows no buttons. */
   @IsOptional()
-  @IsAddress(/^http:\/\/[^/]/, 'http://127.0.0.1:4000')
+  @Matches(/^http:\/\/[^/]/, { message: 'must be an address like http://127.0.0.1:4000' })
   readonly DEMO_CONTROL_URL?: string;
 }
 

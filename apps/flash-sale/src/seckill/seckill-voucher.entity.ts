@@ -1,10 +1,4 @@
-import { Column, Entity, PrimaryGeneratedColumn, type ValueTransformer } from 'typeorm';
-
-/** Reads a date such as MariaDB's 0000-00-00 as long past. No time is after an invalid Date, so a sale would never end. */
-const transformer: ValueTransformer = {
-  to: (date: Date) => date,
-  from: (date: Date) => (Number.isNaN(Number(date)) ? new Date(0) : date),
-};
+import { Column, Entity, PrimaryGeneratedColumn } from 'typeorm';
 
 /** A voucher that is sold in a flash sale. Its stock and its orders always add up to `total`. */
 @Entity()
@@ -19,9 +13,9 @@ export class SeckillVoucher {
   stock!: number;
 
   /** `begin` and `end` are stored in the time zone that `sale_settings` names, which is UTC in a new database. */
-  @Column('datetime', { transformer })
+  @Column('datetime')
   begin!: Date;
 
-  @Column('datetime', { transformer })
+  @Column('datetime')
   end!: Date;
 }

@@ -1,5 +1,6 @@
 import { Body, Controller, HttpCode, Param, Post } from '@nestjs/common';
 import { PositiveIntPipe } from '../http/positive-int.pipe.js';
+import { StrictValidationPipe } from '../http/strict-validation.pipe.js';
 import { DeductDto } from './deduct.dto.js';
 import { StockService } from './stock.service.js';
 
@@ -11,7 +12,7 @@ export class StockController {
   @HttpCode(200)
   async deduct(
     @Param('productId', PositiveIntPipe) productId: number,
-    @Body() { quantity }: DeductDto,
+    @Body(StrictValidationPipe) { quantity }: DeductDto,
   ): Promise<{ stock: number }> {
     return { stock: await this.stock.deduct(productId, quantity) };
   }
