@@ -1,24 +1,7 @@
 import type { Warnings } from '../../shared/warnings.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import type { TaskDefinition, TaskSource } from './task-definition.js';
-import type { Recovery } from './task-options.js';
-
-/** The options of a task as they apply on one client, with its defaults and its store. */
-export interface TaskPolicy {
-  /** Whether the store keeps records of tasks. */
-  readonly storeKeepsRecords: boolean;
-  /** Undefined for a *plain* task, which has neither `catchUp` nor `attempts`. */
-  readonly recovery: Recovery | undefined;
-  /** Whether a run fails if it can't be recorded. */
-  readonly needsRecord: boolean;
-  /** Whether a tick stays with the node that has got its lock, because no other would take it over. */
-  readonly ownsClaimedTick: boolean;
-  /** The period of a task that runs at intervals. */
-  readonly intervalMs: number | undefined;
-  readonly minHoldMs: number;
-  /** Whether the task sets `minHold` itself. */
-  readonly hasOwnMinHold: boolean;
-}
+import type { TaskPolicy } from './rules/model.js';
 
 export function resolvePolicy(
   task: TaskDefinition,

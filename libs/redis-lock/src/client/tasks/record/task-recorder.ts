@@ -7,7 +7,7 @@ import { NO_SETTINGS } from './task-settings.js';
 import { TaskRecordStore } from './record-store.js';
 import { latestDeclared, NO_STATE, type TaskState } from './task-state.js';
 import { canRetry, type DueRun } from '../task-locks.js';
-import type { TaskPolicy } from '../task-policy.js';
+import type { TaskPolicy } from '../rules/model.js';
 import type { TaskRecord } from './task-record.js';
 import type { TaskReporter } from '../task-reporter.js';
 import { LONGEST_PERIOD_MS } from '../ticks/tick-timing.js';

@@ -4,10 +4,9 @@ import type { RecordedRun } from '../../../shared/task-status.js';
 import { NO_RECORD, type TaskRecord } from '../record/task-record.js';
 import type { TaskSettings } from '../record/task-settings.js';
 import type { Recovery } from '../task-options.js';
-import type { TaskPolicy } from '../task-policy.js';
 import { Schedule } from '../ticks/schedule.js';
 import { decide, decideCheck, decideInspection } from './decide.js';
-import type { CheckFacts, RunRequest, ScheduleView } from './model.js';
+import type { CheckFacts, RunRequest, ScheduleView, TaskPolicy } from './model.js';
 
 const [MINUTE, HOUR] = [60_000, 3_600_000];
 const schedule = Schedule.of(new CronTime('0 * * * *', 'UTC'));

@@ -4,9 +4,26 @@ import type { LockState } from '../../../store/lock-store.js';
 import type { NewRun } from '../record/recorded-runs.js';
 import type { Attempt, TaskRecord } from '../record/task-record.js';
 import type { TaskState } from '../record/task-state.js';
-import type { TaskPolicy } from '../task-policy.js';
+import type { Recovery } from '../task-options.js';
 import type { Schedule, TickRange } from '../ticks/schedule.js';
 import type { Timing } from '../ticks/tick-timing.js';
+
+/** The options of a task as they apply on one client, with its defaults and its store. */
+export interface TaskPolicy {
+  /** Whether the store keeps records of tasks. */
+  readonly storeKeepsRecords: boolean;
+  /** Undefined for a *plain* task, which has neither `catchUp` nor `attempts`. */
+  readonly recovery: Recovery | undefined;
+  /** Whether a run fails if it can't be recorded. */
+  readonly needsRecord: boolean;
+  /** Whether a tick stays with the node that has got its lock, because no other would take it over. */
+  readonly ownsClaimedTick: boolean;
+  /** The period of a task that runs at intervals. */
+  readonly intervalMs: number | undefined;
+  readonly minHoldMs: number;
+  /** Whether the task sets `minHold` itself. */
+  readonly hasOwnMinHold: boolean;
+}
 
 /** What one node has observed of a cron schedule. Only its `JobTracker` changes it. */
 export interface ScheduleView {

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { LockBusyError } from '../../../shared/lock.errors.js';
 import { NO_RECORD } from '../record/task-record.js';
-import type { TaskPolicy } from '../task-policy.js';
+import type { TaskPolicy } from './model.js';
 import {
   checkDelayAfter,
   decideWake,

@@ -9,9 +9,8 @@
 import { backoffDelay } from '../../../shared/backoff.js';
 import { isRunning, type Declared } from '../record/task-record.js';
 import { latestDeclared, type TaskState } from '../record/task-state.js';
-import type { TaskPolicy } from '../task-policy.js';
 import { nextDueAt } from '../ticks/tick-timing.js';
-import type { Skipped } from './model.js';
+import type { Skipped, TaskPolicy } from './model.js';
 
 /** The backoff between checks while a tick is pending. Its maximum bounds the time to recover. */
 const CHECK_BACKOFF = { initialMs: 500, maxMs: 5_000 };
