@@ -33,7 +33,7 @@ const EVENT_FIELDS: { [Name in keyof LockEvents]: Exclude<keyof LockEvents[Name]
   refused: ['code', 'waitedMs'],
   skipped: ['code', 'tick'],
   missed: ['firstTick', 'tick', 'count'],
-  abandoned: ['tick', 'attempt'],
+  abandoned: ['tick', 'attempt', 'by'],
   exhausted: ['tick', 'attempt', 'cause'],
   renewalFailed: ['fencingToken', 'remainingMs', 'cause'],
   heldLong: ['fencingToken', 'heldMs'],
