@@ -1,6 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { LockUnavailableError, MemoryLockStore } from 'nestjs-redis-lock';
-import type { LockEngine } from '../../libs/redis-lock/src/engine/lock-engine.js';
 import { expectBetween } from '../support/bounds.js';
 import { recordEvents, rejection, timed } from '../support/outcomes.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
@@ -74,22 +73,6 @@ describe('A store that renews leases but refuses results for good', () => {
     jest.spyOn(store.answers, 'keep').mockRejectedValue(new LockUnavailableError('pay', 'no', { retryable: false }));
     return fixture.client({ store, shutdown: { drain: '3s' } });
   }
-
-  test.each([
-    ['maxHold', 50_000],
-    ['shutdown', 43_000],
-  ])('leaves the call its lock until %s', async (reason, atMs) => {
-    const locks = client();
-    const call = timed(async () => rejection(locks.idempotent('pay', () => 'done', { maxHold: '50s' })));
-    await fixture.sleep(40_000);
-    expect(await locks.isLocked('pay')).toBe(true);
-    // Nest only begins the shutdown until its server has answered every request.
-    if (reason === 'shutdown') (Reflect.get(locks, 'engine') as LockEngine).shutdown.begin();
-    const { result, ms } = await call;
-    expect(result).toMatchObject({ code: 'LOCK_LOST', reason, result: 'done' });
-    expectBetween(ms, atMs, atMs + 500);
-    expect(logged(fixture, 'RESULT_NOT_RECORDED')).toEqual([expect.stringContaining('done but not recorded')]);
-  });
 
   test('has logged that the work is not recorded when close() resolves', async () => {
     const locks = client();

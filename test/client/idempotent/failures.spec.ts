@@ -35,6 +35,13 @@ describeWithRedisServer('Idempotent calls that fail or lose their lock', () => {
     expect(fixture.warnings).toEqual([expect.stringMatching(new RegExp(`RESULT_EMPTIED.*"label:1".* ${type},`))]);
   });
 
+  test('count as done if Redis refuses the result for its size', async () => {
+    await fixture.redis.config('SET', 'proto-max-bulk-len', '1mb');
+    const client = fixture.client({ ttl: '6s' });
+    expect(await client.idempotent('export', () => 'x'.repeat(1.1e6), { maxBytes: 2e6 })).toHaveLength(1.1e6);
+    expect(await rejection(client.idempotent('export', () => 'again'))).toMatchObject({ reason: 'tooLarge' });
+  });
+
   test('let one waiter run after a failure, and give its result to the others', async () => {
     const client = fixture.client();
     const { work, runs } = counted(async (run) => (run === 1 ? Promise.reject(new Error('declined')) : run));

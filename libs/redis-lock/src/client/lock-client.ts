@@ -62,6 +62,7 @@ export class LockClient extends LockInspector implements AsyncDisposable {
     this.results.assertSupported(name);
     return runIdempotent(this.results, name, settings, {
       isClosing: this.closing !== undefined,
+      isShuttingDown: () => this.engine.isShuttingDown,
       lockSettings: { ...call.settings, internal: true },
       refuse: (error, waitedMs) => this.engine.reportRefusal({ key: name, settings: call.settings }, error, waitedMs),
       acquire: async (lockSettings) => this.engine.acquire(name, lockSettings),

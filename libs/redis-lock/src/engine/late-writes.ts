@@ -23,7 +23,7 @@ export class LateWrites {
       isLogged = true;
       const why = error instanceof LockUnavailableError ? error.what : String(error);
       const what = `The work under the lock "${key}" has ended, but its ${kind} is not stored yet: ${why}.`;
-      this.log.log(kind, (more) => `${what} It is resent for as long as the lease lasts.${more}`);
+      this.log.log(kind, (more) => `${what} It is being resent.${more}`);
     };
   }
 }

@@ -45,8 +45,12 @@ export class Shutdown {
 
   /** Whether something that has been waiting since this moment has spent `shutdown.drain` and `extraMs` in the shutdown. */
   hasOutlastedDrain(since: Moment, extraMs = 0): boolean {
-    const { began, deps } = this;
-    return began !== undefined && Math.min(elapsedSince(since), elapsedSince(began)) >= deps.settings.drainMs + extraMs;
+    return this.hasOutlasted(since, this.deps.settings.drainMs + extraMs);
+  }
+
+  /** Whether something that has been waiting since this moment has spent `ms` in the shutdown. */
+  hasOutlasted(since: Moment, ms: number): boolean {
+    return this.began !== undefined && Math.min(elapsedSince(since), elapsedSince(this.began)) >= ms;
   }
 
   /**

@@ -2,13 +2,13 @@ import { LockError } from './lock.errors.js';
 
 /** Why the result of an idempotent call couldn't be stored. */
 export type AnswerNotKeptReason =
-  /** It's larger than `maxBytes`. */
+  /** It's larger than `maxBytes`, or than the store accepts. */
   | 'tooLarge'
   /** It contains something that JSON can't represent. */
   | 'notJson';
 
 const NOT_KEPT: Record<AnswerNotKeptReason, string> = {
-  tooLarge: 'it is larger than "maxBytes". Return an id instead, or raise "maxBytes"',
+  tooLarge: 'it is larger than "maxBytes", or than the store accepts. Return an id instead',
   notJson: 'it cannot be serialized as JSON. Return plain data',
 };
 

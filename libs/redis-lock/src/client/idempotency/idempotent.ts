@@ -14,8 +14,9 @@ type Work<T> = (lock: LockHandle) => T | PromiseLike<T>;
 
 /** One idempotent call. */
 interface IdempotentCall<T> {
-  /** Whether the client is shutting down. Calls inside a lock continue, and `acquire` rejects all others. */
+  /** Whether the client is closing. Calls inside a lock continue, and `acquire` rejects all others. */
   readonly isClosing: boolean;
+  readonly isShuttingDown: () => boolean;
   readonly lockSettings: LockSettings;
   /** Acquires the lock; rejects with a LockError. */
   readonly acquire: (settings: LockSettings) => Promise<ScopeHandle>;
@@ -31,20 +32,29 @@ export async function runIdempotent<T>(
   results: StoredResults,
   key: LockKey,
   settings: ResultSettings,
-  { isClosing, lockSettings, acquire, refuse, complete, work }: IdempotentCall<T>,
+  { isClosing, isShuttingDown, lockSettings, acquire, refuse, complete, work }: IdempotentCall<T>,
 ): Promise<T> {
   // This call is part of an outer call with the same key, as with `super.pay(…)`. Only the outer result is stored.
   if (results.isInside(key)) return complete(await acquire(lockSettings), work);
   const found = isClosing ? lockSettings : await lookFirst(results, key, { lockSettings, refuse });
   if ('value' in found) return found.value as T;
-  const lock = await acquire(found);
-  const storedMeanwhile = await results.find(key).catch(async (error: unknown) => {
+  const started = now();
+  for (let { waitMs } = found; ;) {
+    const lock = await acquire({ ...found, waitMs });
+    let storedMeanwhile: { readonly value: unknown } | undefined;
+    try {
+      storedMeanwhile = await results.find(key);
+    } catch (error) {
+      // Reading on under this lock would use up a fixed lease, so the rest of the wait goes to a new one.
+      await lock.releaseUnused();
+      waitMs = found.waitMs - elapsedSince(started);
+      if (isRetryable(error) && waitMs >= HEALTHY_MS && !isShuttingDown()) continue;
+      throw error;
+    }
+    if (!storedMeanwhile) return complete(lock, () => results.runAndStore(lock, work, settings));
     await lock.release();
-    throw error;
-  });
-  if (!storedMeanwhile) return complete(lock, () => results.runAndStore(lock, work, settings));
-  await lock.release();
-  return storedMeanwhile.value as T;
+    return storedMeanwhile.value as T;
+  }
 }
 
 /** Looks for a stored result without the lock. If there is none, returns the settings with what is left of the wait. */

@@ -1,13 +1,20 @@
-import { isRetryable, retry } from '../../engine/commands/retries.js';
+import { isRetryable } from '../../engine/commands/retries.js';
 import type { Hold } from '../../engine/holding/hold.js';
 import type { LockEngine } from '../../engine/lock-engine.js';
 import { backoffDelay } from '../../shared/backoff.js';
-import { now } from '../../shared/clock.js';
+import { elapsedSince, now } from '../../shared/clock.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
 import type { Warnings } from '../../shared/warnings.js';
 import type { LockStore } from '../../store/lock-store.js';
 
 const BACKOFF = { initialMs: 20, maxMs: 250 };
+
+/** How long a result is refused before its mark is tried, in ms. A brief fault must not cost a good result. */
+const MARK_AFTER_MS = 3_000;
+
+/** How much of a lease a shutdown waits for, in ms. A long `ttl` must not hold up the exit. */
+const MAX_SHUTDOWN_LEASE_MS = 30_000;
 
 /** A text to store under a lock: an idempotent call's result, or a task's record. */
 export interface RecordWrite {
@@ -16,63 +23,116 @@ export interface RecordWrite {
   readonly keepMs: number;
 }
 
-/** `lost`: the lock had ended before the write. `failed`: it ended while the store didn't take the write. */
+/** The record of work that has ended. */
+interface FinishedWork extends RecordWrite {
+  /** A short text that says that the work is done, for a store that refuses `text`. */
+  readonly mark?: string | undefined;
+  /** Whether the work doesn't depend on its record, so that the call may return without one. */
+  readonly isOptional?: boolean;
+}
+
+/** `lost`: the lock had ended before the write. `failed`: the store didn't take the write in time. */
 export type WriteOutcome = 'stored' | 'lost' | 'failed';
 
 /**
  * Stores a text, and resends it for as long as the lock is held.
- * @throws the errors for which `shouldResend` returns false.
+ * @param onFailure returns an outcome, or throws, to end the retries. By default, it throws permanent errors.
  */
-export function writeWhileHeld(
+export async function writeWhileHeld(
   engine: LockEngine,
-  { hold, text, keepMs }: RecordWrite,
-  shouldResend: (error: unknown) => boolean = isRetryable,
+  write: RecordWrite,
+  onFailure: (error: unknown) => Promise<WriteOutcome | undefined> | undefined = throwIfPermanent,
 ): Promise<WriteOutcome> {
-  const { key, member, token } = hold.lease;
+  const { hold } = write;
   let isKept: boolean | undefined;
-  let hasFailed = false;
   // A reply counts even after its timeout, or a slow Redis would get the same text again and again.
-  const keep = async ({ answers }: LockStore): Promise<void> => {
-    const reply = await answers?.keep({ key, member, token, answer: text, keepMs });
-    isKept ||= reply !== false;
+  const keep = async (store: LockStore): Promise<void> => {
+    const reply = await keepIn(store, write);
+    isKept ||= reply;
   };
-  const send = async (): Promise<WriteOutcome> => {
-    if (isKept === undefined && !hold.checkLoss()) await engine.send(key, keep, true);
-    if (isKept) return 'stored';
-    hold.lose('taken');
-    return hasFailed ? 'failed' : 'lost';
-  };
-  const nextDelayMs = (error: unknown, retries: number): number | undefined => {
-    hasFailed = true;
-    return shouldResend(error) ? backoffDelay(retries, BACKOFF) : undefined;
-  };
-  return retry(send, { nextDelayMs });
+  const isUnanswered = (): boolean => isKept === undefined;
+  let failures = 0;
+  // A released lock gets one attempt, since a hand-over keeps its lease.
+  while (isUnanswered() && !hold.checkLoss() && (failures === 0 || hold.remainingMs > 0)) {
+    try {
+      await engine.send(hold.lease.key, keep, true);
+    } catch (error) {
+      const outcome = isUnanswered() && (await onFailure(error));
+      if (outcome) return outcome;
+      await new Promise((resolve) => time.setTimeout(resolve, backoffDelay(failures++, BACKOFF)));
+    }
+  }
+  if (isKept) return 'stored';
+  hold.lose('taken');
+  return failures > 0 ? 'failed' : 'lost';
 }
 
 /**
- * Records work that has ended. Releasing the lock without that would let the work run again, so even a permanent error
- * is retried, until the lock is lost or `shutdown.drain` has passed.
+ * Records work that has ended, and decides when to give up. Releasing the lock without a record would let the work run
+ * again, so even a permanent error is retried, until:
+ * - the lock is lost or released;
+ * - the store accepts the mark instead;
+ * - an optional record has waited for one `ttl`;
+ * - a shutdown has waited for both `shutdown.drain` and one lease. If the app doesn't wait for the call, closing the
+ *   client ends the lock sooner.
  * @throws what a custom store throws instead of LockUnavailableError.
  */
 export async function recordFinishedWork(
   engine: LockEngine,
   warnings: Warnings,
-  write: RecordWrite,
+  write: FinishedWork,
 ): Promise<WriteOutcome> {
-  const { hold } = write;
+  const { hold, mark, isOptional } = write;
+  const { shutdown, lateWrites } = engine;
+  const { ttlMs } = hold.settings;
+  const key = hold.key.text;
   const since = now();
-  const onFailure = engine.lateWrites.watch(hold.key.text, 'record', since);
+  const markAfterMs = Math.min(MARK_AFTER_MS, hold.remainingMs / 3);
+  const logDelay = lateWrites.watch(key, 'record', since);
   const warn = (): void => {
-    const what = `The work under the lock "${hold.key.text}" is done but not recorded, so it may run again`;
+    const what = `The work under the lock "${key}" is done but not recorded, so it may run again`;
     warnings.warn('RESULT_NOT_RECORDED', `${what}: the lock ended before Redis confirmed the record.`);
+  };
+  const onFailure = async (error: unknown): Promise<WriteOutcome | undefined> => {
+    if (!(error instanceof LockUnavailableError)) throw error;
+    if (hold.remainingMs === 0) return undefined;
+    logDelay(error);
+    const isMarkDue = mark !== undefined && !error.retryable && elapsedSince(since) >= markAfterMs;
+    if (isMarkDue && (await tryWrite(engine, { ...write, text: mark }))) {
+      // The fault may have ended just before the mark.
+      if (!(await tryWrite(engine, write))) warnOfMark(warnings, key, error);
+      return 'stored';
+    }
+    if (isOptional && elapsedSince(since) >= ttlMs) return 'failed';
+    if (shutdown.hasOutlastedDrain(since) && shutdown.hasOutlasted(since, Math.min(ttlMs, MAX_SHUTDOWN_LEASE_MS)))
+      hold.lose('shutdown');
+    return undefined;
   };
   // At the moment of the loss, because after a shutdown the process may exit before the next attempt.
   const unwatch = hold.checkLoss() ? undefined : hold.onLost(warn);
-  const shouldResend = (error: unknown): boolean => {
-    if (!(error instanceof LockUnavailableError)) return false;
-    if (!hold.isLost) onFailure(error);
-    if (engine.shutdown.hasOutlastedDrain(since)) hold.lose('shutdown');
-    return true;
-  };
-  return writeWhileHeld(engine, write, shouldResend).finally(unwatch);
+  const outcome = await writeWhileHeld(engine, write, onFailure).finally(unwatch);
+  if (outcome === 'failed' && !hold.isLost) warn();
+  return outcome;
+}
+
+async function keepIn({ answers }: LockStore, { hold, text, keepMs }: RecordWrite): Promise<boolean> {
+  const { key, member, token } = hold.lease;
+  return (await answers?.keep({ key, member, token, answer: text, keepMs })) !== false;
+}
+
+/** Outlasts a reconnect, because Redis closes the connection after it has refused a request for its size. */
+async function tryWrite(engine: LockEngine, write: RecordWrite): Promise<boolean> {
+  return engine.send(write.hold.lease.key, async (store) => keepIn(store, write)).catch(() => false);
+}
+
+function throwIfPermanent(error: unknown): undefined {
+  if (!isRetryable(error)) throw error;
+}
+
+function warnOfMark(warnings: Warnings, key: string, { what }: LockUnavailableError): void {
+  warnings.warn(
+    'RESULT_TOO_LARGE',
+    `The result of the idempotent call "${key}" was refused, probably for its size: ${what}. The call is recorded as ` +
+      'done, and later calls get LockAnswerNotKeptError. Return less data, such as an ID.',
+  );
 }

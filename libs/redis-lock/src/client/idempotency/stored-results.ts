@@ -108,12 +108,12 @@ export class StoredResults {
       await this.writeAfterCommit(lock, notStoredText('notJson'), keepMs);
       throw new LockAnswerNotKeptError(lock.key, 'notJson', { cause, result: value });
     }
-    if (storedText !== TOO_LARGE) return this.writeAfterCommit(lock, storedText, keepMs);
+    if (storedText !== TOO_LARGE) return this.writeAfterCommit(lock, storedText, keepMs, notStoredText('tooLarge'));
     await this.writeAfterCommit(lock, notStoredText('tooLarge'), keepMs);
     this.deps.warnings.warn(
       'RESULT_TOO_LARGE',
       `The result of the idempotent call "${lock.key}" is larger than "maxBytes", ${maxBytes} bytes. It was ` +
-        'not stored, so later calls get LockAnswerNotKeptError.',
+        'not stored, so later calls get LockAnswerNotKeptError. Return an ID instead, or raise "maxBytes".',
     );
   }
 
@@ -127,13 +127,14 @@ export class StoredResults {
     );
   }
 
-  private async writeAfterCommit(lock: ScopeHandle, storedText: string, keepMs: number): Promise<void> {
+  private async writeAfterCommit(lock: ScopeHandle, storedText: string, keepMs: number, mark?: string): Promise<void> {
     const { hold, scope } = lock;
     const result = { scope, storedText };
     this.uncommitted.set(hold, result);
     await recordAfterCommit(scope, async (isCommitted) => {
       try {
-        if (isCommitted) await recordFinishedWork(this.engine, this.deps.warnings, { hold, text: storedText, keepMs });
+        if (isCommitted)
+          await recordFinishedWork(this.engine, this.deps.warnings, { hold, text: storedText, keepMs, mark });
       } finally {
         if (this.uncommitted.get(hold) === result) this.uncommitted.delete(hold);
       }

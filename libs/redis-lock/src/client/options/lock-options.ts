@@ -195,7 +195,8 @@ export interface LockClientDefaults extends Omit<AccessOptions, 'signal'> {
   debug?: boolean;
   shutdown?: {
     /**
-     * How long a shutdown waits for locked work, and how long a caller may wait for a lock during it.
+     * How long a shutdown waits for locked work, and how long a caller may wait for a lock during it. Storing
+     * the result of a request or job may take one lease instead, up to 30 s.
      * @default '10s'
      */
     drain?: Duration;

@@ -72,10 +72,15 @@ export class TaskRecordStore {
   }
 
   /** Like {@link write}, for the end of a run. Returns undefined if the store keeps no record of this task. */
-  async writeEnd(lock: ScopeHandle, record: TaskRecord, neededMs: number): Promise<WriteOutcome | undefined> {
+  async writeEnd(
+    lock: ScopeHandle,
+    record: TaskRecord,
+    neededMs: number,
+    isOptional: boolean,
+  ): Promise<WriteOutcome | undefined> {
     const { engine, warnings, deps } = this.locks;
     if (deps.store.answers && !this.isRefused)
-      return recordFinishedWork(engine, warnings, toWrite(lock, record, neededMs));
+      return recordFinishedWork(engine, warnings, { ...toWrite(lock, record, neededMs), isOptional });
     await this.tryWrite(lock, record, neededMs);
     return undefined;
   }

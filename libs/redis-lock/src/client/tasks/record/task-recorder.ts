@@ -100,7 +100,7 @@ export class TaskRecorder {
     let isSuccess = !failure;
     try {
       const { record: scheduled, neededMs } = this.withSchedule(ended);
-      const outcome = await this.recordStore.writeEnd(lock, scheduled, neededMs);
+      const outcome = await this.recordStore.writeEnd(lock, scheduled, neededMs, !policy.needsRecord);
       this.onWritten(lock, scheduled);
       return outcome === 'stored' || outcome === 'failed';
     } catch (cause) {

@@ -1,0 +1,196 @@
+import { describe, expect, jest, test } from '@jest/globals';
+import { currentLock, LockUnavailableError, MemoryLockStore, type LockClient } from 'nestjs-redis-lock';
+import type { LockEngine } from '../../libs/redis-lock/src/engine/lock-engine.js';
+import { expectBetween } from '../support/bounds.js';
+import { rejection, timed } from '../support/outcomes.js';
+import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
+
+const MARK = '!tooLarge';
+const permanent = new LockUnavailableError('pay', 'no', { retryable: false });
+const temporary = new LockUnavailableError('pay', 'not now');
+
+/** How a store fails a write, given its text and the ms since the work ended. Only `down` also fails renewals. */
+type Fault = (text: string, ms: number) => Error | false;
+const FAULTS = {
+  'down for 15 s': (_, ms) => ms < 15_000 && temporary,
+  down: () => temporary,
+  'refuses for 8 s': (_, ms) => ms < 8_000 && permanent,
+  refuses: () => permanent,
+  'refuses its size': (text) => text !== MARK && permanent,
+} satisfies Record<string, Fault>;
+
+/** The shutdown begins as the work ends, and the app waits for the call. With `close`, it doesn't. `maxHold` is 20 s. */
+const MEANWHILE = ['nothing', 'release', 'shutdown', 'close', 'maxHold'] as const;
+
+/**
+ * With the default `ttl` of 30 s and `shutdown.drain` of 10 s. A cell has the second in which the call settles, whether
+ * it returns or throws LockLostError, and what is stored. With `again`, nothing is, so the work can run again.
+ */
+const TABLE = `
+result     | down for 15 s    | 15 returns stored | 0 returns again | 15 returns stored | 10 throws again   | 15 returns stored
+result     | down             | 30 throws again   | 0 returns again | 30 throws again   | 10 throws again   | 20 throws again
+result     | refuses for 8 s  | 8 returns stored  | 0 returns again | 8 returns stored  | 8 returns stored  | 8 returns stored
+result     | refuses          | waits             | 0 returns again | 30 throws again   | 10 throws again   | 20 throws again
+result     | refuses its size | 3 returns marked  | 0 returns again | 3 returns marked  | 3 returns marked  | 3 returns marked
+plain task | down for 15 s    | 15 returns stored | 0 returns again | 15 returns stored | 10 returns again  | 15 returns stored
+plain task | down             | 30 returns again  | 0 returns again | 30 returns again  | 10 returns again  | 20 returns again
+plain task | refuses for 8 s  | 8 returns stored  | 0 returns again | 8 returns stored  | 8 returns stored  | 8 returns stored
+plain task | refuses          | 30 returns again  | 0 returns again | 30 returns again  | 10 returns again  | 20 returns again
+plain task | refuses its size | 30 returns again  | 0 returns again | 30 returns again  | 10 returns again  | 20 returns again
+attempts   | down for 15 s    | 15 returns stored | 0 returns again | 15 returns stored | 10 throws again   | 15 returns stored
+attempts   | down             | 30 throws again   | 0 returns again | 30 throws again   | 10 throws again   | 20 throws again
+attempts   | refuses for 8 s  | 8 returns stored  | 0 returns again | 8 returns stored  | 8 returns stored  | 8 returns stored
+attempts   | refuses          | waits             | 0 returns again | 30 throws again   | 10 throws again   | 20 throws again
+attempts   | refuses its size | waits             | 0 returns again | 30 throws again   | 10 throws again   | 20 throws again`;
+
+const CELLS = TABLE.trim()
+  .split('\n')
+  .flatMap((line) => {
+    const [written = '', fault, ...cells] = line.split(/ +\| /);
+    return cells.map((cell, index) => [written, fault as keyof typeof FAULTS, MEANWHILE[index]!, cell] as const);
+  });
+
+const beginShutdown = (locks: LockClient): void => (Reflect.get(locks, 'engine') as LockEngine).shutdown.begin();
+
+describe('The record of finished work', () => {
+  const fixture = VirtualFixture.use('memory');
+  const logged = (code: string): string[] => fixture.warnings.filter((line) => line.startsWith(`[${code}]`));
+
+  /** Returns a store, and work whose last step begins the fault. */
+  function failing(fault: Fault) {
+    const store = new MemoryLockStore();
+    fixture.closeLater(async () => store.close());
+    const [keep, renew] = [store.answers.keep.bind(store.answers), store.renew.bind(store)];
+    const work = (): string => {
+      const began = fixture.now;
+      jest.spyOn(store.answers, 'keep').mockImplementation(async (command) => {
+        const error = fault(command.answer, fixture.now - began);
+        return error ? Promise.reject(error) : keep(command);
+      });
+      jest
+        .spyOn(store, 'renew')
+        .mockImplementation((commands) =>
+          fault('', fixture.now - began) === temporary
+            ? commands.map(async () => Promise.reject(temporary))
+            : renew(commands),
+        );
+      return 'done';
+    };
+    return { store, work };
+  }
+
+  test.each(CELLS)('%s, a store that %s, meanwhile %s: %s', async (written, fault, meanwhile, cell) => {
+    const { store, work: lastStep } = failing(FAULTS[fault]);
+    const locks = fixture.client({
+      store,
+      shutdown: { drain: '10s' },
+      ...(meanwhile === 'maxHold' && { maxHold: '20s' }),
+    });
+    const key = written === 'result' ? 'pay' : 'scheduler:pay';
+    let before: string | undefined;
+    const work = async (): Promise<string> => {
+      before = await store.answers.read(key);
+      if (meanwhile === 'release') await currentLock().release();
+      if (meanwhile === 'shutdown') beginShutdown(locks);
+      if (meanwhile === 'close') void locks.close();
+      return lastStep();
+    };
+    const options = written === 'attempts' ? { attempts: 2 } : {};
+    const call = written === 'result' ? locks.idempotent('pay', work) : locks.guard('pay', work, options)();
+    const settled = call.then(
+      (value) => value === 'done' && 'returns',
+      ({ code, result }) => code === 'LOCK_LOST' && result === 'done' && 'throws',
+    );
+    let outcome = 'waits';
+    void settled.then(async (how) => {
+      const text = await store.answers.read(key);
+      outcome = `${Math.floor(fixture.now / 1_000 + 0.35)} ${how} ${text === before ? 'again' : text === MARK ? 'marked' : 'stored'}`;
+    });
+    await fixture.sleep(70_000);
+    expect(outcome).toBe(cell);
+    expect(logged('RESULT_NOT_RECORDED')).toHaveLength(cell.endsWith('again') ? 1 : 0);
+    expect(await fixture.client({ store }).isLocked(key)).toBe(cell === 'waits');
+  });
+
+  test.each([
+    ['1h', '10s', 30_000],
+    ['20s', '10s', 20_000],
+    ['5s', '10s', 10_000],
+    ['1h', '1m', 60_000],
+  ] as const)('with a ttl of %s and a drain of %s, delays a shutdown by %d ms', async (ttl, drain, limitMs) => {
+    const { store, work } = failing(FAULTS.refuses);
+    const locks = fixture.client({ store, ttl, shutdown: { drain } });
+    const call = rejection(locks.idempotent('pay', work));
+    await fixture.sleep(40_000);
+    beginShutdown(locks);
+    const { result, ms } = await timed(async () => call);
+    expect(result).toMatchObject({ reason: 'shutdown', result: 'done' });
+    expectBetween(ms, limitMs, limitMs + 500);
+  });
+
+  test.each([0, 1_700])('is marked in time, when the work takes %d ms of a fixed lease of 2 s', async (workMs) => {
+    const { store, work } = failing(FAULTS['refuses its size']);
+    const locks = fixture.client({ store, ttl: '2s', renew: false });
+    expect(await locks.idempotent('pay', async () => fixture.sleep(workMs).then(work))).toBe('done');
+    const repeat = await rejection(locks.idempotent('pay', () => 'again'));
+    expect(repeat).toMatchObject({ code: 'LOCK_ANSWER_NOT_KEPT', reason: 'tooLarge' });
+    expect(logged('RESULT_TOO_LARGE')).toHaveLength(1);
+    expect([repeat, ...fixture.warnings].join()).not.toMatch(/raise/i);
+  });
+
+  test('replaces its mark if the fault has ended just before that', async () => {
+    let hasEnded = false;
+    const { store, work } = failing((text) => !(hasEnded ||= text === MARK) && permanent);
+    const locks = fixture.client({ store });
+    await locks.idempotent('pay', work);
+    expect([await locks.idempotent('pay', () => 'again'), logged('RESULT_TOO_LARGE')]).toEqual(['done', []]);
+  });
+
+  test('is not marked after temporary errors', async () => {
+    const { store, work } = failing((text, ms) => text !== MARK && ms < 8_000 && temporary);
+    const locks = fixture.client({ store });
+    await locks.idempotent('pay', work);
+    expect(await locks.idempotent('pay', () => 'again')).toBe('done');
+  });
+
+  test("of a plain task waits for one ttl from the work's end", async () => {
+    const { store, work } = failing(FAULTS.refuses);
+    const run = fixture.client({ store }).guard('report', async () => fixture.sleep(20_000).then(work), { ttl: '5s' });
+    expectBetween((await timed(run)).ms, 25_000, 25_300);
+  });
+});
+
+describe('An idempotent call whose read under the lock fails for 20 s', () => {
+  const fixture = VirtualFixture.use('memory');
+
+  function client(error = temporary): LockClient {
+    const store = new MemoryLockStore();
+    fixture.closeLater(async () => store.close());
+    jest
+      .spyOn(store.answers, 'read')
+      .mockResolvedValueOnce(undefined)
+      .mockImplementation(async () => (fixture.now < 20_000 ? Promise.reject(error) : undefined));
+    return fixture.client({ store, wait: '1m' });
+  }
+
+  test('runs afterwards, with most of its fixed lease and no cooldown before it', async () => {
+    const options = { ttl: '15s', renew: false, minHold: '12s' } as const;
+    expectBetween(await client().idempotent('pay', (lock) => lock.remaining, options), 11_800, 15_000);
+    expectBetween(fixture.now, 20_000, 20_300);
+  });
+
+  test.each([
+    ['its wait', 'LOCK_UNAVAILABLE', 7_000],
+    ['its signal', 'LOCK_ABORTED', 7_000],
+    ['a shutdown', 'LOCK_UNAVAILABLE', 7_000],
+    ['a permanent error', 'LOCK_UNAVAILABLE', 0],
+  ])('ends with %s', async (cause, code, ms) => {
+    const locks = client(ms ? temporary : permanent);
+    if (cause === 'a shutdown') setTimeout(() => beginShutdown(locks), ms);
+    const options =
+      cause === 'its signal' ? { signal: AbortSignal.timeout(ms) } : cause === 'its wait' ? { wait: ms } : {};
+    expect(await rejection(locks.idempotent('pay', () => 'done', options))).toMatchObject({ code });
+    expectBetween(fixture.now, ms, ms && ms + 3_000);
+    expect(await locks.isLocked('pay')).toBe(false);
+  });
+});
