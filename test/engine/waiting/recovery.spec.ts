@@ -124,6 +124,18 @@ describe('A Redis with little to spare', () => {
     expect(await overload.errors).not.toEqual([]);
   });
 
+  test('recovers from too many locks with a short lease', async () => {
+    const locks = fixture.client({ ttl: '2s' });
+    const traffic = new Traffic((n) => locks.run(`order:${n}`, async () => fixture.sleep(500)));
+    await traffic.offer(20, 500);
+    fixture.servers[0]!.argumentMs = 1;
+    const overload = await traffic.offer(150, 12_000);
+    await traffic.offer(20, 10_000);
+    const { errors } = await traffic.offer(20, 2_000);
+    expect(await errors).toEqual([]);
+    expect(await overload.errors).not.toEqual([]);
+  });
+
   test('gets an unanswered renewal again only after a quarter of the lease', async () => {
     const locks = fixture.client();
     const lock = await locks.acquire('order', { ttl: '3s' });
@@ -161,5 +173,33 @@ describe('Redlock with one slow server', () => {
     fixture.servers[2]!.argumentMs = 0;
     await fixture.sleep(60_000);
     await fixture.expectNothingLeft();
+  });
+});
+
+describe('Redlock with one server behind the others', () => {
+  const fixture = VirtualFixture.use('redlock');
+
+  test('reports no refusal, since every command is sent', async () => {
+    const locks = fixture.client();
+    const traffic = new Traffic((n) => locks.run(`order:${n}`, () => undefined));
+    await traffic.offer(100, 500);
+    fixture.servers[2]!.argumentMs = 0.25;
+    const { errors } = await traffic.offer(400, 6_000);
+    expect(await errors).toEqual([]);
+    expect(fixture.warnings.filter((line) => line.includes('REDIS_REFUSING'))).toEqual([]);
+  });
+});
+
+describe('An idle Redis whose round trip exceeds commandTimeout', () => {
+  const fixture = VirtualFixture.use();
+
+  test('serves every call', async () => {
+    const locks = fixture.client();
+    const traffic = new Traffic((n) => locks.run(`order:${n}`, () => undefined));
+    await traffic.offer(40, 500);
+    fixture.latency = 1_200;
+    const { errors } = await traffic.offer(40, 12_000);
+    fixture.latency = 0;
+    expect(await errors).toEqual([]);
   });
 });

@@ -8,7 +8,7 @@ export function notWantedError(key: string): LockUnavailableError {
 
 /** The error for new work that isn't sent, because it would time out behind the commands before it. */
 export function overloadedError(key: string): LockUnavailableError {
-  const what = 'Redis is overloaded: it answers more slowly than commands arrive';
+  const what = 'Redis is overloaded or too far away: its latency exceeds "commandTimeout" ("nodeTimeout" with Redlock)';
   return new LockUnavailableError(key, what, { mayHaveRun: false, recovering: true });
 }
 

@@ -246,7 +246,7 @@ export class RedisLockStore
     if (!server?.isReady) {
       return this.servers.untilReady(key, left, lock).then(() => this.sendAcquire(command, calledAt, now(), wasLate));
     }
-    if (!server.admits()) return Promise.reject(overloadedError(key));
+    if (!server.admits()) return shed(server, key);
     // Round to whole ms, so that the calls of a batch can share their arguments.
     const notAfter = Math.ceil(server.clock.timeAfter(left, at) / 1_000) * 1_000;
     const place = queue ? toPlaceArgs(queue) : ([] as const);
@@ -274,7 +274,7 @@ export class RedisLockStore
     args: Args,
   ): Promise<Reply> {
     const server = this.servers.serverFor(physicalKey(this.options.prefix, key));
-    return server?.admits() === false ? Promise.reject(overloadedError(key)) : this.run(script, key, args);
+    return server?.admits() === false ? shed(server, key) : this.run(script, key, args);
   }
 
   /** Runs a script on a lock's keys. */
@@ -293,4 +293,9 @@ export class RedisLockStore
 /** The script arguments for a place in the queue: its arrival number or '0', and whether its inbox is unseen. */
 function toPlaceArgs({ arrival, unseen }: QueueRequest): readonly [string, string] {
   return [String(arrival ?? 0), unseen ? UNSEEN : ''];
+}
+
+function shed(server: RedisConnection, key: string): Promise<never> {
+  server.onShed();
+  return Promise.reject(overloadedError(key));
 }

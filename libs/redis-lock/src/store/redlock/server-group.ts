@@ -74,9 +74,12 @@ export class ServerGroup {
    */
   admits(): boolean {
     const others = this.all.filter((server) => !server.isReady || !server.admits());
-    if (this.all.length - others.length < this.majority) return false;
-    for (const server of others) server.disconnectIfLagging();
-    return true;
+    const isAdmitted = this.all.length - others.length >= this.majority;
+    for (const server of others) {
+      if (isAdmitted) server.disconnectIfLagging();
+      else if (server.isReady) server.onShed();
+    }
+    return isAdmitted;
   }
 
   get generation(): number {

@@ -16,7 +16,7 @@ function answerInOnePeriod(calls: number): void {
 }
 
 function fallBehind(): void {
-  backlog.onSent(800);
+  backlog.onSent(900);
   answerInOnePeriod(800);
   answerInOnePeriod(800);
 }
@@ -45,9 +45,22 @@ test('limits a slow server to half of what it answers in time, and raises the li
 
 test('ends the limit and its timer once nothing is turned away', () => {
   fallBehind();
-  answerInOnePeriod(200);
+  answerInOnePeriod(300);
   expect(jest.getTimerCount()).toBe(0);
   expect(fill()).toBe(5_000);
+});
+
+test.each([
+  ['no limit while they are less', 60, 5_000],
+  ['a limit once they are more', 40, 100],
+])('with few calls in flight, sets %s than two periods late', (_, answered, inFlight) => {
+  answerInOnePeriod(1_000);
+  backlog.onSent(100);
+  for (let period = 0; period < 4; period++) {
+    backlog.onSent(answered);
+    answerInOnePeriod(answered);
+  }
+  expect(fill()).toBe(inFlight);
 });
 
 test('ends the limit with the connection', () => {

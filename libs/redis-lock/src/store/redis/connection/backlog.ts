@@ -5,6 +5,12 @@ import { setTimeoutAfterIo } from '../../../shared/timeout.js';
 /** This many calls may always be in flight. */
 const MIN_LIMIT = 16;
 
+/**
+ * Up to this many calls in flight, a delay below two periods is taken for distance, which no limit would shorten. As
+ * `MIN_LIMIT`, this number would keep a slow server overloaded for good.
+ */
+const DISTANT_CALLS = 256;
+
 /** The least factor by which the limit grows after a period in which no call was overdue. */
 const GROWTH = 1.25;
 
@@ -12,8 +18,9 @@ const GROWTH = 1.25;
  * Counts the calls in flight on one connection, and sheds load if the server answers them more slowly than they arrive.
  * Otherwise every call would time out behind the others, and the retries alone would keep the server overloaded.
  *
- * There is no limit until calls are overdue in two periods in a row, which a single stall doesn't cause. Then the limit is
- * half of what the server answers within a period. It grows while calls are in time, and ends once it turns nothing away.
+ * There is no limit until calls pile up and are overdue in two periods in a row, which a single stall doesn't cause. Then
+ * the limit is half of what the server answers within a period. It grows while calls are in time, and ends once it turns
+ * nothing away.
  */
 export class Backlog {
   private sent = 0;
@@ -81,7 +88,8 @@ export class Backlog {
   }
 
   private adjust(answered: number, isOverdue: boolean): void {
-    const isSlow = isOverdue && (this.wasOverdue || this.limit < Infinity);
+    const isPilingUp = this.size > DISTANT_CALLS || this.lagMs > this.timeoutMs;
+    const isSlow = isOverdue && ((this.wasOverdue && isPilingUp) || this.limit < Infinity);
     this.wasOverdue = isOverdue;
     if (isSlow) this.limit = Math.max(MIN_LIMIT, answered / 2);
     else this.limit = this.hasShed ? Math.max(GROWTH * this.limit, answered / 2) : Infinity;

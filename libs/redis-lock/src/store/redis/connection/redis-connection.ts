@@ -169,9 +169,12 @@ export class RedisConnection {
 
   /** See {@link Backlog.admits}. */
   admits(): boolean {
-    if (this.backlog.admits()) return true;
+    return this.backlog.admits();
+  }
+
+  /** Reports that a command wasn't sent because of this server's backlog. */
+  onShed(): void {
     this.refusals.onRefused(OVERLOADED);
-    return false;
   }
 
   /** Drops the connection and its backlog if replies take as long as a silent server is given. */
