@@ -8,10 +8,11 @@ import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
 import { lineOf } from '../lib/counts.mjs';
 import { tryApp } from './app-row.mjs';
 import { tryBun } from './bun-row.mjs';
+import { tryGrpc } from './grpc-row.mjs';
 import { tryAsNewcomer } from './newcomer-row.mjs';
 import { tryNode } from './node-row.mjs';
 import { Project } from './project.mjs';
-import { appRows, bunRow, newcomerRows, nodeRows, scriptRows, tracingRow, typesRows } from './rows.mjs';
+import { appRows, bunRow, grpcRows, newcomerRows, nodeRows, scriptRows, tracingRow, typesRows } from './rows.mjs';
 import { tryScript } from './script-row.mjs';
 import { Sources } from './sources.mjs';
 import { tryTracing } from './tracing-row.mjs';
@@ -35,6 +36,7 @@ const all = [
   ...appRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryApp(row, ...on, !values.reduced) })),
   ...newcomerRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryAsNewcomer(row, ...on) })),
   ...typesRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryTypes(row, ...on) })),
+  ...grpcRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryGrpc(row, ...on) })),
   { ...tracingRow, attempt: (...on) => tryTracing(tracingRow, ...on) },
   { ...bunRow, attempt: (...on) => tryBun(bunRow, ...on) },
   ...nodeRows.map((row) => ({

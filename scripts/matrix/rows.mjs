@@ -174,6 +174,22 @@ export const nodeRows = [
   { name: 'node-26', what: 'Node 26: the quick tests that run in parallel', node: '26', reduced: true },
 ];
 
+/** Each of these Nests passes on a client's messages in its own way. `hasBuffer`: whether it has `drainBuffer`. */
+export const grpcRows = ['10.4.8', nest10['@nestjs/core'], '11.0.20', nest11['@nestjs/core']].map((version) => ({
+  name: `grpc-${version}`,
+  what: `Locked gRPC client streams on Nest ${version}`,
+  hasBuffer: version !== '10.4.8',
+  packages: {
+    // The `=` keeps `--latest` from taking a newer one.
+    ...Object.fromEntries(['common', 'core', 'microservices'].map((name) => [`@nestjs/${name}`, `=${version}`])),
+    '@grpc/grpc-js': '1.14.7',
+    '@grpc/proto-loader': '0.8.1',
+    ...compiler,
+    ...common,
+    ...ioredis5,
+  },
+}));
+
 export const bunRow = {
   name: 'bun',
   what: 'Bun, Nest 12: a lock, a task, an election and the watchdog thread',

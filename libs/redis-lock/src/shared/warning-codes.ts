@@ -22,6 +22,7 @@ export const WARNING_CODES = {
   HANDLER_NOT_INTERCEPTED: 'misuse',
   LISTENER_REENTERED: 'misuse',
   NESTED_CALL_NOT_AWAITED: 'misuse',
+  GRPC_REPLIES_LOST: 'notice',
 
   // Transactions
   RELEASED_BEFORE_COMMIT: 'misuse',

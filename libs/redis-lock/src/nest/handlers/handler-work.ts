@@ -3,6 +3,8 @@ import { UseInterceptors, type ExecutionContext, type NestInterceptor } from '@n
 import { INTERCEPTORS_METADATA } from '@nestjs/common/constants.js';
 import { concatMap, defer, finalize, isObservable, map, Observable, of, tap } from 'rxjs';
 import { copyIdentity, type DecoratedMethod, type Method } from '../locked/decorated-method.js';
+import { callWithMessages } from '../locked/grpc-messages.js';
+import { KeptMessages } from '../locked/kept-messages.js';
 import { LockAbortedError } from '../../shared/lock.errors.js';
 import { isThenable } from '../../shared/type-guards.js';
 
@@ -45,13 +47,16 @@ export function restoreWorkInside(interceptor: object, { target, name }: Decorat
 }
 
 /** Wraps a handler so that it reports to its {@link HandlerWork}, and returns the wrapper. */
-export function trackHandler(descriptor: PropertyDescriptor): Method {
+export function trackHandler({ descriptor, qualifiedName }: DecoratedMethod): Method {
   const original = descriptor.value as Method;
   const tracked = copyIdentity(function (this: object, ...args: never[]): unknown {
     const work = works.getStore()?.get(tracked);
     if (!work) return original.apply(this, args);
     // A handler that calls itself isn't a second attempt.
-    return work.call(() => runWith(tracked, undefined, () => original.apply(this, args)));
+    const method = (): unknown => runWith(tracked, undefined, () => original.apply(this, args));
+    const kept: unknown = work.context.getArgByIndex(0);
+    if (!(kept instanceof KeptMessages)) return work.call(method);
+    return callWithMessages(kept, { name: qualifiedName, args, locked: (call) => work.call(call), method });
   }, original);
   descriptor.value = tracked;
   return tracked;

@@ -19,6 +19,8 @@ import { restoreWorkInside, trackHandler } from './handler-work.js';
 import { LockedRequest } from './locked-request.js';
 import { fillFromHandler } from './request-key.js';
 import { methodName, type DecoratedMethod } from '../locked/decorated-method.js';
+import { findGrpcMessages } from '../locked/grpc-messages.js';
+import { KeptMessages } from '../locked/kept-messages.js';
 
 /** Wraps the handler, and returns the interceptor of one `@LockedHandler`. */
 export function lockedHandlerInterceptor(
@@ -27,7 +29,7 @@ export function lockedHandlerInterceptor(
   options: Omit<LockOptions, 'signal'>,
   instance: string | undefined,
 ): Type<NestInterceptor> {
-  const handler = trackHandler(method.descriptor);
+  const handler = trackHandler(method);
   const configFor = withClassDefaults(options);
 
   @Injectable()
@@ -47,6 +49,10 @@ export function lockedHandlerInterceptor(
         const callOptions = signal ? { ...lockOptions, signal } : lockOptions;
         return asCall(await guardAgainstEmptyMock(locks, name).acquire(key, callOptions), { name });
       };
+      const args = context.getArgs();
+      const messages = context.getType() === 'rpc' && findGrpcMessages(args, context.getHandler());
+      if (messages && !(messages instanceof KeptMessages))
+        args[0] = new KeptMessages(messages, 'interceptor', locks.warnings);
       // An outer interceptor may subscribe more than once.
       return defer(() => new LockedRequest(handler, context, { locks, acquire, onLost, method: name }).run(next));
     }

@@ -32,7 +32,7 @@ export function idempotentHandlerInterceptor(
   options: Omit<IdempotentOptions, 'signal'>,
   instance: string | undefined,
 ): Type<NestInterceptor> {
-  const method = trackHandler(decorated.descriptor);
+  const method = trackHandler(decorated);
   const configFor = withClassDefaults(options);
   // The latest attempt of each request, so that an interceptor's retry isn't blocked by the request's own lock.
   const attempts = new WeakMap<object, { readonly exchange: IdempotentExchange; readonly value?: unknown }>();

@@ -1,81 +1,102 @@
-import { Readable } from 'node:stream';
-import { isObservable, Observable, Subject } from 'rxjs';
+import { Duplex, Readable } from 'node:stream';
+import { EMPTY, from, isObservable, mergeAll, Observable, tap } from 'rxjs';
 import { time } from '../../shared/time.js';
 import { isObject, isThenable } from '../../shared/type-guards.js';
+import type { Warnings } from '../../shared/warnings.js';
+import { KeptMessages, PATIENCE_MS, type GrpcMessages } from './kept-messages.js';
 
-/** What Nest passes to a `@GrpcStreamMethod`. It buffers the first messages until `drainBuffer`, which isn't documented. */
-type GrpcMessages = Observable<unknown> & { drainBuffer(): void };
-
-/**
- * Finds the messages of a gRPC call among the arguments of a method that could miss some: the handler, whose third
- * argument is the call, or a method that returns a stream. While the handler awaits any other, Nest buffers them.
- */
-export function findGrpcMessages(args: readonly unknown[], returnsStream: boolean): GrpcMessages | undefined {
-  return returnsStream || args[2] instanceof Readable ? args.find(isGrpcMessages) : undefined;
+/** One call of a locked method that has the messages of a gRPC call among its arguments. */
+interface GrpcInvocation {
+  /** `Imports.upload`, for the warning. */
+  readonly name: string;
+  readonly args: readonly unknown[];
+  /** Runs its argument under the lock. */
+  readonly locked: (call: () => unknown) => unknown;
+  readonly method: () => unknown;
 }
 
-function isGrpcMessages(value: unknown): value is GrpcMessages {
-  return isObject(value) && Object.hasOwn(value, 'drainBuffer') && isObservable(value);
+/** Whether `@GrpcStreamMethod` has been applied to a function. */
+export function isGrpcStreamMethod(method: object): boolean {
+  const patterns = [Reflect.getMetadata('microservices:pattern', method) as unknown].flat();
+  return patterns.some((pattern) => isObject(pattern) && Reflect.get(pattern, 'streaming') === 'rx_stream');
 }
 
-/**
- * Keeps the messages of a gRPC call until its locked method subscribes. Nest sends them as soon as the wrapper returns,
- * which may be long before it has the lock.
- *
- * As in Nest, they also wait for an async method to resolve, unless it calls `drainBuffer`: it may reply through a
- * Subject that nobody listens to until then.
- */
-export class KeptMessages extends Observable<unknown> {
-  private readonly subject = new Subject<unknown>();
-  private kept: (() => void)[] | undefined = [];
-  private isDrained = false;
-  /** The locked calls whose promises are pending, one for each decorator. */
-  private readonly calls = new Set<{ hasMethodEnded: boolean }>();
-
-  private constructor(source: GrpcMessages) {
-    super((subscriber) => {
-      this.flushSoon();
-      return this.subject.subscribe(subscriber);
-    });
-    const pass = (emit: () => void): void => (this.kept ? void this.kept.push(emit) : emit());
-    source.subscribe({
-      next: (message) => pass(() => this.subject.next(message)),
-      error: (error: unknown) => pass(() => this.subject.error(error)),
-      complete: () => pass(() => this.subject.complete()),
-    });
-    source.drainBuffer();
-  }
-
-  static of(source: GrpcMessages): KeptMessages {
-    return source instanceof KeptMessages ? source : new KeptMessages(source);
-  }
-
-  readonly drainBuffer = (): void => {
-    this.isDrained = true;
-    this.flushSoon();
-  };
-
-  /** @param locked runs its argument under the lock. */
-  during(locked: (method: () => unknown) => unknown, method: () => unknown): unknown {
-    const call = { hasMethodEnded: false };
-    const result = locked(() => afterPromise(method(), () => (call.hasMethodEnded = true)));
-    if (isThenable(result)) this.calls.add(call);
-    return afterPromise(result, () => {
-      this.calls.delete(call);
-      this.flushSoon();
-    });
-  }
-
-  private flushSoon(): void {
-    time.setImmediate(() => {
-      const mustWait = [...this.calls].some(({ hasMethodEnded }) => hasMethodEnded || !this.isDrained);
-      if (mustWait || !this.subject.observed) return;
-      for (const emit of this.kept ?? []) emit();
-      this.kept = undefined;
-    });
-  }
+/** Finds the messages of a gRPC call. Without `drainBuffer`, only a handler's can be told from other Observables. */
+export function findGrpcMessages(args: readonly unknown[], method: object): GrpcMessages | undefined {
+  if (args[2] instanceof Readable && isGrpcStreamMethod(method) && isObservable(args[0])) return args[0];
+  return args.find(
+    (arg): arg is GrpcMessages => isObject(arg) && Object.hasOwn(arg, 'drainBuffer') && isObservable(arg),
+  );
 }
 
-function afterPromise(value: unknown, onSettled: () => void): unknown {
-  return isThenable(value) ? Promise.resolve(value).finally(onSettled) : value;
+/** Up to Nest 11.1, `@GrpcStreamMethod` makes a method async. This undoes that for one that returns an Observable. */
+export function unwrapObservable(result: unknown): unknown {
+  return isThenable(result) ? from(result as PromiseLike<Observable<unknown>>).pipe(mergeAll()) : result;
+}
+
+/** Starts to keep the messages for a method, unless an outer lock does. */
+export function keepMessages(
+  messages: GrpcMessages,
+  method: object,
+  returnsStream: boolean,
+  warnings: Warnings,
+): KeptMessages {
+  // A stream takes its lock only when it's subscribed to, so it needs its own copy. A locked handler keeps the last word.
+  if (messages instanceof KeptMessages && (!returnsStream || messages.place === 'handler')) return messages;
+  if (isGrpcStreamMethod(method)) return new KeptMessages(messages, 'handler', warnings);
+  return new KeptMessages(messages, returnsStream ? 'stream service' : 'async service', warnings);
+}
+
+/** Calls a locked method, and tells its messages how far the call is. */
+export function callWithMessages(kept: KeptMessages, invocation: GrpcInvocation): unknown {
+  const { locked, method } = invocation;
+  const report = kept.beginCall();
+  const result = locked(() => {
+    report('running');
+    const value = method();
+    return isThenable(value) ? Promise.resolve(value).finally(() => report('resolved')) : value;
+  });
+  if (!isThenable(result)) {
+    report('ended');
+    return result;
+  }
+  let replies: Observable<unknown> | undefined;
+  return Promise.resolve(result)
+    .then((value) => (isObservable(value) ? (replies = watchReplies(value, kept, invocation, report)) : value))
+    .finally(() => {
+      if (!replies) report('ended');
+      // Nest's buffer is spent, and the handler may still want to read the messages.
+      if (kept.place === 'async service') kept.messages.subscribe = kept.subscribe.bind(kept);
+    });
+}
+
+/** Ends a call once its replies have a subscriber, since a handler may have more to await before it returns them. */
+function watchReplies(
+  replies: Observable<unknown>,
+  kept: KeptMessages,
+  { name, args }: GrpcInvocation,
+  report: (step: 'ended') => void,
+): Observable<unknown> {
+  const timer = time.setTimeout(() => report('ended'), PATIENCE_MS);
+  const call = args[2];
+  const repliesOnce = call instanceof Readable && !(call instanceof Duplex);
+  const watched = new Observable((subscriber) => {
+    time.clearTimeout(timer);
+    const mayHaveReplied = kept.isObserved && !repliesOnce;
+    let hasReplayed = false;
+    replies.pipe(tap({ next: () => (hasReplayed = true), error: () => (hasReplayed = true) })).subscribe(subscriber);
+    if (kept.hasPassedEarly && !hasReplayed && replies !== EMPTY && (mayHaveReplied || subscriber.closed)) {
+      kept.warnings.warn(
+        'GRPC_REPLIES_LOST',
+        `${name} got gRPC messages before it returned its stream, so any replies that it sent to a Subject until then ` +
+          'are lost. Subscribe to the messages after the last await, or reply through a ReplaySubject.',
+        { once: name },
+      );
+    }
+    report('ended');
+  });
+  // The caller may use it as a Subject.
+  return new Proxy(replies, {
+    get: (target, key): unknown => (key === 'subscribe' ? watched.subscribe.bind(watched) : Reflect.get(target, key)),
+  });
 }

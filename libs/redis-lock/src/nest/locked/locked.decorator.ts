@@ -18,6 +18,7 @@ import {
 } from './invoke-locked.js';
 import { checkCoalescedMethod, methodIdentities } from './coalesced-method.js';
 import { decoratedMethod } from './decorated-method.js';
+import { isGrpcStreamMethod, unwrapObservable } from './grpc-messages.js';
 import { lockMethod } from './wrap-method.js';
 import { withRouteHint, compileMethodKey, isExempt, type MethodKey } from './method-key.js';
 import { callerOf } from './method-caller.js';
@@ -163,7 +164,9 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
       compileMethodKey(key as MethodKey, original, where, keyWarnings),
       () => descriptor.value as object,
     );
-    const kind = returnKindOf(original, Reflect.getMetadata('design:returntype', target, name), returns);
+    const designType: unknown = Reflect.getMetadata('design:returntype', target, name);
+    const kind = returnKindOf(original, designType, returns);
+    const mayBeMadeAsync = kind === 'observable' && designType !== Promise && isGrpcStreamMethod(original);
     const configFor = withClassDefaults(lockOptions);
     /** Returns the `onBusy` result for a call that didn't get its lock. Rethrows any other error. */
     const fallback = async (error: unknown, args: readonly unknown[], self: object): Promise<unknown> => {
@@ -171,7 +174,8 @@ export function Locked<Args extends unknown[] = never, const Options extends Loc
       return onBusy === 'skip' ? undefined : onBusy({ error, args, self });
     };
 
-    const lockedCall: LockedCall = (locks, call, args, self) => {
+    const lockedCall: LockedCall = (locks, inner, args, self) => {
+      const call = mayBeMadeAsync ? (): unknown => unwrapObservable(inner()) : inner;
       const { options: mergedOptions, inNamespace } = configFor(self.constructor);
       return invokeLocked(kind, {
         locks,

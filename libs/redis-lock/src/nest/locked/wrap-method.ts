@@ -4,7 +4,7 @@ import { formatForRoot, getLockServiceToken } from '../service/lock-service-toke
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 import { className, methodName, copyIdentity, type DecoratedMethod, type Method } from './decorated-method.js';
-import { findGrpcMessages, KeptMessages } from './grpc-messages.js';
+import { callWithMessages, findGrpcMessages, keepMessages } from './grpc-messages.js';
 import {
   addMethodLock,
   ownMethodLocks,
@@ -113,10 +113,11 @@ function wrap(
     if (!locks) throw notBuiltByNest(qualifiedName);
     const locked = (method: () => unknown): unknown =>
       call(guardAgainstEmptyMock(locks, qualifiedName), method, args, this, prototype);
-    const messages = findGrpcMessages(args, returnsStream);
+    const messages = findGrpcMessages(args, wrapper);
     if (!messages) return locked(() => original.apply(this, args));
-    const kept = KeptMessages.of(messages);
-    return kept.during(locked, () => original.apply(this, args.with(args.indexOf(messages as never), kept as never)));
+    const kept = keepMessages(messages, wrapper, returnsStream, locks.warnings);
+    const method = (): unknown => original.apply(this, args.with(args.indexOf(messages as never), kept as never));
+    return callWithMessages(kept, { name: qualifiedName, args, locked, method });
   };
   lockWrappers.add(wrapper);
   return copyIdentity(wrapper, original);
