@@ -5,6 +5,7 @@ import { expectBetween } from '../support/bounds.js';
 import { rejection, timed } from '../support/outcomes.js';
 import { VirtualFixture } from '../support/virtual/virtual-fixture.js';
 
+const RESULT = 'x'.repeat(2_000);
 const MARK = '!tooLarge';
 const permanent = new LockUnavailableError('pay', 'no', { retryable: false });
 const temporary = new LockUnavailableError('pay', 'not now');
@@ -32,11 +33,11 @@ result     | down             | 30 throws again   | 0 returns again | 30 throws 
 result     | refuses for 8 s  | 8 returns stored  | 0 returns again | 8 returns stored  | 8 returns stored  | 8 returns stored
 result     | refuses          | waits             | 0 returns again | 30 throws again   | 10 throws again   | 20 throws again
 result     | refuses its size | 3 returns marked  | 0 returns again | 3 returns marked  | 3 returns marked  | 3 returns marked
-plain task | down for 15 s    | 15 returns stored | 0 returns again | 15 returns stored | 10 returns again  | 15 returns stored
-plain task | down             | 30 returns again  | 0 returns again | 30 returns again  | 10 returns again  | 20 returns again
+plain task | down for 15 s    | 15 returns stored | 0 returns again | 10 returns again  | 10 returns again  | 15 returns stored
+plain task | down             | 30 returns again  | 0 returns again | 10 returns again  | 10 returns again  | 20 returns again
 plain task | refuses for 8 s  | 8 returns stored  | 0 returns again | 8 returns stored  | 8 returns stored  | 8 returns stored
-plain task | refuses          | 30 returns again  | 0 returns again | 30 returns again  | 10 returns again  | 20 returns again
-plain task | refuses its size | 30 returns again  | 0 returns again | 30 returns again  | 10 returns again  | 20 returns again
+plain task | refuses          | 30 returns again  | 0 returns again | 10 returns again  | 10 returns again  | 20 returns again
+plain task | refuses its size | 30 returns again  | 0 returns again | 10 returns again  | 10 returns again  | 20 returns again
 attempts   | down for 15 s    | 15 returns stored | 0 returns again | 15 returns stored | 10 throws again   | 15 returns stored
 attempts   | down             | 30 throws again   | 0 returns again | 30 throws again   | 10 throws again   | 20 throws again
 attempts   | refuses for 8 s  | 8 returns stored  | 0 returns again | 8 returns stored  | 8 returns stored  | 8 returns stored
@@ -74,12 +75,12 @@ describe('The record of finished work', () => {
             ? commands.map(async () => Promise.reject(temporary))
             : renew(commands),
         );
-      return 'done';
+      return RESULT;
     };
     return { store, work };
   }
 
-  test.each(CELLS)('%s, a store that %s, meanwhile %s: %s', async (written, fault, meanwhile, cell) => {
+  test.each(CELLS)('%s; store: %s; meanwhile %s: %s', async (written, fault, meanwhile, cell) => {
     const { store, work: lastStep } = failing(FAULTS[fault]);
     const locks = fixture.client({
       store,
@@ -98,8 +99,8 @@ describe('The record of finished work', () => {
     const options = written === 'attempts' ? { attempts: 2 } : {};
     const call = written === 'result' ? locks.idempotent('pay', work) : locks.guard('pay', work, options)();
     const settled = call.then(
-      (value) => value === 'done' && 'returns',
-      ({ code, result }) => code === 'LOCK_LOST' && result === 'done' && 'throws',
+      (value) => value === RESULT && 'returns',
+      ({ code, result }) => code === 'LOCK_LOST' && result === RESULT && 'throws',
     );
     let outcome = 'waits';
     void settled.then(async (how) => {
@@ -124,14 +125,14 @@ describe('The record of finished work', () => {
     await fixture.sleep(40_000);
     beginShutdown(locks);
     const { result, ms } = await timed(async () => call);
-    expect(result).toMatchObject({ reason: 'shutdown', result: 'done' });
+    expect(result).toMatchObject({ reason: 'shutdown', result: RESULT });
     expectBetween(ms, limitMs, limitMs + 500);
   });
 
   test.each([0, 1_700])('is marked in time, when the work takes %d ms of a fixed lease of 2 s', async (workMs) => {
     const { store, work } = failing(FAULTS['refuses its size']);
     const locks = fixture.client({ store, ttl: '2s', renew: false });
-    expect(await locks.idempotent('pay', async () => fixture.sleep(workMs).then(work))).toBe('done');
+    expect(await locks.idempotent('pay', async () => fixture.sleep(workMs).then(work))).toBe(RESULT);
     const repeat = await rejection(locks.idempotent('pay', () => 'again'));
     expect(repeat).toMatchObject({ code: 'LOCK_ANSWER_NOT_KEPT', reason: 'tooLarge' });
     expect(logged('RESULT_TOO_LARGE')).toHaveLength(1);
@@ -143,14 +144,23 @@ describe('The record of finished work', () => {
     const { store, work } = failing((text) => !(hasEnded ||= text === MARK) && permanent);
     const locks = fixture.client({ store });
     await locks.idempotent('pay', work);
-    expect([await locks.idempotent('pay', () => 'again'), logged('RESULT_TOO_LARGE')]).toEqual(['done', []]);
+    expect([await locks.idempotent('pay', () => 'again'), logged('RESULT_TOO_LARGE')]).toEqual([RESULT, []]);
   });
 
-  test('is not marked after temporary errors', async () => {
-    const { store, work } = failing((text, ms) => text !== MARK && ms < 8_000 && temporary);
+  test.each([
+    ['the errors are temporary', temporary, RESULT],
+    ['the result is short', permanent, 'short'],
+  ])('is not marked if %s', async (_, error, result) => {
+    const { store, work } = failing((text, ms) => text !== MARK && ms < 8_000 && error);
     const locks = fixture.client({ store });
-    await locks.idempotent('pay', work);
-    expect(await locks.idempotent('pay', () => 'again')).toBe('done');
+    await locks.idempotent('pay', () => (work(), result));
+    expect(await locks.idempotent('pay', () => 'again')).toBe(result);
+  });
+
+  test('of a plain task waits for the lease that its work has extended', async () => {
+    const { store, work } = failing(FAULTS['down for 15 s']);
+    await fixture.client({ store, ttl: '2s' }).guard('report', async () => currentLock().extend('1m').then(work))();
+    expect(logged('RESULT_NOT_RECORDED')).toEqual([]);
   });
 
   test("of a plain task waits for one ttl from the work's end", async () => {
@@ -189,7 +199,7 @@ describe('An idempotent call whose read under the lock fails for 20 s', () => {
     if (cause === 'a shutdown') setTimeout(() => beginShutdown(locks), ms);
     const options =
       cause === 'its signal' ? { signal: AbortSignal.timeout(ms) } : cause === 'its wait' ? { wait: ms } : {};
-    expect(await rejection(locks.idempotent('pay', () => 'done', options))).toMatchObject({ code });
+    expect(await rejection(locks.idempotent('pay', () => RESULT, options))).toMatchObject({ code });
     expectBetween(fixture.now, ms, ms && ms + 3_000);
     expect(await locks.isLocked('pay')).toBe(false);
   });

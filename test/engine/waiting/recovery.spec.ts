@@ -193,6 +193,14 @@ describe('Redlock with one server behind the others', () => {
 describe('An idle Redis whose round trip exceeds commandTimeout', () => {
   const fixture = VirtualFixture.use();
 
+  test('serves an idempotent call, and its repeat', async () => {
+    const locks = fixture.client();
+    await locks.isLocked('pay');
+    fixture.latency = 1_200;
+    expect([await locks.idempotent('pay', () => 1), await locks.idempotent('pay', () => 2)]).toEqual([1, 1]);
+    fixture.latency = 0;
+  });
+
   test('serves every call', async () => {
     const locks = fixture.client();
     const traffic = new Traffic((n) => locks.run(`order:${n}`, () => undefined));

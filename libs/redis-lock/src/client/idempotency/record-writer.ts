@@ -13,6 +13,9 @@ const BACKOFF = { initialMs: 20, maxMs: 250 };
 /** How long a result is refused before its mark is tried, in ms. A brief fault must not cost a good result. */
 const MARK_AFTER_MS = 3_000;
 
+/** A text up to this length is refused for something other than its size, such as a rate limit, so it gets no mark. */
+const SHORT_TEXT = 1_024;
+
 /** How much of a lease a shutdown waits for, in ms. A long `ttl` must not hold up the exit. */
 const MAX_SHUTDOWN_LEASE_MS = 30_000;
 
@@ -72,9 +75,9 @@ export async function writeWhileHeld(
  * again, so even a permanent error is retried, until:
  * - the lock is lost or released;
  * - the store accepts the mark instead;
- * - an optional record has waited for one `ttl`;
- * - a shutdown has waited for both `shutdown.drain` and one lease. If the app doesn't wait for the call, closing the
- *   client ends the lock sooner.
+ * - an optional record has waited for one lease;
+ * - a shutdown has waited for `shutdown.drain`, and for one lease unless the record is optional. If the app doesn't wait
+ *   for the call, closing the client ends the lock sooner.
  * @throws what a custom store throws instead of LockUnavailableError.
  */
 export async function recordFinishedWork(
@@ -82,16 +85,18 @@ export async function recordFinishedWork(
   warnings: Warnings,
   write: FinishedWork,
 ): Promise<WriteOutcome> {
-  const { hold, mark, isOptional } = write;
+  const { hold, isOptional } = write;
+  const mark = write.text.length > SHORT_TEXT ? write.mark : undefined;
   const { shutdown, lateWrites } = engine;
-  const { ttlMs } = hold.settings;
+  const leaseMs = Math.max(hold.settings.ttlMs, hold.remainingMs);
+  const shutdownMs = isOptional ? 0 : Math.min(leaseMs, MAX_SHUTDOWN_LEASE_MS);
   const key = hold.key.text;
   const since = now();
   const markAfterMs = Math.min(MARK_AFTER_MS, hold.remainingMs / 3);
   const logDelay = lateWrites.watch(key, 'record', since);
   const warn = (): void => {
     const what = `The work under the lock "${key}" is done but not recorded, so it may run again`;
-    warnings.warn('RESULT_NOT_RECORDED', `${what}: the lock ended before Redis confirmed the record.`);
+    warnings.warn('RESULT_NOT_RECORDED', `${what}: Redis didn't confirm the record in time.`);
   };
   const onFailure = async (error: unknown): Promise<WriteOutcome | undefined> => {
     if (!(error instanceof LockUnavailableError)) throw error;
@@ -103,9 +108,8 @@ export async function recordFinishedWork(
       if (!(await tryWrite(engine, write))) warnOfMark(warnings, key, error);
       return 'stored';
     }
-    if (isOptional && elapsedSince(since) >= ttlMs) return 'failed';
-    if (shutdown.hasOutlastedDrain(since) && shutdown.hasOutlasted(since, Math.min(ttlMs, MAX_SHUTDOWN_LEASE_MS)))
-      hold.lose('shutdown');
+    if (isOptional && elapsedSince(since) >= leaseMs) return 'failed';
+    if (shutdown.hasOutlastedDrain(since) && shutdown.hasOutlasted(since, shutdownMs)) hold.lose('shutdown');
     return undefined;
   };
   // At the moment of the loss, because after a shutdown the process may exit before the next attempt.

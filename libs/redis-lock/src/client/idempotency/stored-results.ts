@@ -74,8 +74,16 @@ export class StoredResults {
   ): Promise<{ readonly value: unknown } | undefined> {
     const { commandTimeoutMs } = this.deps.settings;
     const started = now();
-    const read = (): Promise<string | undefined> =>
-      this.engine.send(text, async ({ answers }) => answers?.read(text), true);
+    // A reply counts even after its timeout, or a slow Redis would be asked again for the whole of `wait`.
+    let onReply: (storedText: string | undefined) => void;
+    const firstReply = new Promise<string | undefined>((resolve) => (onReply = resolve));
+    const ask = async ({ answers }: LockStore): Promise<void> => onReply(await answers?.read(text));
+    const read = async (): Promise<string | undefined> =>
+      this.engine.send(
+        text,
+        async (store) => Promise.race([firstReply, ask(store).then(async () => firstReply)]),
+        true,
+      );
     const hasTime = (): boolean => !signal?.aborted && elapsedSince(started) + commandTimeoutMs <= withinMs;
     const storedText = this.findUncommitted(text) ?? (await withRetries(commandTimeoutMs, read, hasTime));
     return storedText === undefined ? undefined : { value: fromStoredText(storedText, text) };
