@@ -51,10 +51,11 @@ test('ends the limit and its timer once nothing is turned away', () => {
 });
 
 test.each([
-  ['no limit while they are less', 60, 5_000],
-  ['a limit once they are more', 40, 100],
-])('with few calls in flight, sets %s than two periods late', (_, answered, inFlight) => {
-  answerInOnePeriod(1_000);
+  ['no limit while they are less', true, 60, 5_000],
+  ['a limit for Redlock even if they are less', false, 60, 100],
+  ['a limit once they are more', true, 40, 100],
+])('with few calls in flight, sets %s than two periods late', (_, usesLateReplies, answered, inFlight) => {
+  backlog = new Backlog(1_000, usesLateReplies);
   backlog.onSent(100);
   for (let period = 0; period < 4; period++) {
     backlog.onSent(answered);

@@ -32,8 +32,14 @@ export class Backlog {
   private sample = { call: 0, periods: 0 };
   private timer: NodeJS.Timeout | undefined;
 
-  /** @param timeoutMs how long callers wait for a reply, which is the length of a period. */
-  constructor(private readonly timeoutMs: number) {}
+  /**
+   * @param timeoutMs how long callers wait for a reply, which is the length of a period.
+   * @param usesLateReplies false if an overdue call is wasted whatever delayed it, as in a vote of Redlock.
+   */
+  constructor(
+    private readonly timeoutMs: number,
+    private readonly usesLateReplies = true,
+  ) {}
 
   /** How many calls were sent and have no reply yet. */
   get size(): number {
@@ -88,7 +94,7 @@ export class Backlog {
   }
 
   private adjust(answered: number, isOverdue: boolean): void {
-    const isPilingUp = this.size > DISTANT_CALLS || this.lagMs > this.timeoutMs;
+    const isPilingUp = !this.usesLateReplies || this.size > DISTANT_CALLS || this.lagMs > this.timeoutMs;
     const isSlow = isOverdue && ((this.wasOverdue && isPilingUp) || this.limit < Infinity);
     this.wasOverdue = isOverdue;
     if (isSlow) this.limit = Math.max(MIN_LIMIT, answered / 2);

@@ -63,7 +63,7 @@ export class RedisConnection {
     this.link = new ServerLink(options);
     this.redis = this.link.redis;
     const { commandTimeoutMs, replyTimeoutMs = commandTimeoutMs, batching } = options;
-    this.backlog = new Backlog(replyTimeoutMs);
+    this.backlog = new Backlog(replyTimeoutMs, options.replyTimeoutMs === undefined);
     this.redis.on('close', () => this.backlog.reset());
     this.refusals = this.watch(async () => judgePing(await this.ping(commandTimeoutMs), this.failure));
     const { link, backlog, recover } = this;
