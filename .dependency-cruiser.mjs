@@ -5,7 +5,7 @@
  * @type {Record<string, readonly string[]>}
  */
 export const LAYERS = {
-  nest: ['module', 'leader', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'service', 'http'],
+  nest: ['module', 'leader', 'schedule', 'idempotent', 'fencing', 'handlers', 'locked', 'grpc', 'service', 'http'],
   client: ['tasks', 'election', 'idempotency', 'permits', 'inspecting', 'running', 'options', 'key'],
   transactions: ['typeorm', 'watching', 'holding'],
   thread: [],
@@ -64,7 +64,7 @@ export default {
     {
       name: 'only-nest-knows-nest',
       severity: error,
-      from: { path: src, pathNot: `${src}((nest|terminus|dashboard/module)/|compat/(status-code|nest-10))` },
+      from: { path: src, pathNot: `${src}((nest|terminus|dashboard/module)/|compat/(status-code|nest-version))` },
       to: { path: '^node_modules/(@nestjs|rxjs|reflect-metadata)/' },
     },
     ...inwardsOnly(['module', 'server', 'feed', 'reporting'], `${src}dashboard/`),

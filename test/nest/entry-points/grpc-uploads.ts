@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { credentials, makeGenericClientConstructor, type ClientDuplexStream } from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
-import { Controller, Module, UseGuards } from '@nestjs/common';
+import { Controller, Module, UseGuards, UseInterceptors, UsePipes, type NestInterceptor } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { GrpcStreamMethod, Transport } from '@nestjs/microservices';
 import { Locked, LockedHandler, LockService, RedisLockModule, type LockClientOptions } from 'nestjs-redis-lock';
@@ -76,19 +76,46 @@ const HANDLER_PLACES = [
   'grpc LockedHandler',
   'LockedHandler grpc',
   'grpc LockedHandler Locked',
+  'grpc pipe LockedHandler',
   'grpc Locked service',
   'grpc LockedHandler service',
 ];
 
-/** Handlers that do more than return what their locked service returns. */
-const AROUND_SERVICE: Record<string, Pick<Upload, 'body' | 'handler'> & { place?: string }> = {
+/** For a handler that reads Nest's own stream, in which a row that arrives during the drain overtakes the others. */
+const ALL_ARRIVED = { early: 6, isBusy: true };
+
+const attempted = new WeakSet<Rows>();
+
+/** Handlers that do more than return what their service returns. */
+const AROUND_SERVICE: Record<string, Pick<Upload, 'body'> & Partial<Upload>> = {
   'awaits more before it returns the Subject': {
     body: resolveToSubject,
     handler: async (rows, service) => sleep(20, await service(rows)),
   },
   'reads them itself afterwards': {
+    ...ALL_ARRIVED,
     body: async () => rx.EMPTY,
     handler: async (rows, service) => rx.concat(await service(rows), rows),
+  },
+  'returns them after a service has subscribed too': {
+    ...ALL_ARRIVED,
+    body: async (rows) => (rows.subscribe(), rx.EMPTY),
+    handler: async (rows, service) => (await service(rows), sleep(20, rows)),
+  },
+  'leaves a service awaiting the end': {
+    place: 'grpc Locked service',
+    body: collect,
+    handler: async (rows, service) => (void service(rows), rows),
+  },
+  'fails once after it has subscribed': {
+    place: 'grpc LockedHandler retry',
+    body: resolveToSubject,
+    handler: async (rows, service) => {
+      const replies = await service(rows);
+      if (attempted.has(rows)) return replies;
+      attempted.add(rows);
+      throw new Error('once');
+    },
   },
   'reads the first itself': {
     body: untilLast,
@@ -120,12 +147,14 @@ export function usualUploads(hasBuffer: boolean): Upload[] {
     ),
     ...around.map(([name, shape]) => ({ name, place: 'grpc service', early: 3, ...shape })),
   ].flatMap((each) =>
-    [false, true].map((isBusy) => {
+    ('isBusy' in each ? [true] : [false, true]).map((isBusy) => {
       const name = `${each.place}: ${each.name} (${each.early} early, ${isBusy ? 'busy' : 'free'})`;
       return { ...each, name, isBusy };
     }),
   );
 }
+
+const RETRY: NestInterceptor = { intercept: (_, next) => next.handle().pipe(rx.retry({ count: 1, delay: 30 })) };
 
 const isAsync = (method: object): boolean => method.constructor.name === 'AsyncFunction';
 
@@ -137,6 +166,9 @@ function define(target: object, id: string, upload: Upload) {
   const nextKey = (): string => keys[keys.push(id + '+'.repeat(keys.length)) - 1]!;
   const decorator = (name: string): unknown => {
     if (name === 'grpc') return GrpcStreamMethod('Imports', id);
+    if (name === 'pipe')
+      return UsePipes({ transform: (rows: unknown) => (rx.isObservable(rows) && JSON.stringify(rows), rows) });
+    if (name === 'retry') return UseInterceptors(RETRY);
     if (name === 'guard') return UseGuards({ canActivate: async () => sleep(50, true) });
     return name === 'LockedHandler' ? LockedHandler(nextKey(), { wait }) : Locked(nextKey(), { wait });
   };

@@ -13,8 +13,20 @@ describeWithRedisServer('A locked @GrpcStreamMethod', () => {
 
   test('gets each message once and in order, and frees its lock', async () => {
     const uploads = usualUploads(true);
-    expect(await run(...uploads)).toEqual(Object.fromEntries(uploads.map(({ name }) => [name, COMPLETE])));
+    const outcomes = Object.entries(await run(...uploads));
+    expect(outcomes).toHaveLength(uploads.length);
+    expect(outcomes.filter(([, outcome]) => JSON.stringify(outcome) !== JSON.stringify(COMPLETE))).toEqual([]);
   }, 180_000);
+
+  test('leaves the replay to a handler that has subscribed before it calls a locked service', async () => {
+    const handler: Upload['handler'] = async (rows, service) => {
+      const replies = throughSubject(rows);
+      await service(rows);
+      return replies;
+    };
+    const upload = { name: 'own', place: 'grpc service', handler, early: 6, isBusy: true };
+    expect(await run({ ...upload, body: async (rows) => rows })).toEqual({ own: COMPLETE });
+  });
 
   test.each(['grpc Locked', 'grpc LockedHandler', 'grpc service'])(
     'logs that it has lost replies if it returns their Subject after a second: %s',

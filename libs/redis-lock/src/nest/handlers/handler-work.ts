@@ -3,8 +3,7 @@ import { UseInterceptors, type ExecutionContext, type NestInterceptor } from '@n
 import { INTERCEPTORS_METADATA } from '@nestjs/common/constants.js';
 import { concatMap, defer, finalize, isObservable, map, Observable, of, tap } from 'rxjs';
 import { copyIdentity, type DecoratedMethod, type Method } from '../locked/decorated-method.js';
-import { callWithMessages } from '../locked/grpc-messages.js';
-import { KeptMessages } from '../locked/kept-messages.js';
+import { callWithMessages, keptByRequest } from '../grpc/grpc-messages.js';
 import { LockAbortedError } from '../../shared/lock.errors.js';
 import { isThenable } from '../../shared/type-guards.js';
 
@@ -54,8 +53,8 @@ export function trackHandler({ descriptor, qualifiedName }: DecoratedMethod): Me
     if (!work) return original.apply(this, args);
     // A handler that calls itself isn't a second attempt.
     const method = (): unknown => runWith(tracked, undefined, () => original.apply(this, args));
-    const kept: unknown = work.context.getArgByIndex(0);
-    if (!(kept instanceof KeptMessages)) return work.call(method);
+    const kept = keptByRequest.get(work.context);
+    if (!kept) return work.call(method);
     return callWithMessages(kept, { name: qualifiedName, args, locked: (call) => work.call(call), method });
   }, original);
   descriptor.value = tracked;

@@ -19,8 +19,7 @@ import { restoreWorkInside, trackHandler } from './handler-work.js';
 import { LockedRequest } from './locked-request.js';
 import { fillFromHandler } from './request-key.js';
 import { methodName, type DecoratedMethod } from '../locked/decorated-method.js';
-import { findGrpcMessages } from '../locked/grpc-messages.js';
-import { KeptMessages } from '../locked/kept-messages.js';
+import { keepRequestMessages } from '../grpc/grpc-messages.js';
 
 /** Wraps the handler, and returns the interceptor of one `@LockedHandler`. */
 export function lockedHandlerInterceptor(
@@ -49,10 +48,7 @@ export function lockedHandlerInterceptor(
         const callOptions = signal ? { ...lockOptions, signal } : lockOptions;
         return asCall(await guardAgainstEmptyMock(locks, name).acquire(key, callOptions), { name });
       };
-      const args = context.getArgs();
-      const messages = context.getType() === 'rpc' && findGrpcMessages(args, context.getHandler());
-      if (messages && !(messages instanceof KeptMessages))
-        args[0] = new KeptMessages(messages, 'interceptor', locks.warnings);
+      if (context.getType() === 'rpc') keepRequestMessages(context, locks.warnings);
       // An outer interceptor may subscribe more than once.
       return defer(() => new LockedRequest(handler, context, { locks, acquire, onLost, method: name }).run(next));
     }

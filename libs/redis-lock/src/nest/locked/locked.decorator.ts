@@ -18,7 +18,7 @@ import {
 } from './invoke-locked.js';
 import { checkCoalescedMethod, methodIdentities } from './coalesced-method.js';
 import { decoratedMethod } from './decorated-method.js';
-import { isGrpcStreamMethod, unwrapObservable } from './grpc-messages.js';
+import { isGrpcStreamMethod, unwrapObservable } from '../grpc/grpc-messages.js';
 import { lockMethod } from './wrap-method.js';
 import { withRouteHint, compileMethodKey, isExempt, type MethodKey } from './method-key.js';
 import { callerOf } from './method-caller.js';

@@ -4,7 +4,7 @@ import { formatForRoot, getLockServiceToken } from '../service/lock-service-toke
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
 import { className, methodName, copyIdentity, type DecoratedMethod, type Method } from './decorated-method.js';
-import { callWithMessages, findGrpcMessages, keepMessages } from './grpc-messages.js';
+import { callWithMessages, findGrpcMessages, keepMessages } from '../grpc/grpc-messages.js';
 import {
   addMethodLock,
   ownMethodLocks,
@@ -116,7 +116,8 @@ function wrap(
     const messages = findGrpcMessages(args, wrapper);
     if (!messages) return locked(() => original.apply(this, args));
     const kept = keepMessages(messages, wrapper, returnsStream, locks.warnings);
-    const method = (): unknown => original.apply(this, args.with(args.indexOf(messages as never), kept as never));
+    const method = (): unknown =>
+      original.apply(this, args.with(args.indexOf(messages as never), kept.stream as never));
     return callWithMessages(kept, { name: qualifiedName, args, locked, method });
   };
   lockWrappers.add(wrapper);

@@ -1,9 +1,10 @@
 import { Duplex, Readable } from 'node:stream';
+import type { ExecutionContext } from '@nestjs/common';
 import { EMPTY, from, isObservable, mergeAll, Observable, tap } from 'rxjs';
-import { time } from '../../shared/time.js';
 import { isObject, isThenable } from '../../shared/type-guards.js';
 import type { Warnings } from '../../shared/warnings.js';
-import { KeptMessages, PATIENCE_MS, type GrpcMessages } from './kept-messages.js';
+import { KeptMessages } from './kept-messages.js';
+import type { GrpcMessages } from './message-queue.js';
 
 /** One call of a locked method that has the messages of a gRPC call among its arguments. */
 interface GrpcInvocation {
@@ -41,10 +42,24 @@ export function keepMessages(
   returnsStream: boolean,
   warnings: Warnings,
 ): KeptMessages {
-  // A stream takes its lock only when it's subscribed to, so it needs its own copy. A locked handler keeps the last word.
-  if (messages instanceof KeptMessages && (!returnsStream || messages.place === 'handler')) return messages;
+  const outer = KeptMessages.of(messages);
+  // A stream gets its lock long after its call, so it has its own queue, except under a `@Locked` handler.
+  if (outer && (!returnsStream || outer.place === 'handler')) return outer;
   if (isGrpcStreamMethod(method)) return new KeptMessages(messages, 'handler', warnings);
   return new KeptMessages(messages, returnsStream ? 'stream service' : 'async service', warnings);
+}
+
+/** The messages that an interceptor keeps. The handler's arguments don't tell, since others may replace them. */
+export const keptByRequest = new WeakMap<ExecutionContext, KeptMessages>();
+
+/** Like {@link keepMessages}, in an interceptor. It replaces the messages among the request's arguments. */
+export function keepRequestMessages(context: ExecutionContext, warnings: Warnings): void {
+  const args = context.getArgs();
+  const messages = findGrpcMessages(args, context.getHandler());
+  if (!messages || keptByRequest.has(context)) return;
+  const kept = new KeptMessages(messages, 'interceptor', warnings);
+  keptByRequest.set(context, kept);
+  args[args.indexOf(messages)] = kept.stream;
 }
 
 /** Calls a locked method, and tells its messages how far the call is. */
@@ -54,38 +69,37 @@ export function callWithMessages(kept: KeptMessages, invocation: GrpcInvocation)
   const result = locked(() => {
     report('running');
     const value = method();
-    return isThenable(value) ? Promise.resolve(value).finally(() => report('resolved')) : value;
+    return isThenable(value) ? Promise.resolve(value).finally(() => report('releasing')) : value;
   });
   if (!isThenable(result)) {
-    report('ended');
+    report('returned');
     return result;
   }
-  let replies: Observable<unknown> | undefined;
-  return Promise.resolve(result)
-    .then((value) => (isObservable(value) ? (replies = watchReplies(value, kept, invocation, report)) : value))
-    .finally(() => {
-      if (!replies) report('ended');
-      // Nest's buffer is spent, and the handler may still want to read the messages.
-      if (kept.place === 'async service') kept.messages.subscribe = kept.subscribe.bind(kept);
-    });
+  return Promise.resolve(result).then(
+    (value) => {
+      report('returned');
+      return isObservable(value) ? watchReplies(value, kept, invocation) : value;
+    },
+    (error: unknown) => {
+      report('failed');
+      throw error;
+    },
+  );
 }
 
-/** Ends a call once its replies have a subscriber, since a handler may have more to await before it returns them. */
+/** Notices the subscription to a method's replies, and logs if it may have come too late. */
 function watchReplies(
   replies: Observable<unknown>,
   kept: KeptMessages,
   { name, args }: GrpcInvocation,
-  report: (step: 'ended') => void,
 ): Observable<unknown> {
-  const timer = time.setTimeout(() => report('ended'), PATIENCE_MS);
   const call = args[2];
   const repliesOnce = call instanceof Readable && !(call instanceof Duplex);
   const watched = new Observable((subscriber) => {
-    time.clearTimeout(timer);
     const mayHaveReplied = kept.isObserved && !repliesOnce;
     let hasReplayed = false;
     replies.pipe(tap({ next: () => (hasReplayed = true), error: () => (hasReplayed = true) })).subscribe(subscriber);
-    if (kept.hasPassedEarly && !hasReplayed && replies !== EMPTY && (mayHaveReplied || subscriber.closed)) {
+    if (kept.mayHaveLostReplies && !hasReplayed && replies !== EMPTY && (mayHaveReplied || subscriber.closed)) {
       kept.warnings.warn(
         'GRPC_REPLIES_LOST',
         `${name} got gRPC messages before it returned its stream, so any replies that it sent to a Subject until then ` +
@@ -93,7 +107,7 @@ function watchReplies(
         { once: name },
       );
     }
-    report('ended');
+    kept.onRepliesSubscribed();
   });
   // The caller may use it as a Subject.
   return new Proxy(replies, {
