@@ -186,7 +186,7 @@ describe('An idempotent call whose read under the lock fails for 20 s', () => {
   test('runs afterwards, with most of its fixed lease and no cooldown before it', async () => {
     const options = { ttl: '15s', renew: false, minHold: '12s' } as const;
     expectBetween(await client().idempotent('pay', (lock) => lock.remaining, options), 11_800, 15_000);
-    expectBetween(fixture.now, 20_000, 20_300);
+    expectBetween(fixture.now, 20_000, 21_000);
   });
 
   test.each([

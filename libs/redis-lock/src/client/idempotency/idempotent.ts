@@ -9,6 +9,10 @@ import type { LockSettings } from '../../engine/model/settings.js';
 import { elapsedSince, now } from '../../shared/clock.js';
 import type { LockError } from '../../shared/lock.errors.js';
 import { onAbort } from '../../shared/on-abort.js';
+import { backoffDelay } from '../../shared/backoff.js';
+import { time } from '../../shared/time.js';
+
+const BACKOFF = { initialMs: 50, maxMs: 1_000 };
 
 type Work<T> = (lock: LockHandle) => T | PromiseLike<T>;
 
@@ -39,17 +43,19 @@ export async function runIdempotent<T>(
   const found = isClosing ? lockSettings : await lookFirst(results, key, { lockSettings, refuse });
   if ('value' in found) return found.value as T;
   const started = now();
-  for (let { waitMs } = found; ;) {
-    const lock = await acquire({ ...found, waitMs });
+  const remainingMs = (): number => found.waitMs - elapsedSince(started);
+  for (let retries = 0; ; retries++) {
+    const lock = await acquire(retries === 0 ? found : { ...found, waitMs: Math.max(HEALTHY_MS, remainingMs()) });
     let storedMeanwhile: { readonly value: unknown } | undefined;
     try {
       storedMeanwhile = await results.find(key);
     } catch (error) {
       // Reading on under this lock would use up a fixed lease, so the rest of the wait goes to a new one.
       await lock.releaseUnused();
-      waitMs = found.waitMs - elapsedSince(started);
-      if (isRetryable(error) && waitMs >= HEALTHY_MS && !isShuttingDown()) continue;
-      throw error;
+      if (!isRetryable(error) || remainingMs() < HEALTHY_MS || isShuttingDown()) throw error;
+      const delayMs = Math.min(backoffDelay(retries, BACKOFF), remainingMs() - HEALTHY_MS);
+      await new Promise((resolve) => time.setTimeout(resolve, delayMs));
+      continue;
     }
     if (!storedMeanwhile) return complete(lock, () => results.runAndStore(lock, work, settings));
     await lock.release();

@@ -74,16 +74,11 @@ export class StoredResults {
   ): Promise<{ readonly value: unknown } | undefined> {
     const { commandTimeoutMs } = this.deps.settings;
     const started = now();
-    // A reply counts even after its timeout, or a slow Redis would be asked again for the whole of `wait`.
-    let onReply: (storedText: string | undefined) => void;
-    const firstReply = new Promise<string | undefined>((resolve) => (onReply = resolve));
-    const ask = async ({ answers }: LockStore): Promise<void> => onReply(await answers?.read(text));
-    const read = async (): Promise<string | undefined> =>
-      this.engine.send(
-        text,
-        async (store) => Promise.race([firstReply, ask(store).then(async () => firstReply)]),
-        true,
-      );
+    // A result counts even after its timeout. A late reply without one doesn't, since the lock may have been lost.
+    let found: string | undefined;
+    const ask = async ({ answers }: LockStore): Promise<string | undefined> =>
+      (found = (await answers?.read(text)) ?? found);
+    const read = async (): Promise<string | undefined> => found ?? this.engine.send(text, ask, true);
     const hasTime = (): boolean => !signal?.aborted && elapsedSince(started) + commandTimeoutMs <= withinMs;
     const storedText = this.findUncommitted(text) ?? (await withRetries(commandTimeoutMs, read, hasTime));
     return storedText === undefined ? undefined : { value: fromStoredText(storedText, text) };
