@@ -84,6 +84,9 @@ const HANDLER_PLACES = [
 /** For a handler that reads Nest's own stream, in which a row that arrives during the drain overtakes the others. */
 const ALL_ARRIVED = { early: 6, isBusy: true };
 
+/** The shapes to which Nest repeats rows, without a lock or in a service that has missed none. */
+const REPLAYED = /after 1.2 s|later|returns them all/;
+
 const attempted = new WeakSet<Rows>();
 
 /** Handlers that do more than return what their service returns. */
@@ -101,6 +104,10 @@ const AROUND_SERVICE: Record<string, Pick<Upload, 'body'> & Partial<Upload>> = {
     ...ALL_ARRIVED,
     body: async (rows) => (rows.subscribe(), rx.EMPTY),
     handler: async (rows, service) => (await service(rows), sleep(20, rows)),
+  },
+  'sums up in a Subject that it returns after 1.2 s': {
+    place: 'grpc Locked',
+    body: async (rows) => sleep(1_200, throughSubject(rows.pipe(rx.toArray(), rx.mergeAll()))),
   },
   'leaves a service awaiting the end': {
     place: 'grpc Locked service',
@@ -143,7 +150,11 @@ export function usualUploads(hasBuffer: boolean): Upload[] {
   const around = Object.entries(hasBuffer ? AROUND_SERVICE : {});
   return [
     ...places.flatMap((place) =>
-      shapes.flatMap(([name, body]) => [0, 3, 6].map((early) => ({ name, place, body, early }))),
+      shapes.flatMap(([name, body]) =>
+        place === 'grpc service' && REPLAYED.test(name)
+          ? [{ name, place, body, ...ALL_ARRIVED }]
+          : [0, 3, 6].map((early) => ({ name, place, body, early })),
+      ),
     ),
     ...around.map(([name, shape]) => ({ name, place: 'grpc service', early: 3, ...shape })),
   ].flatMap((each) =>

@@ -1,4 +1,4 @@
-import { Duplex, Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import type { ExecutionContext } from '@nestjs/common';
 import { EMPTY, from, isObservable, mergeAll, Observable, tap } from 'rxjs';
 import { isObject, isThenable } from '../../shared/type-guards.js';
@@ -10,7 +10,6 @@ import type { GrpcMessages } from './message-queue.js';
 interface GrpcInvocation {
   /** `Imports.upload`, for the warning. */
   readonly name: string;
-  readonly args: readonly unknown[];
   /** Runs its argument under the lock. */
   readonly locked: (call: () => unknown) => unknown;
   readonly method: () => unknown;
@@ -63,8 +62,7 @@ export function keepRequestMessages(context: ExecutionContext, warnings: Warning
 }
 
 /** Calls a locked method, and tells its messages how far the call is. */
-export function callWithMessages(kept: KeptMessages, invocation: GrpcInvocation): unknown {
-  const { locked, method } = invocation;
+export function callWithMessages(kept: KeptMessages, { name, locked, method }: GrpcInvocation): unknown {
   const report = kept.beginCall();
   const result = locked(() => {
     report('running');
@@ -78,7 +76,7 @@ export function callWithMessages(kept: KeptMessages, invocation: GrpcInvocation)
   return Promise.resolve(result).then(
     (value) => {
       report('returned');
-      return isObservable(value) ? watchReplies(value, kept, invocation) : value;
+      return isObservable(value) ? watchReplies(value, kept, name) : value;
     },
     (error: unknown) => {
       report('failed');
@@ -88,25 +86,22 @@ export function callWithMessages(kept: KeptMessages, invocation: GrpcInvocation)
 }
 
 /** Notices the subscription to a method's replies, and logs if it may have come too late. */
-function watchReplies(
-  replies: Observable<unknown>,
-  kept: KeptMessages,
-  { name, args }: GrpcInvocation,
-): Observable<unknown> {
-  const call = args[2];
-  const repliesOnce = call instanceof Readable && !(call instanceof Duplex);
+function watchReplies(replies: Observable<unknown>, kept: KeptMessages, name: string): Observable<unknown> {
+  const message =
+    `${name} got gRPC messages before it returned its stream, so any replies that it sent to a Subject until then ` +
+    'are lost. Subscribe to the messages after the last await, or reply through a ReplaySubject.';
   const watched = new Observable((subscriber) => {
-    const mayHaveReplied = kept.isObserved && !repliesOnce;
-    let hasReplayed = false;
-    replies.pipe(tap({ next: () => (hasReplayed = true), error: () => (hasReplayed = true) })).subscribe(subscriber);
-    if (kept.mayHaveLostReplies && !hasReplayed && replies !== EMPTY && (mayHaveReplied || subscriber.closed)) {
-      kept.warnings.warn(
-        'GRPC_REPLIES_LOST',
-        `${name} got gRPC messages before it returned its stream, so any replies that it sent to a Subject until then ` +
-          'are lost. Subscribe to the messages after the last await, or reply through a ReplaySubject.',
-        { once: name },
-      );
-    }
+    let isSuspect = false;
+    let hasReplied = false;
+    const warn = (): void => (isSuspect ? kept.warnings.warn('GRPC_REPLIES_LOST', message, { once: name }) : undefined);
+    const onReply = (): void => {
+      // A first reply that comes at once is replayed, and one after the last message is a summary.
+      if (!hasReplied && kept.isObserved) warn();
+      hasReplied = true;
+    };
+    replies.pipe(tap({ next: onReply, error: onReply })).subscribe(subscriber);
+    isSuspect = kept.mayHaveLostReplies && replies !== EMPTY && (kept.isObserved || subscriber.closed);
+    subscriber.add(() => hasReplied || warn());
     kept.onRepliesSubscribed();
   });
   // The caller may use it as a Subject.

@@ -10,6 +10,12 @@ type LockPlace = 'handler' | 'interceptor' | 'async service' | 'stream service';
 /** How long messages wait for an async method to resolve, in ms. */
 const PATIENCE_MS = 1_000;
 
+/** How long messages wait for a subscriber after their method has returned, in ms. */
+const UNREAD_MS = 2 * PATIENCE_MS;
+
+/** How many messages a service keeps for later subscribers. Its handler may have resolved, and the stream be endless. */
+const MAX_SERVICE_REPLAY = 10;
+
 const byStream = new WeakMap<object, KeptMessages>();
 
 /**
@@ -23,17 +29,21 @@ export class KeptMessages {
   readonly stream = new Observable((subscriber) => this.addSubscriber(subscriber));
   private readonly subject = new Subject<unknown>();
   private readonly queue: MessageQueue;
-  /** Whether Nest keeps its buffer, which the handler may need too. Nest 11 would lose a stream that ends meanwhile. */
-  private readonly leavesBuffer: boolean;
-  /** `withheld` until the first flush. `live` once nothing is kept any more. */
+  /** Whether Nest keeps its buffer, which the handler of an async service may need too. */
+  private leavesBuffer: boolean;
+  /** `withheld` until the next flush. `live` once nothing is kept any more. */
   private state: 'withheld' | 'flowing' | 'live' = 'withheld';
   private isDrained = false;
   private isOverdue = false;
   private hasPassedEarly = false;
+  /** Whether a service has missed nothing while it waited. It then gets what Nest emits, as it would without a lock. */
+  private isInStep = false;
+  private passedCount = 0;
+  private flushTurn = 0;
   /** What was passed on before the drain. As in Nest, it's replayed then, but only as far as a subscriber has missed it. */
   private readonly replay: unknown[] = [];
   private readonly missed = new Map<Subscriber<unknown>, number>();
-  /** The pending locked calls. One that isn't running is acquiring or releasing. */
+  /** The pending locked calls. */
   private readonly calls = new Set<{ isRunning: boolean }>();
   /** Set from the end of an async service until its handler is taken to have resolved. */
   private handlerTimer: NodeJS.Timeout | undefined;
@@ -43,19 +53,14 @@ export class KeptMessages {
     readonly place: LockPlace,
     readonly warnings: Warnings,
   ) {
-    this.leavesBuffer = place === 'async service' && !IS_NEST_11;
+    this.leavesBuffer = place === 'async service';
     const drainBuffer = (): void => {
       if (this.leavesBuffer) source.drainBuffer?.();
       this.drain();
     };
     byStream.set(Object.defineProperty(this.stream, 'drainBuffer', { value: drainBuffer }), this);
-    this.queue = new MessageQueue(source, (hasDrained) => {
-      if (hasDrained && this.leavesBuffer && this.state !== 'live') this.drain();
-      else if (this.state !== 'withheld') this.flush();
-    });
-    if (place !== 'async service') this.queue.drain();
-    // The handler may have read the buffered messages itself. If it doesn't await its service, it drains within the tick.
-    else if (IS_NEST_11) process.nextTick(() => this.queue.drain(true));
+    this.queue = new MessageQueue(source, (hasDrained) => this.onArrival(hasDrained));
+    if (!this.leavesBuffer) this.queue.drain();
   }
 
   static of(stream: object): KeptMessages | undefined {
@@ -78,10 +83,14 @@ export class KeptMessages {
     return (step) => {
       this.flushSoon();
       call.isRunning = step === 'running';
+      if (call.isRunning && isOutermost) this.isInStep = this.leavesBuffer && this.queue.messages.length === 0;
       if (step === 'running' || step === 'releasing') return;
       this.calls.delete(call);
       if (isOutermost && this.place === 'async service') this.awaitHandler();
       else if (isOutermost && step === 'returned') this.drain();
+      // Elsewhere, a stream may still be waiting for its lock.
+      if (isOutermost && (this.place === 'async service' || this.place === 'interceptor'))
+        time.setTimeout(() => this.dropIfUnread(), UNREAD_MS).unref();
     };
   }
 
@@ -90,9 +99,24 @@ export class KeptMessages {
     if (this.handlerTimer && !this.leavesBuffer) this.drain();
   }
 
+  /** Whether a call is acquiring or releasing its lock. */
+  private get isLocking(): boolean {
+    return [...this.calls].some(({ isRunning }) => !isRunning);
+  }
+
+  private onArrival(hasDrained: boolean): void {
+    if (this.leavesBuffer && hasDrained && this.state !== 'live') this.drain();
+    else if (this.leavesBuffer && IS_NEST_11 && !this.isDrained && this.isLocking) {
+      // Nest 11 loses a stream that ends before the drain. The handler may have read the earlier messages itself.
+      this.leavesBuffer = false;
+      this.queue.drain(true);
+    } else if (this.state !== 'withheld') this.flush();
+  }
+
   private awaitHandler(): void {
-    // Nest's buffer is spent, and the handler may still want to read the messages.
-    if (!this.leavesBuffer) this.queue.source.subscribe = this.stream.subscribe.bind(this.stream);
+    // Nest's buffer may be spent, and the handler may still want to read the messages.
+    if (!this.leavesBuffer || this.state === 'flowing')
+      this.queue.source.subscribe = this.stream.subscribe.bind(this.stream);
     if (this.isDrained || (this.leavesBuffer && this.queue.messages.length === 0)) return this.drain();
     const giveUp = (): void => {
       this.hasPassedEarly ||= !this.leavesBuffer && this.isObserved && this.queue.messages.length > 0;
@@ -105,13 +129,20 @@ export class KeptMessages {
     time.clearTimeout(this.handlerTimer);
     this.handlerTimer = undefined;
     this.isDrained = true;
+    if (this.state === 'flowing') this.state = 'withheld';
     this.flushSoon();
+  }
+
+  private dropIfUnread(): void {
+    if (!this.isDrained || this.isObserved || this.calls.size > 0) return;
+    this.state = 'live';
+    this.flush();
   }
 
   private addSubscriber(subscriber: Subscriber<unknown>): void {
     this.subject.subscribe(subscriber);
     if (this.state === 'live') return;
-    this.missed.set(subscriber, this.replay.length);
+    this.missed.set(subscriber, this.passedCount);
     const timer = time.setTimeout(() => {
       this.isOverdue = true;
       this.flushSoon();
@@ -123,29 +154,29 @@ export class KeptMessages {
     this.flushSoon();
   }
 
-  /** The tick keeps it behind Nest's replay. */
+  /** The tick keeps it behind Nest's replay, so it also replaces a flush that would come sooner. */
   private flushSoon(): void {
-    process.nextTick(() => time.setImmediate(() => this.flush()));
+    const turn = ++this.flushTurn;
+    process.nextTick(() => time.setImmediate(() => turn === this.flushTurn && this.flush()));
   }
 
   private flush(): void {
     const { subject, queue, calls } = this;
     const isFinal = this.isDrained || (!queue.source.drainBuffer && calls.size > 0);
     if (this.state !== 'live') {
-      const isBlocked = !subject.observed || this.handlerTimer || [...calls].some(({ isRunning }) => !isRunning);
-      if (isBlocked || !(isFinal || this.isOverdue)) return;
+      const isBlocked = !subject.observed || this.handlerTimer || this.isLocking;
+      if (isBlocked || !(isFinal || this.isOverdue || this.isInStep)) return;
       this.state = this.isDrained && calls.size === 0 ? 'live' : 'flowing';
     }
+    // A handler that is still running may depend on Nest's replay, as it would without a lock.
+    if (this.state === 'live') queue.seen = undefined;
     if (isFinal) this.passMissed();
     // A method may subscribe for each message, as with `firstValueFrom`.
     const canPass = (): boolean => this.state === 'live' || subject.observed;
     let passed = 0;
     while (passed < queue.messages.length && canPass()) {
       const message = queue.messages[passed++];
-      this.hasPassedEarly ||= !this.isDrained;
-      if (!isFinal) this.replay.push(message);
-      // A handler that is still running may depend on Nest's replay, as it would without a lock.
-      if (this.state === 'live') queue.seen.delete(message as object);
+      if (!this.isDrained) this.noteEarly(message);
       subject.next(message);
     }
     queue.messages.splice(0, passed);
@@ -155,9 +186,18 @@ export class KeptMessages {
     else if (isFinal || (this.place === 'async service' && queue.earlier.length === 0)) subject.complete();
   }
 
+  private noteEarly(message: unknown): void {
+    if (this.isInStep) return void this.queue.seen?.delete(message as object);
+    this.hasPassedEarly = true;
+    if (!this.queue.source.drainBuffer) return;
+    this.passedCount++;
+    if (this.place !== 'async service' || (!this.leavesBuffer && this.passedCount <= MAX_SERVICE_REPLAY))
+      this.replay.push(message);
+  }
+
   private passMissed(): void {
     for (const message of this.queue.earlier.splice(0)) this.subject.next(message);
-    const replay = this.replay.splice(0);
+    const replay = (this.leavesBuffer ? this.queue.repeats : this.replay).splice(0);
     for (const [subscriber, count] of this.missed)
       for (const message of replay.slice(0, count)) subscriber.next(message);
   }

@@ -14,8 +14,9 @@ export class MessageQueue {
   /** What {@link drain} has set aside. */
   earlier: unknown[] = [];
   end: 'complete' | { readonly error: unknown } | undefined;
-  /** The messages to leave out of Nest's replay. */
-  readonly seen = new WeakSet<object>();
+  /** The messages whose replay goes to `repeats` instead. */
+  seen: WeakSet<object> | undefined = new WeakSet();
+  readonly repeats: unknown[] = [];
   /** Where in `messages` those of the current synchronous step begin. */
   private stepStart: number | undefined;
 
@@ -49,13 +50,14 @@ export class MessageQueue {
   private add(message: unknown): 'new' | 'replayed' {
     if (this.stepStart === undefined) queueMicrotask(() => (this.stepStart = undefined));
     this.stepStart ??= this.messages.length;
-    if (this.seen.has(message as object)) {
+    if (this.seen?.has(message as object)) {
+      this.repeats.push(message);
       // The replay began with the messages from before this queue.
       this.messages.unshift(...this.messages.splice(this.stepStart));
       this.stepStart = this.messages.length;
       return 'replayed';
     }
-    if (this.source.drainBuffer && isObject(message)) this.seen.add(message);
+    if (this.source.drainBuffer && isObject(message)) this.seen?.add(message);
     this.messages.push(message);
     return 'new';
   }

@@ -55,7 +55,7 @@ export function trackHandler({ descriptor, qualifiedName }: DecoratedMethod): Me
     const method = (): unknown => runWith(tracked, undefined, () => original.apply(this, args));
     const kept = keptByRequest.get(work.context);
     if (!kept) return work.call(method);
-    return callWithMessages(kept, { name: qualifiedName, args, locked: (call) => work.call(call), method });
+    return callWithMessages(kept, { name: qualifiedName, locked: (call) => work.call(call), method });
   }, original);
   descriptor.value = tracked;
   return tracked;

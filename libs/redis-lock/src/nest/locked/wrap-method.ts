@@ -118,7 +118,7 @@ function wrap(
     const kept = keepMessages(messages, wrapper, returnsStream, locks.warnings);
     const method = (): unknown =>
       original.apply(this, args.with(args.indexOf(messages as never), kept.stream as never));
-    return callWithMessages(kept, { name: qualifiedName, args, locked, method });
+    return callWithMessages(kept, { name: qualifiedName, locked, method });
   };
   lockWrappers.add(wrapper);
   return copyIdentity(wrapper, original);
