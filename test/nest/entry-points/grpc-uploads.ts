@@ -124,6 +124,10 @@ const AROUND_SERVICE: Record<string, Pick<Upload, 'body'> & Partial<Upload>> = {
       throw new Error('once');
     },
   },
+  'returns them 2.3 s after its service': {
+    body: async (rows) => rows,
+    handler: async (rows, service) => sleep(2_300, await service(rows)),
+  },
   'reads the first itself': {
     body: untilLast,
     handler: async (rows, service) => rx.concat([await rx.firstValueFrom(rows)], await service(rows)),

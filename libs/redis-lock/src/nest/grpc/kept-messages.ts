@@ -10,8 +10,8 @@ type LockPlace = 'handler' | 'interceptor' | 'async service' | 'stream service';
 /** How long messages wait for an async method to resolve, in ms. */
 const PATIENCE_MS = 1_000;
 
-/** How long messages wait for a subscriber after their method has returned, in ms. */
-const UNREAD_MS = 2 * PATIENCE_MS;
+/** A stream counts as unread, and is dropped, if it has no subscriber this long after its method, with so many messages. */
+const UNREAD = { afterMs: 2 * PATIENCE_MS, messages: 100 };
 
 /** How many messages a service keeps for later subscribers. Its handler may have resolved, and the stream be endless. */
 const MAX_SERVICE_REPLAY = 10;
@@ -36,9 +36,10 @@ export class KeptMessages {
   private isDrained = false;
   private isOverdue = false;
   private hasPassedEarly = false;
-  /** Whether a service has missed nothing while it waited. It then gets what Nest emits, as it would without a lock. */
+  /** Whether a service has missed no message. It then gets what Nest emits, as it would without a lock. */
   private isInStep = false;
   private passedCount = 0;
+  private maxUnread = Infinity;
   private flushTurn = 0;
   /** What was passed on before the drain. As in Nest, it's replayed then, but only as far as a subscriber has missed it. */
   private readonly replay: unknown[] = [];
@@ -90,7 +91,7 @@ export class KeptMessages {
       else if (isOutermost && step === 'returned') this.drain();
       // Elsewhere, a stream may still be waiting for its lock.
       if (isOutermost && (this.place === 'async service' || this.place === 'interceptor'))
-        time.setTimeout(() => this.dropIfUnread(), UNREAD_MS).unref();
+        time.setTimeout(() => (this.maxUnread = UNREAD.messages), UNREAD.afterMs).unref();
     };
   }
 
@@ -105,6 +106,10 @@ export class KeptMessages {
   }
 
   private onArrival(hasDrained: boolean): void {
+    if (!this.isObserved) {
+      this.isInStep = false;
+      if (this.isDrained && this.calls.size === 0 && this.queue.messages.length > this.maxUnread) this.state = 'live';
+    }
     if (this.leavesBuffer && hasDrained && this.state !== 'live') this.drain();
     else if (this.leavesBuffer && IS_NEST_11 && !this.isDrained && this.isLocking) {
       // Nest 11 loses a stream that ends before the drain. The handler may have read the earlier messages itself.
@@ -131,12 +136,6 @@ export class KeptMessages {
     this.isDrained = true;
     if (this.state === 'flowing') this.state = 'withheld';
     this.flushSoon();
-  }
-
-  private dropIfUnread(): void {
-    if (!this.isDrained || this.isObserved || this.calls.size > 0) return;
-    this.state = 'live';
-    this.flush();
   }
 
   private addSubscriber(subscriber: Subscriber<unknown>): void {

@@ -1,0 +1,64 @@
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { Subject } from 'rxjs';
+import { Warnings } from '../../shared/warnings.js';
+import { KeptMessages } from './kept-messages.js';
+
+beforeEach(() => void jest.useFakeTimers());
+afterEach(() => void jest.useRealTimers());
+
+function running(place: KeptMessages['place']) {
+  const source = Object.assign(new Subject<object>(), { drainBuffer: () => undefined });
+  const kept = new KeptMessages(source, place, new Warnings());
+  const report = kept.beginCall();
+  report('running');
+  const got: unknown[] = [];
+  const subscribe = () => kept.stream.subscribe({ next: (row) => got.push(row), complete: () => got.push('end') });
+  return { source, report, got, subscribe };
+}
+
+test('gives an async handler its messages after 1 s, and their end when it has resolved', async () => {
+  const { source, report, got, subscribe } = running('handler');
+  source.next({ n: 1 });
+  source.complete();
+  subscribe();
+  await jest.advanceTimersByTimeAsync(999);
+  expect(got).toEqual([]);
+  await jest.advanceTimersByTimeAsync(5);
+  expect(got).toEqual([{ n: 1 }]);
+  report('returned');
+  await jest.advanceTimersByTimeAsync(5);
+  expect(got).toEqual([{ n: 1 }, 'end']);
+});
+
+test('does not delay a service that has missed nothing', async () => {
+  const { source, got, subscribe } = running('async service');
+  subscribe();
+  source.next({ n: 1 });
+  await jest.advanceTimersByTimeAsync(5);
+  expect(got).toEqual([{ n: 1 }]);
+});
+
+test('does not repeat what arrived before a running service subscribed, when Nest replays it', async () => {
+  const { source, report, got, subscribe } = running('async service');
+  const row = { n: 1 };
+  source.next(row);
+  subscribe();
+  await jest.advanceTimersByTimeAsync(10);
+  report('returned');
+  source.next(row);
+  await jest.advanceTimersByTimeAsync(5);
+  expect(got).toEqual([row]);
+});
+
+test.each([
+  [100, 100],
+  [101, 0],
+])('of %d messages that nobody reads 2 s after the method, keeps %d', async (sent, kept) => {
+  const { source, report, got, subscribe } = running('interceptor');
+  report('returned');
+  await jest.advanceTimersByTimeAsync(2_000);
+  for (let n = 0; n < sent; n++) source.next({ n });
+  subscribe();
+  await jest.advanceTimersByTimeAsync(5);
+  expect(got).toHaveLength(kept);
+});
