@@ -84,8 +84,8 @@ const HANDLER_PLACES = [
 /** For a handler that reads Nest's own stream, in which a row that arrives during the drain overtakes the others. */
 const ALL_ARRIVED = { early: 6, isBusy: true };
 
-/** The shapes to which Nest repeats rows, without a lock or in a service that has missed none. */
-const REPLAYED = /after 1.2 s|later|returns them all/;
+/** The shapes for which Nest repeats or skips rows, without a lock or in a service that has missed none. */
+const REPLAYED = /after 1.2 s|later|returns them all|one by one/;
 
 const attempted = new WeakSet<Rows>();
 

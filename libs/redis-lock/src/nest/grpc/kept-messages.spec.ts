@@ -30,8 +30,9 @@ test('gives an async handler its messages after 1 s, and their end when it has r
   expect(got).toEqual([{ n: 1 }, 'end']);
 });
 
-test('does not delay a service that has missed nothing', async () => {
+test('does not delay a service that has missed nothing while it waited for its lock', async () => {
   const { source, got, subscribe } = running('async service');
+  source.next({ n: 0 });
   subscribe();
   source.next({ n: 1 });
   await jest.advanceTimersByTimeAsync(5);

@@ -36,7 +36,7 @@ export class KeptMessages {
   private isDrained = false;
   private isOverdue = false;
   private hasPassedEarly = false;
-  /** Whether a service has missed no message. It then gets what Nest emits, as it would without a lock. */
+  /** Whether a service has missed nothing while it waited. It then gets what Nest emits, as it would without a lock. */
   private isInStep = false;
   private passedCount = 0;
   private maxUnread = Infinity;
@@ -107,7 +107,9 @@ export class KeptMessages {
 
   private onArrival(hasDrained: boolean): void {
     if (!this.isObserved) {
-      this.isInStep = false;
+      // A running service would miss this message without a lock too, until Nest replays it.
+      if (this.isInStep && !hasDrained && !this.isDrained && this.calls.size > 0 && !this.isLocking)
+        this.queue.seen?.delete(this.queue.messages.pop() as object);
       if (this.isDrained && this.calls.size === 0 && this.queue.messages.length > this.maxUnread) this.state = 'live';
     }
     if (this.leavesBuffer && hasDrained && this.state !== 'live') this.drain();
