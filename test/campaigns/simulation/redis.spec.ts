@@ -132,6 +132,13 @@ describeWithRedis('The simulated Redis', () => {
           expect({ where, answer: timedAs(ours, real) }).toEqual({ where, answer: real });
           expect({ where, data: timedAs(dataOf(simulated), data) }).toEqual({ where, data });
           steps.learn(real);
+          // Keys expire in real time, so on a busy machine a short expiry would run out over the next steps.
+          for (const key of simulated.data.keys()) {
+            const left = simulated.data.PTTL(key);
+            if (left < 0 || left > MINUTE / 2) continue;
+            simulated.run('pexpire', [key, MINUTE], performance.now() - began, NOBODY);
+            await redis.pexpire(key, MINUTE);
+          }
         }
       } finally {
         await redis.del(await redis.keys(`${prefix}:*`));
