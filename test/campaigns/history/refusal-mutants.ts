@@ -3,7 +3,7 @@ import type { Patch } from './patched-copy.js';
 /** Faults that show when Redis refuses writes. Both the simulation and chaos must detect them. */
 export const REFUSAL_MUTANTS = {
   noResultWhenFull: { find: "redis.pcall('HDEL', KEYS[lock], '')", put: '' },
-  resultSentOnce: { find: 'return shouldResend(error) ?', put: 'return false ?' },
+  resultSentOnce: { find: 'await onFailure(error)', put: 'await Promise.reject(error)' },
   endOfRunSentOnce: { find: 'deps.store.answers && !this.isRefused', put: 'false' },
   nothingLogged: { find: "this.warnings.warn('REDIS_REFUSING',", put: 'void (' },
 } satisfies Record<string, Patch>;
