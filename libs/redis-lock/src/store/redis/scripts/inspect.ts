@@ -23,12 +23,13 @@ if fields.err then
   fields = {}
   for _, name in ipairs(redis.call('ZRANGE', KEYS[lock], 0, 0)) do ownerOf(name) end
   for _, name in ipairs(redis.call('ZRANGE', KEYS[lock], text(now / 1000), 'inf', 'BYSCORE', 'LIMIT', 0, 1)) do
-    held, left = string.gsub(name, '%${BEFORE_PERMITS}%d+$', ''), math.ceil(redis.call('ZSCORE', KEYS[lock], name) - now / 1000)
+    local ends = redis.call('ZSCORE', KEYS[lock], name)
+    if ends then held, left = string.gsub(name, '%${BEFORE_PERMITS}%d+$', ''), math.ceil(ends - now / 1000) end
   end
 end
 for _, field in ipairs(fields) do
   if field == '${UNTIL_FIELD}' then
-    local voidAt = tonumber(redis.call('HGET', KEYS[lock], field))
+    local voidAt = tonumber(redis.call('HGET', KEYS[lock], field) or 0)
     if not voidAt then error('${FOREIGN} KEYS[lock]') end
     left = math.min(left, math.ceil(voidAt - now / 1000))
     isVoid = left <= 0

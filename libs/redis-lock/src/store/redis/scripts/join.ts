@@ -1,7 +1,7 @@
 import type { RenewReply } from '../../lock-store.js';
 import { BEFORE_TOKEN, HANDED_OFF, HOLDS_FIELD, COOLDOWN_FIELD, LAST_JOINED, UNTIL_FIELD } from '../../layout.js';
 import { CLOCK } from './fragments/clock.js';
-import { LEAVE } from './fragments/holds.js';
+import { KEEP_ALIVE, LEAVE } from './fragments/holds.js';
 import { parseRenew } from './replies.js';
 import { defineScript, lua } from './script.js';
 
@@ -16,13 +16,13 @@ import { defineScript, lua } from './script.js';
 export const joinScript = defineScript<readonly [member: string, token: string, leaseMs: number], number, RenewReply>(
   'join',
   ['lock'],
-  lua`${CLOCK}${LEAVE}
+  lua`${CLOCK}${KEEP_ALIVE}${LEAVE}
 local own, handedOff = ARGV[1] .. '${BEFORE_TOKEN}' .. ARGV[2], '${HANDED_OFF}${BEFORE_TOKEN}' .. ARGV[2]
 local before = redis.call('HGET', KEYS[lock], own)
 local ends = math.max(math.floor(now / 1000) + tonumber(ARGV[3]), tonumber(before or 0))
 local isHeld, isOver, previous
 for _, field in ipairs(redis.call('HKEYS', KEYS[lock])) do
-  local stored = redis.call('HGET', KEYS[lock], field)
+  local stored = redis.call('HGET', KEYS[lock], field) or ''
   local value = tonumber(stored) or 0
   if field == '${UNTIL_FIELD}' then
     if now >= value * 1000 then return -1 end
@@ -32,7 +32,7 @@ for _, field in ipairs(redis.call('HKEYS', KEYS[lock])) do
     if string.find(stored, '${LAST_JOINED}', 1, true) then previous = field end
   end
 end
-if not isHeld then
+if not isHeld or not keepAlive() then
   if isOver then redis.call('DEL', KEYS[lock]) end
   return -1
 end
@@ -58,12 +58,13 @@ return math.ceil(ends - now / 1000)
 export const handOffScript = defineScript<readonly [member: string, token: string, keepMs: number], number, boolean>(
   'hand-off',
   ['lock'],
-  lua`${CLOCK}${LEAVE}
+  lua`${CLOCK}${KEEP_ALIVE}${LEAVE}
 local own, handedOff = ARGV[1] .. '${BEFORE_TOKEN}' .. ARGV[2], '${HANDED_OFF}${BEFORE_TOKEN}' .. ARGV[2]
 local held, void, holds, before = unpack(redis.call('HMGET', KEYS[lock], own, '${UNTIL_FIELD}', '${HOLDS_FIELD}', handedOff))
 if not held then return before and 1 or 0 end
 if void and now >= void * 1000 then return 0 end
 if holds and (tonumber(held) <= now / 1000 or not string.find(held, '${LAST_JOINED}', 1, true)) then return 0 end
+if not keepAlive() then return 0 end
 redis.call('HDEL', KEYS[lock], '${UNTIL_FIELD}')
 redis.call('HSET', KEYS[lock], handedOff, text(math.floor(now / 1000) + tonumber(ARGV[3])))
 leave(ARGV[1], ARGV[2])

@@ -30,7 +30,7 @@ local function holders()
   for _, field in ipairs(fields) do
     local member, token = split(field)
     if member then
-      local left = isJoined and math.ceil(redis.call('HGET', KEYS[lock], field) - now / 1000) or lasts
+      local left = isJoined and math.ceil((redis.call('HGET', KEYS[lock], field) or 0) - now / 1000) or lasts
       if left > 0 and member == '${HANDED_OFF}' then
         isHandedOff = 1
       elseif left > 0 then

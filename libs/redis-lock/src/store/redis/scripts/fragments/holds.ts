@@ -19,6 +19,20 @@ local function lasts(ms)
 end
 `;
 
+/** Longer than a script runs, in ms. */
+const SCRIPT_MS = 1_000;
+
+/**
+ * `keepAlive(left)`: keeps the lock from expiring until the script has set its expiry, which it then must. Returns false
+ * if it's too late. Unlike Redis, Kvrocks lets a key expire between the commands of a script. `left` is the lock's PTTL,
+ * and is looked up if missing.
+ */
+export const KEEP_ALIVE = lua`
+local function keepAlive(left)
+  return (left or redis.call('PTTL', KEYS[lock])) >= ${SCRIPT_MS} or redis.call('PEXPIRE', KEYS[lock], ${SCRIPT_MS}) == 1
+end
+`;
+
 /**
  * `own(member, lease, ...)`: makes a member the owner, writes any further fields to the hash, and returns the fencing
  * token. It also reserves the numbers that the client may need for local hand-overs.
@@ -43,7 +57,7 @@ local function current()
   local fields = redis.call('HKEYS', KEYS[lock])
   for _, field in ipairs(fields) do
     if field == '${UNTIL_FIELD}' then
-      voidAt = tonumber(redis.call('HGET', KEYS[lock], field))
+      voidAt = tonumber(redis.call('HGET', KEYS[lock], field) or 0)
       if not voidAt then return field, -1 end
     elseif field ~= '${HOLDS_FIELD}' then
       if not split(field) and field ~= '${COOLDOWN_FIELD}' then return field, redis.call('PTTL', KEYS[lock]), false end
@@ -52,6 +66,7 @@ local function current()
   end
   if not held then return fields[1], -1 end
   local left = redis.call('PTTL', KEYS[lock])
+  if left == -2 then return end
   if not voidAt then return held, left, false end
   if now < voidAt * 1000 then return held, math.min(left, math.ceil(voidAt - now / 1000)), true end
   redis.call('DEL', KEYS[lock])
@@ -66,7 +81,7 @@ end
  * under any token if it is ''. Returns how long the others still hold the lock, in ms, or nil; and whether the member
  * held it.
  */
-export const LEAVE = lua`${CLOCK}${SPLIT}
+export const LEAVE = lua`${CLOCK}${SPLIT}${KEEP_ALIVE}
 local function leave(member, token)
   local count, last, isMine = 0, 0, false
   for _, field in ipairs(redis.call('HKEYS', KEYS[lock])) do
@@ -84,7 +99,7 @@ local function leave(member, token)
       end
     end
   end
-  if count == 0 then
+  if count == 0 or not keepAlive() then
     redis.call('DEL', KEYS[lock])
     return nil, isMine
   end

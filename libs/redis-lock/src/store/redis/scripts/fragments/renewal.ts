@@ -23,7 +23,7 @@ local function renew(lock, owner, length, writes)
     length = left
   end
   -- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
-  redis.call('PEXPIRE', lock, holds and math.max(length, redis.call('PTTL', lock)) or length)
+  if redis.call('PEXPIRE', lock, holds and math.max(length, redis.call('PTTL', lock)) or length) == 0 then return -1 end
   local mark = holds and string.find(held, '${LAST_JOINED}', 1, true) and '${LAST_JOINED}' or ''
   redis.call('HSET', lock, owner, text(math.floor(now / 1000) + length) .. mark)
   return length

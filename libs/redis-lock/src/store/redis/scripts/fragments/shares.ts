@@ -3,6 +3,7 @@ import { BEFORE_NUMBER, BEFORE_PERMITS, BEFORE_TOKEN, UNCONFIRMED, UNSEEN, USED_
 import { lua } from '../script.js';
 import { CLOCK } from './clock.js';
 import { LISTENERS } from './grants.js';
+import { KEEP_ALIVE } from './holds.js';
 import { FOREIGN, HOLD_PATTERN } from './names.js';
 import { DROP_CLIENTS, ENQUEUE, QUEUE_MS } from './queue.js';
 import { COUNT } from './tokens.js';
@@ -43,7 +44,7 @@ end
  *
  * The members hash maps each holder to its name in the sorted set, and each waiter to its permits and limit.
  */
-export const SHARES = lua`${CLOCK}${COUNT}${SHARE_NAMES}${DROP_CLIENTS}${ENQUEUE}${LISTENERS}
+export const SHARES = lua`${CLOCK}${COUNT}${SHARE_NAMES}${DROP_CLIENTS}${ENQUEUE}${LISTENERS}${KEEP_ALIVE}
 local nowMs = math.floor(now / 1000)
 local used
 local function remove(name)
@@ -68,7 +69,9 @@ local function settle()
     if not names[1] then return end
     for _, name in ipairs(names) do used = used + (ownerOf(name) and permitsOf(name)) end
   end
-  if redis.call('PTTL', KEYS[lock]) == -1 then error('${FOREIGN} KEYS[lock]') end
+  local left = redis.call('PTTL', KEYS[lock])
+  if left == -1 then error('${FOREIGN} KEYS[lock]') end
+  if not keepAlive(left) then used = 0 end
   local ended = redis.call('ZRANGE', KEYS[lock], '-inf', nowMs + ${UNCONFIRMED}, 'BYSCORE', 'WITHSCORES')
   local dead
   for i = 1, #ended, 2 do

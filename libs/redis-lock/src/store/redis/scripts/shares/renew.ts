@@ -30,7 +30,7 @@ if left >= lease then
   lease = left
 end
 -- PEXPIRE goes first: a server that is out of memory lets a script continue once it has written.
-redis.call('PEXPIRE', KEYS[lock], math.max(lease, redis.call('PTTL', KEYS[lock])))
+if redis.call('PEXPIRE', KEYS[lock], math.max(lease, redis.call('PTTL', KEYS[lock]))) == 0 then return -1 end
 redis.call('ZADD', KEYS[lock], text(math.floor(now / 1000) + lease), name)
 return lease
 `,
