@@ -16,7 +16,7 @@ import { isRefusal, optionsOf, refuse, refuseAny } from './refusals.mjs';
 
 /**
  * The data of a Redis server, with the commands that the library's scripts use. They take and return what Lua does: lists
- * begin at 1, and false stands for nil. `test/campaigns/simulation/redis.spec.ts` compares them with a real server.
+ * begin at 1, and false stands for nil. `test/campaigns/simulation/redis.serial.spec.ts` compares them with Redis.
  * Each refuses the options that it doesn't implement.
  */
 export class RedisData {
