@@ -74,6 +74,21 @@ export function describeFencedWrites(type: 'mariadb' | 'postgres'): void {
       return { id, stock, token: token === null ? null : Number(token) };
     };
 
+    test('asks the master why nothing was written, and returns its connection', async () => {
+      // Another database stands for a replica that lags.
+      await source().query('CREATE DATABASE lagging');
+      const replica = { url: new URL('/lagging', database.url).href };
+      sources.push(await connect({ ...replica, synchronize: true }));
+      const replication = { master: { url: database.url }, slaves: [replica] };
+      const replicated = await connect({ url: undefined, replication, poolSize: 1 });
+      sources.push(replicated);
+      expect(await replicated.manager.count(Item)).toBe(0);
+      for (const token of [10, 11])
+        await expect(fencedUpdate(replicated.manager, Item, { id: 2 }, { stock: 9 }, token, column)).rejects.toThrow(
+          FencedError,
+        );
+    });
+
     test('rejects the late write of a holder that was suspended beyond its lease', async () => {
       const { url } = fixture.server;
       const config = { url, prefix: fixture.prefix, to: 'typeorm', type, database: database.url };

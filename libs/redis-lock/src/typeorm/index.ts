@@ -1,5 +1,12 @@
 import { Brackets } from 'typeorm';
-import type { EntityManager, EntityTarget, FindOptionsWhere, ObjectLiteral, UpdateQueryBuilder } from 'typeorm';
+import type {
+  EntityManager,
+  EntityTarget,
+  FindOptionsWhere,
+  ObjectLiteral,
+  SelectQueryBuilder,
+  UpdateQueryBuilder,
+} from 'typeorm';
 import { tokenOf, type Fence } from '../shared/fence.js';
 import { FencedError, LockArgumentError } from '../shared/lock.errors.js';
 import { clientlessWarnings, warnOfIgnoredOptions } from '../shared/ignored-arguments.js';
@@ -82,11 +89,25 @@ export async function fencedUpdate<Entity extends ObjectLiteral>(
   // In a transaction of MySQL, a plain read may see an older snapshot than the UPDATE did. In PostgreSQL it can't.
   const isMysql = /mysql|mariadb/u.test(manager.connection.options.type);
   if (isMysql && manager.queryRunner?.isTransactionActive) query.setLock('pessimistic_read');
-  const { oldest = null, newest } = (await query.getRawOne<Record<'oldest' | 'newest', unknown>>()) ?? {};
+  const { oldest = null, newest } = (await readFromMaster(manager, query)) ?? {};
   if (oldest !== null && Number(oldest) > token) throw new FencedError(name, token, Number(newest));
   if (oldest !== null && refusal)
     throw new LockArgumentError(`fencedUpdate: ${refusal.message}`, name, { cause: refusal });
   return 0;
+}
+
+/** Without a runner, TypeORM would read the row from a replica, which may lag. */
+async function readFromMaster(
+  manager: EntityManager,
+  query: SelectQueryBuilder<ObjectLiteral>,
+): Promise<Record<string, unknown> | undefined> {
+  if (manager.queryRunner) return query.getRawOne();
+  const master = manager.connection.createQueryRunner('master');
+  try {
+    return await query.setQueryRunner(master).getRawOne();
+  } finally {
+    await master.release();
+  }
 }
 
 /**
