@@ -9,6 +9,7 @@ import {
   lockKey,
   LockLostError,
   LockService,
+  MemoryLockStore,
   type LockClient,
   type LockClientOptions,
   type RedisLockModuleOptions,
@@ -198,6 +199,15 @@ function checks(storeOptions: () => Partial<LockClientOptions>): void {
 describe('In memory', () => {
   checks(() => ({ store: 'memory' }));
 
+  test('makeBusy outlives its client on a store that others share', async () => {
+    const store = new MemoryLockStore();
+    const first = createLockClient({ store });
+    await using second = createLockClient({ store });
+    await using busy = await makeBusy(first, 'order');
+    await first.close();
+    expect([busy.held, await second.isLocked('order')]).toEqual([true, true]);
+  });
+
   test('makeBusy throws if locks are disabled', async () => {
     await using locks = createLockClient({ enabled: false });
     const error = await rejection(makeBusy(locks, 'order'));
@@ -208,6 +218,18 @@ describe('In memory', () => {
 
 describeWithRedis('On Redis', () => {
   checks(() => ({ connection: sharedRedisUrl(), prefix: uniquePrefix() }));
+
+  test.each([{}, { permits: 2, take: 2 }, { mode: 'write' } as const])(
+    'makeBusy with %j ends with its client',
+    async (kind) => {
+      const options = { connection: sharedRedisUrl(), prefix: uniquePrefix() };
+      const first = createLockClient(options);
+      await makeBusy(first, 'order', kind);
+      await first.close();
+      await using second = createLockClient(options);
+      expect(await second.isLocked('order')).toBe(false);
+    },
+  );
 });
 
 describeWithRedis('In a Nest application', () => {

@@ -47,6 +47,28 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     return outcome;
   }
 
+  test('closes without advancing the clock if it has no drain, and lets work end that needs no time', async () => {
+    const hasty = createLockClient({ store: 'memory', shutdown: { drain: 0 }, logger: { warn: () => {} } });
+    const [left, busy, ending] = [
+      await hasty.acquire('left'),
+      await makeBusy(hasty, 'busy'),
+      await hasty.acquire('ending'),
+    ];
+    const closed = hasty.close();
+    for (let step = 0; step < 100; step++) await Promise.resolve();
+    expect(await ending.release()).toBe('released');
+    await closed;
+    expect([left.held, busy.held]).toEqual([false, false]);
+  });
+
+  test('closes without advancing the clock if the release of makeBusy gets no reply', async () => {
+    const cutOff = createLockClient({ store: 'memory', commandTimeout: '100ms' });
+    await makeBusy(cutOff, 'busy');
+    const release = jest.spyOn(cutOff.deps.store, 'release').mockReturnValue(new Promise(() => {}));
+    await cutOff.close();
+    expect(release).toHaveBeenCalledTimes(1);
+  });
+
   test('acquires and releases without advancing the clock', async () => {
     const lock = await locks.acquire('order');
     expect(await locks.tryAcquire('order')).toBeNull();

@@ -35,6 +35,11 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   protected readonly elections = new Elections();
   /** @internal */
   readonly taskControl = new TaskControl(this);
+  /**
+   * Runs before the client closes its own store.
+   * @internal
+   */
+  readonly beforeStoreCloses: (() => Promise<void>)[] = [];
   private draining: Promise<void> | undefined;
 
   /** @internal */
@@ -270,7 +275,9 @@ export class LockClient extends LockInspector implements AsyncDisposable {
   async close(): Promise<void> {
     this.closing ??= this.drain().then(async () => {
       await Promise.all([this.engine.close(), this.taskControl.close()]);
-      if (this.deps.ownsStore) await this.deps.store.close();
+      if (!this.deps.ownsStore) return;
+      await Promise.all(this.beforeStoreCloses.map(async (step) => step()));
+      await this.deps.store.close();
     });
     return this.closing;
   }

@@ -117,6 +117,8 @@ export class Shutdown {
       };
       const check = (): void => (isDone() ? end() : undefined);
       const timer = time.setTimeout(end, limitMs);
+      // A test that closes without a drain doesn't advance its fake timers.
+      if (limitMs === 0) void time.pause(0).then(end);
       this.checks.add(check);
     });
     this.budgetMs = Math.max(0, budgetMs - elapsedSince(started));

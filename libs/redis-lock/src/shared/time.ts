@@ -29,7 +29,7 @@ export const time = {
   get setImmediate(): typeof setImmediate {
     return setImmediate;
   },
-  /** Resolves after `ms`. */
+  /** Resolves after `ms`. Fake timers that a test installs later don't affect it. */
   pause,
 
   /** From 0 to 1, for jitter. */

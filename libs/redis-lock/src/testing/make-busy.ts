@@ -3,12 +3,14 @@ import type { LockHandle } from '../engine/model/lock-handle.js';
 import { LockKey } from '../client/key/lock-key.js';
 import type { LockOptions } from '../client/options/lock-options.js';
 import { LockArgumentError } from '../shared/lock.errors.js';
+import { time } from '../shared/time.js';
 import { Warnings } from '../shared/warnings.js';
 import { warnOfIgnoredOptions } from '../shared/ignored-arguments.js';
 
 /**
  * Makes a key busy until you release the returned handle, as if another node held it. A caller with `wait: 0` gets
  * LockBusyError, and one that waits gets the lock after the release. The lease has the client's `ttl`, and is renewed.
+ * Closing the client frees the key too, unless you've passed it a store object, which other clients may still use.
  * @param locks any client, in memory or on Redis.
  * @param kind for a semaphore, how many permits there are and how many to take, as in `{ permits: 3, take: 3 }`; for a
  * read/write lock, `{ mode: 'write' }`. By default, it's a plain lock.
@@ -29,7 +31,11 @@ export async function makeBusy(
   const name = LockKey.of(key);
   // A second client on the same store stands in for another process. It logs no warnings.
   const observers = { name: 'makeBusy', telemetry: undefined };
-  const other = new LockClient({ ...locks.deps, observers, warnings: new Warnings(), ownsStore: false });
+  const settings = { ...locks.deps.settings, drainMs: 0 };
+  const other = new LockClient({ ...locks.deps, settings, observers, warnings: new Warnings(), ownsStore: false });
+  // Under fake timers, a release that gets no reply would never time out.
+  const timeOut = async (): Promise<void> => time.pause(settings.commandTimeoutMs, undefined, { ref: false });
+  locks.beforeStoreCloses.push(async () => Promise.race([other.close(), timeOut()]));
   const fixed = { wait: 0, renew: true, minHold: 0, maxHold: Infinity, replicas: false } as const;
   const used = Object.keys({ ...kind }).filter((option) => !(option in fixed));
   warnOfIgnoredOptions(locks.warnings, 'makeBusy()', kind, used, 'The key stays busy until you release the handle.');

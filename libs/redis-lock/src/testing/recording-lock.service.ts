@@ -28,7 +28,8 @@ export interface RecordedCall {
  * leases end, and locks can be lost. It closes with the application that uses it, so create a new one for each test.
  * @example
  * ```ts
- * const locks = new RecordingLockService();
+ * const lockOptions = { maxHold: '1m' } as const; // what the app passes to `forRoot`, besides `connection`
+ * const locks = new RecordingLockService(lockOptions);
  * const module = await Test.createTestingModule({ imports: [AppModule] })
  *   .overrideProvider(LockService)
  *   .useValue(locks)
@@ -41,8 +42,8 @@ export class RecordingLockService extends LockService {
   private readonly recorded: RecordedCall[] = [];
 
   /**
-   * @param options the defaults for its locks. To make several services exclude each other, pass them the same
-   * MemoryLockStore.
+   * @param options those of your module, without `connection` or `nodes`: it gets none from the module. To make several
+   * services exclude each other, pass them the same MemoryLockStore.
    * @throws LockArgumentError for invalid options.
    */
   constructor(options: Omit<LockClientOptions, 'connection'> = {}) {

@@ -36,14 +36,14 @@ export interface StoreContractOptions {
 
 /**
  * Returns the contract of a {@link LockStore} as checks for any test runner. Each check opens its own store, so you can
- * run them in parallel. Some take four seconds.
+ * run them in parallel. Some take longer than the 5 s that Jest and Vitest allow by default.
  * @param open opens the store for one check.
  * @example
  * ```ts
  * const open = async () => ({ store, close: () => store.close() });
  * for (const { name, run, skip } of storeContract(open, { lacks: ['shares', 'joins'] })) {
  *   if (skip) test.skip(`${name} (${skip})`, run); // Jest, Vitest
- *   else test(name, run);
+ *   else test(name, run, 30_000);
  *   // node:test: test(name, { skip }, run)
  * }
  * ```
