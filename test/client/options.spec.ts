@@ -116,7 +116,7 @@ describe('Input: options', () => {
     [{ renew: 10 }, 'from 20 ms'],
     [{ renew: 'often' }, 'a duration'],
     [{ renew: null }, 'a duration'],
-    [{ renew: '16s' }, 'at most 15000 ms, half of "ttl"'],
+    [{ renew: '16s' }, 'at most 15000 ms, half of "ttl", unless you set a longer "ttl" beside it'],
     [{ renew: '2s', ttl: '3s' }, 'at most 1500 ms, half of "ttl"'],
   ])('case 51: rejects %o, and states the allowed renewal interval', async (options, why) => {
     const message: unknown = expect.stringMatching(new RegExp(`"renew" must be .*${why}`));

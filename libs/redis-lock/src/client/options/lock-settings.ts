@@ -99,7 +99,9 @@ function toLockSettings(options: LockOptions, defaults: LockSettings, lock: stri
   const { minHoldMs, maxHoldMs, renew, ttlMs } = settings as unknown as LockSettings;
   // A renewal that fails must leave time for another one.
   if (typeof renew === 'number' && renew > ttlMs / 2) {
-    throwInvalidOption('renew', renew, `at most ${ttlMs / 2} ms, half of "ttl"`, lock);
+    // A decorator is validated before the module's `ttl` is known.
+    const remedy = options.ttl === undefined ? ', unless you set a longer "ttl" beside it' : '';
+    throwInvalidOption('renew', renew, `at most ${ttlMs / 2} ms, half of "ttl"${remedy}`, lock);
   }
   if (minHoldMs > maxHoldMs)
     throwInvalidOption('minHold', minHoldMs, `at most ${maxHoldMs} ms, the value of "maxHold"`, lock);
