@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { Global, Inject, Injectable, Module, type Provider, type Type } from '@nestjs/common';
 import { Cron, Interval, ScheduleModule, SchedulerRegistry, Timeout } from '@nestjs/schedule';
 import { Test, type TestingModule } from '@nestjs/testing';
@@ -198,4 +198,58 @@ test.each([
   link.isDown = false;
   await jest.advanceTimersByTimeAsync(10_000);
   expect([ticks.length, warnings.includes('TASK_SKIPPED')]).toEqual([runs, runs === 0]);
+});
+
+describe('super.method() in an override with a name of its own', () => {
+  const Nightly = () => Cron('0 2 * * *', { timeZone: 'UTC' });
+  @Injectable()
+  class Batch {
+    @Nightly()
+    @CronLocked('batch')
+    async run(): Promise<void> {
+      ticks.push(currentTask().name);
+      await new Promise((resolve) => setTimeout(resolve, 1_000));
+    }
+  }
+  function override(name: string, Base = Batch) {
+    @Injectable()
+    class Override extends Base {
+      @Nightly()
+      @CronLocked(name)
+      override async run(): Promise<void> {
+        await super.run();
+      }
+    }
+    return Override;
+  }
+
+  test("is part of the override's run, also through several classes", async () => {
+    const providers = [override('orders'), override('users', override('people'))];
+    await start(...providers);
+    await start(...providers);
+    await jest.advanceTimersByTimeAsync(70_000);
+    expect([ticks, warnings]).toEqual([['orders', 'users'], []]);
+  });
+
+  test.each<[string, Provider]>([
+    ['the base class', Batch],
+    ['a subclass without an override', class extends Batch {}],
+  ])("takes the base's lock and logs a skip, if %s is a provider too", async (_, provider) => {
+    await start(provider, override('orders'));
+    await jest.advanceTimersByTimeAsync(70_000);
+    expect([ticks, warnings]).toEqual([['batch'], ['TASK_CALL_DROPPED']]);
+  });
+
+  test.each([
+    ['orders', []],
+    ['batch', [Batch]],
+  ])('runs as the task "%s" in a startup hook too', async (name, others) => {
+    class Early extends override('orders') {
+      async onModuleInit(): Promise<void> {
+        await this.run();
+      }
+    }
+    await advanceUntilSettled(start(Early, ...others));
+    expect(ticks).toEqual([name]);
+  });
 });

@@ -1,9 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { Injectable } from '@nestjs/common';
-import { Cron, Interval, ScheduleModule, Timeout } from '@nestjs/schedule';
-import { CronLocked } from 'nestjs-redis-lock';
+import { Injectable, Scope, type Provider } from '@nestjs/common';
+import { DiscoveryService, ModulesContainer } from '@nestjs/core';
+import { Cron, Interval, ScheduleModule, Timeout, type CronOptions } from '@nestjs/schedule';
+import { Test } from '@nestjs/testing';
+import { CronLocked, LockService, MemoryLockStore, type CronLockedOptions } from 'nestjs-redis-lock';
+import { attachLocks } from 'nestjs-redis-lock/testing';
 import { describeWithRedis } from '../../support/redis.js';
-import { NestFixture } from '../support/nest-fixture.js';
+import { locksOf, NestFixture, type ModuleSetup } from '../support/nest-fixture.js';
 
 @Injectable()
 class Jobs {
@@ -60,5 +63,85 @@ describeWithRedis('@CronLocked', () => {
     expect(fixture.logs.of('warn').at(-1)).toMatch(
       /Jobs.cron, Jobs.interval, Jobs.timeout, Jobs.once, Jobs.inTurn will never run here.*ScheduleModule.forRoot/,
     );
+  });
+});
+
+describeWithRedis('A task that can never run', () => {
+  const fixture = NestFixture.use();
+  const neverRuns = (reason: string) => [
+    expect.stringMatching(`^\\[TASK_NOT_SCHEDULED] \\S+ can never run, .*${reason}`),
+  ];
+  const start = async (providers: Provider[], lock: ModuleSetup['lock'] = {}, cronJobs = true) =>
+    fixture.module({
+      imports: [ScheduleModule.forRoot({ cronJobs })],
+      providers,
+      lock: { ...lock, warnings: 'throw' },
+    });
+
+  function reports(options: CronLockedOptions = {}, cron: CronOptions = {}, scope = Scope.DEFAULT) {
+    @Injectable({ scope })
+    class Reports {
+      @Cron('0 2 * * *', cron)
+      @CronLocked('report', options)
+      async write(): Promise<void> {}
+    }
+    return Reports;
+  }
+
+  const store = Object.assign(new MemoryLockStore(), { unsupported: ['fair' as const] });
+  test.each<[CronLockedOptions, string, ModuleSetup['lock']]>([
+    [{ minHold: '10m' }, 'minHold', { maxHold: '5m' }],
+    [{ maxHold: '5m' }, 'minHold', { minHold: '10m' }],
+    [{ renew: '10s' }, 'renew', { ttl: '10s' }],
+    [{ ttl: '10s' }, 'renew', { renew: '10s' }],
+    [{ fair: true }, 'fair', { connection: undefined, store }],
+  ])('is logged at startup, or by guard, if %j conflicts with the module', async (options, option, lock) => {
+    const locks = locksOf(await start([reports(options)], lock));
+    locks.guard('guarded', () => {}, options);
+    expect(fixture.logs.of('warn')).toEqual([...neverRuns(`"${option}"`), ...neverRuns(`"${option}"`)]);
+    await expect(locks.runTask('report')).rejects.toThrow(`"${option}"`);
+  });
+
+  test('is not logged if it is disabled', async () => {
+    await start([reports({ minHold: '10m' }, { disabled: true })], { maxHold: '5m' });
+    await start([reports({ minHold: '10m' })], { maxHold: '5m' }, false);
+    expect(fixture.logs.of('warn')).toEqual([]);
+  });
+
+  test('is logged if Nest did not build its provider, unless that has the service or is a stub', async () => {
+    const Reports = reports();
+    await start([{ provide: Reports, useValue: Object.assign(new Reports(), { write: async () => {} }) }]);
+    await start([
+      { provide: Reports, inject: [LockService], useFactory: (locks) => attachLocks(new Reports(), locks) },
+    ]);
+    expect(fixture.logs.of('warn')).toEqual([]);
+    await start([{ provide: Reports, useFactory: () => new Reports() }]);
+    expect(fixture.logs.of('warn')).toEqual(neverRuns('Nest did not build'));
+  });
+
+  test('is logged if another job has taken its name', async () => {
+    class Other {
+      @Cron('0 3 * * *', { name: 'nightly' })
+      run(): void {}
+    }
+    const imports = [fixture.lockModule(), ScheduleModule.forRoot()];
+    const providers = [reports({}, { name: 'nightly' }), Other];
+    const app = await Test.createTestingModule({ imports, providers }).setLogger(fixture.logs).compile();
+    fixture.closeLater(() => app.close());
+    // As @nestjs/schedule 4 does it. The newest refuses the second name.
+    const all = new DiscoveryService(app.get(ModulesContainer)).getProviders();
+    const orchestrator = all.find(({ name }) => name === 'SchedulerOrchestrator')?.instance as {
+      addCron: unknown;
+      cronJobs: Record<string, object>;
+    };
+    orchestrator.addCron = (target: unknown, options: { name: string }) =>
+      (orchestrator.cronJobs[options.name] = { target, options });
+    await app.init();
+    expect(fixture.logs.of('warn')).toEqual(neverRuns('another @Cron is named "nightly"'));
+  });
+
+  test('is logged by the scheduler if its provider is request-scoped', async () => {
+    await start([reports({}, {}, Scope.REQUEST)]);
+    expect(fixture.logs.of('warn')).toEqual([expect.stringContaining('Cannot register cron job "Reports@write"')]);
   });
 });

@@ -40,7 +40,7 @@ export class LockRunner {
   /** @internal */
   readonly engine: LockEngine;
   private readonly tryDefaults: LockSettings;
-  /** One coalescer per method whose calls share runs. For `run` and `tryRun`, the key is this client. */
+  /** One coalescer per method whose calls share runs. For `run` and `tryRun`, the key is the engine: `this` may be a proxy. */
   private readonly coalescers = new WeakMap<object, Coalescer>();
   /** @internal */
   readonly tasks: TaskRegistry;
@@ -71,7 +71,7 @@ export class LockRunner {
    */
   async run<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<T> {
     if (options?.coalesce !== undefined) {
-      return (await this.coalesce(this, key, work, options, this.deps.settings.lock)).outcome;
+      return (await this.coalesce(this.engine, key, work, options, this.deps.settings.lock)).outcome;
     }
     const call = this.validateCall(key, options, this.deps.settings.lock, work);
     return this.complete(await this.acquireChecked(call), work, call.settings.onLost);
@@ -83,7 +83,7 @@ export class LockRunner {
    */
   async tryRun<T>(key: LockKeys, work: LockedWork<T>, options?: RunOptions): Promise<TryRunResult<T>> {
     if (options?.coalesce !== undefined) {
-      const run = await catchNotAcquired(this.coalesce(this, key, work, options, this.tryDefaults));
+      const run = await catchNotAcquired(this.coalesce(this.engine, key, work, options, this.tryDefaults));
       return typeof run === 'string' ? { ran: false, reason: run } : { ran: true, value: await run.outcome };
     }
     const call = this.validateCall(key, options, this.tryDefaults, work);

@@ -22,6 +22,8 @@ interface Entry {
 export class TaskRegistry {
   /** Looks up a job in the application's scheduler, if there is one. */
   findJob: ((name: string) => { readonly cronTime: unknown } | undefined) | undefined;
+  /** The keys of the tasks that the application's classes declare. They're known before any task is added. */
+  declared: ReadonlySet<string> | undefined;
   /** Whether the application's startup hooks are still running. No task recovers before they're done. */
   isStarting = false;
   /** Called for each task that is added. */
@@ -71,6 +73,11 @@ export class TaskRegistry {
   /** The latest task with this key. */
   find(key: string): RegisteredTask | undefined {
     return this.latest.get(key)?.runnable.deref();
+  }
+
+  /** Whether there is an application, and it neither started with a task of this key nor has added one. */
+  lacks(key: string): boolean {
+    return this.declared?.has(key) === false && !this.find(key);
   }
 
   keys(): string[] {

@@ -10,7 +10,7 @@ import { isCronTime, Schedule } from './ticks/schedule.js';
 import { TaskDefinition } from './task-definition.js';
 import { warnOfUnreadableJob, type CronJobLike } from './ticks/job-tracker.js';
 import { needsCronMessage, type TaskOptions } from './task-options.js';
-import { warnOfSkippedTicks } from './task-policy.js';
+import { findOptionConflict, warnIfNeverRuns, warnOfSkippedTicks } from './task-policy.js';
 import { TaskRunner } from './task-runner.js';
 import { catchRejection } from '../../shared/catch-rejection.js';
 
@@ -72,6 +72,7 @@ export function guardTask<Args extends unknown[], Result>(
   const tooLong = warnOfSkippedTicks(locks.warnings, policy, where, () => intervalMs);
   if (tooLong) throw tooLong;
   runner.register(true);
+  warnIfNeverRuns(locks.warnings, where, findOptionConflict(task, locks.deps));
   locks.engine.monitor.notify((all) => all.expected?.({ template: task.key.template, mode: 'lock', isTask: true }));
 
   let isChecked = false;

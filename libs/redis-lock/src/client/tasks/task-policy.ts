@@ -1,4 +1,5 @@
 import type { Warnings } from '../../shared/warnings.js';
+import { assertSupported, resolveLockSettings } from '../options/lock-settings.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import type { TaskDefinition, TaskSource } from './task-definition.js';
 import type { TaskPolicy } from './rules/model.js';
@@ -20,6 +21,24 @@ export function resolvePolicy(
     minHoldMs,
     hasOwnMinHold: task.ownMinHoldMs !== undefined,
   };
+}
+
+/** Describes the error that each run would get, because the task's options don't fit the client's defaults or store. */
+export function findOptionConflict(
+  { key, options }: TaskDefinition,
+  { settings, store }: LockRunner['deps'],
+): string | undefined {
+  try {
+    assertSupported(store, resolveLockSettings(options, settings.lock, key.text), key.text);
+    return undefined;
+  } catch (error) {
+    return `its options conflict with those of the module or client. ${(error as Error).message}`;
+  }
+}
+
+/** Never throws, because earlier releases start such an application. */
+export function warnIfNeverRuns(warnings: Warnings, called: string, reason: string | undefined): void {
+  if (reason) warnings.report('TASK_NOT_SCHEDULED', `${called} can never run, because ${reason}`);
 }
 
 /**

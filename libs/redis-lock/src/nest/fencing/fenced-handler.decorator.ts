@@ -1,4 +1,4 @@
-import { UseInterceptors } from '@nestjs/common';
+import { addInterceptor } from '../handlers/handler-interceptors.js';
 import { fencedHandlerInterceptor } from './fenced-handler.interceptor.js';
 import { resolveFenceOptions, type FenceOptions } from '../../client/options/fence-options.js';
 import { checkInstanceName } from '../service/lock-service-token.js';
@@ -47,6 +47,6 @@ export function FencedHandler(key: string, options: FencedHandlerOptions = {}): 
     const template = parseRequestTemplate(key, where);
     resolveFenceOptions(fence, where);
     addWrittenTemplates(method, key, instance);
-    UseInterceptors(fencedHandlerInterceptor(template, required, fence, instance))(target, name, descriptor);
+    addInterceptor(method, fencedHandlerInterceptor(template, required, fence, instance), instance);
   };
 }

@@ -1,11 +1,4 @@
-import {
-  Injectable,
-  mixin,
-  type CallHandler,
-  type ExecutionContext,
-  type NestInterceptor,
-  type Type,
-} from '@nestjs/common';
+import { Injectable, type CallHandler, type ExecutionContext, type NestInterceptor, type Type } from '@nestjs/common';
 import { defer, from, switchMap, type Observable } from 'rxjs';
 import type { FenceOptions } from '../../client/options/fence-options.js';
 import { FENCING_TOKEN_HEADER } from '../../client/fencing-headers.js';
@@ -38,7 +31,7 @@ export function fencedHandlerInterceptor(
       return defer(() => from(this.locks.fence(key, token, options))).pipe(switchMap(() => next.handle()));
     }
   }
-  return mixin(FencedHandlerInterceptor);
+  return FencedHandlerInterceptor;
 }
 
 function parseToken(header: string | undefined, key: string): number {

@@ -1,4 +1,4 @@
-import { UseInterceptors } from '@nestjs/common';
+import { addInterceptor } from './handler-interceptors.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { lockedHandlerInterceptor } from './locked-handler.interceptor.js';
 import { parseHandlerTemplate } from './request-key.js';
@@ -47,6 +47,6 @@ export function LockedHandler(key: string | readonly string[], options: LockedHa
       : parseHandlerTemplate(key as string, where);
     const { instance, ...checked } = checkOptions(options, where, ['instance']);
     addMethodLock(method, { key, options: checked, instance, hasClassDefaults: true });
-    UseInterceptors(lockedHandlerInterceptor(method, templates, checked, instance))(target, name, descriptor);
+    addInterceptor(method, lockedHandlerInterceptor(method, templates, checked, instance), instance);
   };
 }

@@ -1,11 +1,4 @@
-import {
-  Injectable,
-  mixin,
-  type CallHandler,
-  type ExecutionContext,
-  type NestInterceptor,
-  type Type,
-} from '@nestjs/common';
+import { Injectable, type CallHandler, type ExecutionContext, type NestInterceptor, type Type } from '@nestjs/common';
 import { defer, type Observable } from 'rxjs';
 import { withClassDefaults } from '../locked/lock-defaults.decorator.js';
 import { KeyTemplate } from '../../client/key/key-template.js';
@@ -53,5 +46,5 @@ export function lockedHandlerInterceptor(
       return defer(() => new LockedRequest(handler, context, { locks, acquire, onLost, method: name }).run(next));
     }
   }
-  return mixin(LockedHandlerInterceptor);
+  return LockedHandlerInterceptor;
 }

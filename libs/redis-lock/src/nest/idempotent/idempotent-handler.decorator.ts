@@ -1,4 +1,5 @@
-import { UseInterceptors, type Type } from '@nestjs/common';
+import type { Type } from '@nestjs/common';
+import { addInterceptor } from '../handlers/handler-interceptors.js';
 import { idempotentHandlerInterceptor, type KeyOfRequest } from './idempotent-handler.interceptor.js';
 import { KEY_HEADER } from './idempotency-key.js';
 import { warnOfUndefinedPart } from './missing-values.js';
@@ -76,7 +77,7 @@ export function IdempotentHandler(scope: IdempotencyScope, options: IdempotentHa
       lockOptions,
       instance,
     );
-    UseInterceptors(interceptor)(target, name, descriptor);
+    addInterceptor(method, interceptor, instance);
   };
 }
 

@@ -1,11 +1,4 @@
-import {
-  Injectable,
-  mixin,
-  type CallHandler,
-  type ExecutionContext,
-  type NestInterceptor,
-  type Type,
-} from '@nestjs/common';
+import { Injectable, type CallHandler, type ExecutionContext, type NestInterceptor, type Type } from '@nestjs/common';
 import { from, Observable, of, tap, throwError } from 'rxjs';
 import type { IdempotentOptions } from '../../client/options/idempotent-options.js';
 import type { LockKey } from '../../client/key/lock-key.js';
@@ -80,5 +73,5 @@ export function idempotentHandlerInterceptor(
       });
     }
   }
-  return mixin(IdempotentHandlerInterceptor);
+  return IdempotentHandlerInterceptor;
 }

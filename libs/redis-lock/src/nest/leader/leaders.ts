@@ -1,7 +1,8 @@
 import type { ModulesContainer } from '@nestjs/core';
 import type { ElectionCallbacks } from '../../client/election/leader-term.js';
+import { identityOf } from '../../shared/identity.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
-import { injectedService } from '../locked/wrap-method.js';
+import { belongsTo } from '../locked/wrap-method.js';
 import { providersIn } from '../service/discovery.js';
 import type { LockService } from '../service/lock.service.js';
 import { guardAgainstEmptyMock } from '../service/mocked-service.js';
@@ -38,7 +39,6 @@ function* findCandidates(
     if (typeof provider.onElected !== 'function') {
       throw new LockArgumentError(`${where}: the class needs an onElected(leadership) method.`, where);
     }
-    // Modules that aren't global can each have a service of the same name.
-    if ((injectedService(provider, instance) ?? locks) === locks) yield [provider, candidacy];
+    if (belongsTo(provider, locks, instance)) yield [identityOf(provider), candidacy];
   }
 }

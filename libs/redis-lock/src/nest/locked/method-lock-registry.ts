@@ -67,10 +67,11 @@ export function* prototypesFrom(first: object | null): Generator<object> {
   for (let prototype = first; prototype; prototype = Object.getPrototypeOf(prototype) as object | null) yield prototype;
 }
 
-/** Whether the class of an instance overrides the method of one of its prototypes. */
-export function overrides(self: object, name: PropertyKey, prototype: object): boolean {
-  const chain = [...prototypesFrom(Object.getPrototypeOf(self) as object | null)];
-  return chain.findIndex((each) => Object.hasOwn(each, name)) < chain.indexOf(prototype);
+/** The overrides of a method of `base`, from the prototype `derived` upwards, each as the locks that it declares. */
+export function overridesOf(base: object, name: PropertyKey, derived: object): (readonly MethodLock[])[] {
+  return [...prototypesFrom(derived)]
+    .filter((each) => Object.hasOwn(each, name) && Object.prototype.isPrototypeOf.call(base, each))
+    .map((each) => ownMethodLocks(each).get(name) ?? []);
 }
 
 /** Formats a lock for the startup report: `@Locked "shop:order:<id>" { wait: '2s' }`. */

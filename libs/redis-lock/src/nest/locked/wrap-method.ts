@@ -1,4 +1,5 @@
 import { Inject } from '@nestjs/common';
+import { identityOf } from '../../shared/identity.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { formatForRoot, getLockServiceToken } from '../service/lock-service-token.js';
 import type { LockService } from '../service/lock.service.js';
@@ -46,8 +47,13 @@ export function attachLockService(self: object, locks: unknown, instance?: strin
 }
 
 /** The service that Nest has injected for an object's decorators; undefined if Nest didn't build the object. */
-export function injectedService(self: object, instance: string | undefined): unknown {
-  return Reflect.get(self, serviceProperty(instance));
+export function injectedService(self: object, instance: string | undefined): object | undefined {
+  return Reflect.get(self, serviceProperty(instance)) as object | undefined;
+}
+
+/** Whether an object has no other service than this one. Modules that aren't global can each have one of the same name. */
+export function belongsTo(self: object, locks: LockService, instance: string | undefined): boolean {
+  return identityOf(injectedService(self, instance) ?? locks) === identityOf(locks);
 }
 
 function serviceProperty(instance: string | undefined): symbol {

@@ -15,13 +15,17 @@ export class LockInstances {
     if (this.hasFailed) await locks.close();
   }
 
+  all(): LockService[] {
+    return [...this.names.keys()];
+  }
+
   /** Runs a step of the startup. If it throws, all services close, because Nest then calls no shutdown hook. */
   async start<T>(step: () => T): Promise<T> {
     try {
       return step();
     } catch (error) {
       this.hasFailed = true;
-      await Promise.allSettled([...this.names.keys()].map(async (locks) => locks.close()));
+      await Promise.allSettled(this.all().map(async (locks) => locks.close()));
       throw error;
     }
   }
@@ -58,6 +62,6 @@ export class LockInstances {
 
   /** Runs a step for all services at once. */
   async forAll(step: (locks: LockService) => Promise<void>): Promise<void> {
-    await Promise.all([...this.names.keys()].map(step));
+    await Promise.all(this.all().map(step));
   }
 }

@@ -36,7 +36,7 @@ export function withLockProviders(
       inject: [ModulesContainer, LockInstances, token],
       useFactory: async (modules: ModulesContainer, instances: LockInstances, locks: LockService) => {
         await instances.add(locks, name);
-        watchDataSourcesEarly(modules, locks);
+        watchDataSourcesEarly(modules, instances);
         return new LockStartup(modules, instances, locks, name);
       },
     },

@@ -29,7 +29,7 @@ abstract class OutermostModule implements OnModuleInit, OnApplicationBootstrap {
 
   async onModuleInit(): Promise<void> {
     // Other hooks may use a data source, or create one.
-    watchDataSources(this.modules);
+    watchDataSources(this.modules, this.instances);
     await this.instances.countStarting(1);
   }
 

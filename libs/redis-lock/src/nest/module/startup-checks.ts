@@ -9,6 +9,7 @@ import type { LockService } from '../service/lock.service.js';
 import { findDirectCaller } from '../locked/direct-callers.js';
 import { duplicateKeyWarnings } from '../idempotent/duplicate-key-warnings.js';
 import type { Warnings } from '../../shared/warnings.js';
+import { lostInterceptors, warnOfLostInterceptors } from '../handlers/handler-interceptors.js';
 import { writesOwnResponse } from '../http/http-response.js';
 import { isRoute } from '../locked/method-key.js';
 import { isMock } from '../service/mocked-service.js';
@@ -30,6 +31,8 @@ export function checkLockedMethods(modules: ModulesContainer, locks: LockService
   for (const warning of duplicateKeyWarnings(classesIn(modules), instance))
     warnings.warn('DUPLICATE_IDEMPOTENT_KEY', warning);
   for (const type of classesIn(modules)) {
+    warnOfLostInterceptors(warnings, type, instance);
+    const lost = lostInterceptors(type);
     for (const [name, all] of methodLocksOf(type)) {
       const own = all.filter((lock) => lock.instance === instance);
       for (const lock of own) {
@@ -42,7 +45,9 @@ export function checkLockedMethods(modules: ModulesContainer, locks: LockService
         for (const template of templatesOf(lock, lockDefaultsOf(type)))
           locks.engine.monitor.notify((all) => all.expected?.({ template, mode, isTask }));
       }
-      const texts = own.map((lock) => formatMethodLock(lock, lockDefaultsOf(type)));
+      const texts = own
+        .filter(({ decorator }) => !lost.some((each) => each.name === name && each.decorator === decorator))
+        .map((lock) => formatMethodLock(lock, lockDefaultsOf(type)));
       if (texts.length > 0) logger.debug(`${methodName(type, name)}: ${texts.join(', ')}`);
       const caller = findDirectCaller(type, name);
       for (const { decorator } of caller === undefined ? [] : own) {

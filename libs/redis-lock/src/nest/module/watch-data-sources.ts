@@ -2,14 +2,15 @@ import { types } from 'node:util';
 import { DiscoveryService, type ModulesContainer } from '@nestjs/core';
 import { watchDataSource } from '../../transactions/typeorm/watch-data-source.js';
 import type { DataSourceLike } from '../../transactions/typeorm/typeorm-types.js';
-import { LockService } from '../service/lock.service.js';
+import type { LockService } from '../service/lock.service.js';
+import { isMock } from '../service/mocked-service.js';
+import type { LockInstances } from './lock-instances.js';
 
 /** Watches the TypeORM data sources that the application's providers currently have. */
-export function watchDataSources(modules: ModulesContainer): void {
-  const providers = providersOf(modules);
-  const locks = providers.map(({ instance }): unknown => instance).find(isWatching);
+export function watchDataSources(modules: ModulesContainer, instances: LockInstances): void {
+  const locks = instances.all().find(isWatching);
   if (!locks) return;
-  const dataSources = providers.flatMap(({ instance }) => watchIn(instance));
+  const dataSources = providersOf(modules).flatMap(({ instance }) => dataSourcesOf(instance, instances));
   for (const dataSource of dataSources) watchDataSource(dataSource).warnings = locks.warnings;
 }
 
@@ -17,27 +18,35 @@ export function watchDataSources(modules: ModulesContainer): void {
  * Watches each provider's data sources as soon as it's created, because a test that only compiles its module runs no
  * hooks. Without Nest's undocumented `settlementSignal`, watching begins with `init()`.
  */
-export function watchDataSourcesEarly(modules: ModulesContainer, locks: unknown): void {
-  if (!isWatching(locks)) return;
+export function watchDataSourcesEarly(modules: ModulesContainer, instances: LockInstances): void {
+  if (!instances.all().some(isWatching)) return;
   for (const wrapper of providersOf(modules)) {
-    void wrapper.settlementSignal?.asPromise?.().then(() => watchIn(wrapper.instance));
+    void wrapper.settlementSignal
+      ?.asPromise?.()
+      .then(() => dataSourcesOf(wrapper.instance, instances).map(watchDataSource));
   }
 }
 
-function isWatching(provider: unknown): provider is LockService {
-  return isInspectable(provider) && provider instanceof LockService && provider.deps.watchTransactions !== false;
+function isWatching(locks: LockService): boolean {
+  return !isMock(locks) && locks.deps.watchTransactions !== false;
 }
 
 function providersOf(modules: ModulesContainer): ReturnType<DiscoveryService['getProviders']> {
   return new DiscoveryService(modules).getProviders();
 }
 
-/** A provider may be the data source, or a manager, repository or service that refers to it. */
-function watchIn(provider: unknown): DataSourceLike[] {
-  const candidates = [provider, ...valuesOf(provider), ...valuesOf(ownValue(provider, 'manager'))];
-  const dataSources = candidates.filter(isDataSource);
-  for (const dataSource of dataSources) watchDataSource(dataSource);
-  return dataSources;
+/**
+ * A provider may be the data source, or a manager, repository or service that refers to it. A proxy may be lazy, so
+ * it's left alone, unless Nest's `instrument` has made a proxy of each provider, as `ownProvider` shows.
+ */
+function dataSourcesOf(provider: unknown, ownProvider: object): DataSourceLike[] {
+  if (types.isProxy(provider) && !types.isProxy(ownProvider)) return [];
+  try {
+    return [provider, ...valuesOf(provider), ...valuesOf(ownValue(provider, 'manager'))].filter(isDataSource);
+  } catch {
+    // The traps of a proxy can throw outside a request.
+    return [];
+  }
 }
 
 /** Recognizes a data source by its public members, because the library doesn't import TypeORM. */
@@ -47,16 +56,16 @@ function isDataSource(value: unknown): value is DataSourceLike {
 }
 
 function valuesOf(owner: unknown): unknown[] {
-  if (!isInspectable(owner) || Array.isArray(owner) || ArrayBuffer.isView(owner)) return [];
+  if (!isObject(owner) || Array.isArray(owner) || ArrayBuffer.isView(owner)) return [];
   return Object.keys(owner).map((name) => ownValue(owner, name));
 }
 
-/** Reads a property without running a getter, which could throw outside a request. */
+/** Reads a property without running a getter, which could throw outside a request. A proxy counts as no value. */
 function ownValue(owner: unknown, name: string): unknown {
-  return isInspectable(owner) ? Object.getOwnPropertyDescriptor(owner, name)?.value : undefined;
+  const value: unknown = isObject(owner) ? Object.getOwnPropertyDescriptor(owner, name)?.value : undefined;
+  return types.isProxy(value) ? undefined : value;
 }
 
-/** Excludes proxies, because their traps could throw outside a request too. */
-function isInspectable(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !types.isProxy(value);
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
 }

@@ -50,6 +50,11 @@ export class CronJobs {
     return this.findByName(this.names.get(cron));
   }
 
+  /** Whether a later `@Cron` of the same name has replaced this one, which older schedulers allow. */
+  hasLostName(cron: CronMetadata): boolean {
+    return !this.names.has(cron) && [...this.names.values()].some((name) => name === cron.name);
+  }
+
   /** Call it once the scheduler has created its jobs. */
   onStarted(): void {
     this.hasStarted = true;

@@ -3,7 +3,7 @@ import { findTask } from '../../client/tasks/current-task.js';
 import { invokeAsync } from '../locked/invoke-locked.js';
 import { decoratedMethod } from '../locked/decorated-method.js';
 import { lockMethod } from '../locked/wrap-method.js';
-import { overrides } from '../locked/method-lock-registry.js';
+import { overridesOf } from '../locked/method-lock-registry.js';
 import { checkOptions, type LockedDecorator, type LockedOptions } from '../locked/locked.decorator.js';
 import { isMock } from '../service/mocked-service.js';
 import { RECOVERY_OPTIONS, type TaskOptions } from '../../client/tasks/task-options.js';
@@ -52,11 +52,29 @@ export function CronLocked(name: string, options: CronLockedOptions = {}): Locke
       hasClassDefaults: false,
       task,
       call: async (locks, call, _args, self, prototype) => {
-        const work = async (): Promise<unknown> => invokeAsync(call, qualifiedName);
+        let hasRun = false;
+        const work = async (): Promise<unknown> => {
+          hasRun = true;
+          return invokeAsync(call, qualifiedName);
+        };
+        const run = findTask();
+        const derived = Object.getPrototypeOf(self) as object;
+        const overrides = overridesOf(prototype, property, derived);
         // `super.method()` in an override is part of the run that the override has started.
-        if (findTask()?.name === name && overrides(self, property, prototype)) return work();
+        if (run?.name === name && overrides.length > 0) return work();
         if (isMock(locks)) return locks.complete(await locks.acquireTask(task.key, task.options, () => 0), work);
-        return TaskMethod.of(locks, task, Object.getPrototypeOf(self) as object, property).call(work);
+        const isInOverride = run && overrides.flat().some((lock) => lock.task?.name === run.name);
+        // If that run has another name, its lock doesn't exclude the runs of this task.
+        if (isInOverride && locks.tasks.lacks(task.key.text)) return work();
+        const result = await TaskMethod.of(locks, task, derived, property).call(work);
+        if (isInOverride && !hasRun) {
+          locks.warnings.warn(
+            'TASK_CALL_DROPPED',
+            `${qualifiedName} was called through super by the task "${run.name}" and did not run, because it's also ` +
+              `the task "${name}". Move the shared work to a method without @CronLocked.`,
+          );
+        }
+        return result;
       },
     });
   };

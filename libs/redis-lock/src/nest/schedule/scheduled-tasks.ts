@@ -3,10 +3,11 @@ import type { ModulesContainer } from '@nestjs/core';
 import { isCronTime, Schedule } from '../../client/tasks/ticks/schedule.js';
 import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { needsCronMessage } from '../../client/tasks/task-options.js';
-import { warnOfSkippedTicks } from '../../client/tasks/task-policy.js';
+import { findOptionConflict, warnIfNeverRuns, warnOfSkippedTicks } from '../../client/tasks/task-policy.js';
+import { identityOf } from '../../shared/identity.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
-import { injectedService } from '../locked/wrap-method.js';
+import { belongsTo } from '../locked/wrap-method.js';
 import { methodLocksOf } from '../locked/method-lock-registry.js';
 import { classesIn, providersIn } from '../service/discovery.js';
 import type { LockService } from '../service/lock.service.js';
@@ -26,8 +27,11 @@ export class ScheduledTasks {
     private readonly instance: string | undefined,
   ) {
     this.jobs = new CronJobs(modules);
-    cronJobsOf.set(locks, this.jobs);
-    if (!isMock(locks)) locks.tasks.findJob = (name): CronJobLike | undefined => this.jobs.findByName(name);
+    cronJobsOf.set(identityOf(locks), this.jobs);
+    if (isMock(locks)) return;
+    locks.tasks.findJob = (name): CronJobLike | undefined => this.jobs.findByName(name);
+    const methodLocks = [...classesIn(modules)].flatMap((type) => [...methodLocksOf(type).values()].flat());
+    locks.tasks.declared = new Set(methodLocks.flatMap(({ task }) => task?.key.text ?? []));
   }
 
   /** @throws LockArgumentError, LockWarningError */
@@ -38,8 +42,7 @@ export class ScheduledTasks {
       for (const [name, own] of methodLocksOf(type)) {
         for (const task of own.flatMap((lock) => (lock.instance === instance && lock.task) || [])) {
           const singletons = this.singletonsOf(type);
-          // Modules that aren't global can each have a service of the same name.
-          const owner = singletons.find((each) => (injectedService(each, instance) ?? locks) === locks);
+          const owner = singletons.find((each) => belongsTo(each, locks, instance));
           if (!owner && singletons.length > 0) continue;
           const method = TaskMethod.of(locks, task, type.prototype as object, name);
           method.register(owner);
@@ -81,6 +84,7 @@ export class ScheduledTasks {
       isCronTime(cron) ? Schedule.of(cron).shortestPeriod(time.wallNow()) : schedule.intervalMs;
     const tooLong = warnOfSkippedTicks(warnings, policy, called, shortestPeriod);
     if (tooLong) throw tooLong;
+    warnIfNeverRuns(warnings, called, this.findObstacle(method));
     if (policy.hasOwnMinHold || cron) return;
     if (!schedule.decorator) {
       warnings.warn(
@@ -95,6 +99,18 @@ export class ScheduledTasks {
           'Set "minHold" to run it once per deployment, or "wait" to run it on each node in turn.',
       );
     }
+  }
+
+  /** Why a task that isn't disabled can never run. The scheduler itself reports request-scoped providers. */
+  private findObstacle(method: TaskMethod): string | undefined {
+    const { task, schedule } = method;
+    const job = method.job();
+    if (schedule.cron && (!job || (schedule.cron.disabled && !(job.isActive ?? job.running)))) return undefined;
+    if (schedule.cron && this.jobs.hasLostName(schedule.cron))
+      return `another @Cron is named "${schedule.cron.name}" too. Give each its own name.`;
+    if (method.lacksService(this.instance))
+      return 'Nest did not build its provider (useFactory, useValue). Let Nest build the class, or use attachLocks.';
+    return findOptionConflict(task, this.locks.deps);
   }
 
   private singletonsOf(type: Type): object[] {

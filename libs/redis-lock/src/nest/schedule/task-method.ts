@@ -5,9 +5,11 @@ import type { TaskPolicy } from '../../client/tasks/rules/model.js';
 import { TaskRunner } from '../../client/tasks/task-runner.js';
 import { markWorkReturned } from '../../transactions/holding/after-commit.js';
 import { findScope } from '../../engine/holding/scope-context.js';
+import { identityOf } from '../../shared/identity.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import { methodName } from '../locked/decorated-method.js';
+import { injectedService } from '../locked/wrap-method.js';
 import type { LockService } from '../service/lock.service.js';
 import { cronJobsOf } from './cron-jobs.js';
 import { scheduleOf, type MethodSchedule } from './schedule-metadata.js';
@@ -57,7 +59,8 @@ export class TaskMethod {
     this.policy = this.runner.policy;
   }
 
-  static of(locks: LockService, task: TaskDefinition, prototype: object, name: PropertyKey): TaskMethod {
+  static of(service: LockService, task: TaskDefinition, prototype: object, name: PropertyKey): TaskMethod {
+    const locks = identityOf(service);
     const tasks = TaskMethod.all.get(locks) ?? new Map<TaskDefinition, Map<object, TaskMethod>>();
     const methods = tasks.get(task) ?? new Map<object, TaskMethod>();
     const method = methods.get(prototype) ?? new TaskMethod(locks, task, prototype, name);
@@ -72,6 +75,12 @@ export class TaskMethod {
   register(owner: object | undefined): void {
     this.owner = owner;
     this.runner.register();
+  }
+
+  /** Whether the scheduler calls the method on a provider that has no lock service. It doesn't call a test's stub. */
+  lacksService(instance: string | undefined): boolean {
+    const { owner, name } = this;
+    return Boolean(owner && !injectedService(owner, instance) && scheduleOf(owner, name).decorator);
   }
 
   /** The job of `@Cron`, or else one that the application has registered under the task's name. */

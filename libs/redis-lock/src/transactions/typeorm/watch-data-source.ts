@@ -1,3 +1,4 @@
+import { identityOf } from '../../shared/identity.js';
 import { SqlDatabase } from './sql-database.js';
 import { TransactionSubscriber } from './transaction-subscriber.js';
 import type { DataSourceLike, EntityManagerLike, QueryRunnerLike } from './typeorm-types.js';
@@ -8,10 +9,10 @@ const rootManagers = new WeakSet<EntityManagerLike>();
 
 /** Makes the transactions of a TypeORM data source visible to locks. Calling it again has no effect. */
 export function watchDataSource(dataSource: DataSourceLike): TransactionSubscriber {
-  const existing = subscribers.get(dataSource);
+  const existing = subscribers.get(identityOf(dataSource));
   if (existing) return existing;
   const subscriber = new TransactionSubscriber(new SqlDatabase(dataSource));
-  subscribers.set(dataSource, subscriber);
+  subscribers.set(identityOf(dataSource), subscriber);
   subscribe(dataSource, subscriber);
   const { manager } = dataSource;
   // A test may have put a mock there, which must not be replaced.

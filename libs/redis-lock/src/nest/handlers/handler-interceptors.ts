@@ -1,0 +1,69 @@
+import { UseInterceptors, type NestInterceptor, type Type } from '@nestjs/common';
+import { INTERCEPTORS_METADATA } from '@nestjs/common/constants.js';
+import type { Warnings } from '../../shared/warnings.js';
+import { methodName, type DecoratedMethod } from '../locked/decorated-method.js';
+import { isRoute } from '../locked/method-key.js';
+import { overridesOf, prototypesFrom } from '../locked/method-lock-registry.js';
+
+/** A method with a decorator that works through an interceptor. */
+interface Intercepted extends DecoratedMethod {
+  readonly interceptor: Type<NestInterceptor>;
+  readonly instance: string | undefined;
+}
+
+/** The metadata that marks a handler other than a route. None of these packages has to be installed. */
+const HANDLER_METADATA = [
+  'microservices:pattern',
+  'websockets:message_mapping',
+  'graphql:resolver_type',
+  'graphql:resolve_property',
+];
+
+const byPrototype = new WeakMap<object, Intercepted[]>();
+
+/** Puts the interceptor of one decorator on its method. Nest's errors call it by the decorator's name and place. */
+export function addInterceptor(method: DecoratedMethod, interceptor: Type<NestInterceptor>, instance?: string): void {
+  const { target, name, descriptor, where } = method;
+  Object.defineProperty(interceptor, 'name', { value: where });
+  byPrototype.set(target, [...(byPrototype.get(target) ?? []), { ...method, interceptor, instance }]);
+  UseInterceptors(interceptor)(target, name as string, descriptor);
+}
+
+/** The decorators of base classes that don't apply to a class, because Nest passes no interceptor on to an override. */
+export function lostInterceptors(type: Type): Intercepted[] {
+  const all = [...prototypesFrom(type.prototype as object)].flatMap((each) => byPrototype.get(each) ?? []);
+  const applied = all.filter(({ name, interceptor }) =>
+    (Reflect.getMetadata(INTERCEPTORS_METADATA, methodOf(type, name)) as unknown[] | undefined)?.includes(interceptor),
+  );
+  return all.filter(
+    ({ target, name, decorator }) =>
+      overridesOf(target, name, type.prototype as object).length > 0 &&
+      !applied.some((each) => each.name === name && each.decorator === decorator),
+  );
+}
+
+/** Never throws, because earlier releases start such an application. */
+export function warnOfLostInterceptors(warnings: Warnings, type: Type, instanceName: string | undefined): void {
+  for (const { target, name, decorator, where, instance } of lostInterceptors(type)) {
+    if (instance !== instanceName || !isHandler(methodOf(type, name))) continue;
+    const locks = overridesOf(target, name, type.prototype as object).flat();
+    // `@Locked` can take the place of `@LockedHandler`, and `@Idempotent` that of `@IdempotentHandler`.
+    if (locks.some((lock) => `${lock.decorator}Handler` === decorator)) continue;
+    warnings.report(
+      'HANDLER_NOT_INTERCEPTED',
+      `${where} does nothing for ${methodName(type, name)}, which overrides it. Put ${decorator} on the override too.`,
+    );
+  }
+}
+
+function isHandler(method: object): boolean {
+  return isRoute(method) || HANDLER_METADATA.some((key) => Reflect.hasMetadata(key, method));
+}
+
+/** Runs no getter, which could throw without an instance. */
+function methodOf(type: Type, name: PropertyKey): object {
+  const descriptors = [...prototypesFrom(type.prototype as object)].map((each) =>
+    Object.getOwnPropertyDescriptor(each, name),
+  );
+  return Object(descriptors.find(Boolean)?.value) as object;
+}
