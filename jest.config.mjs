@@ -14,7 +14,10 @@ const common = {
   globalSetup: here('test/support/jest/start-shared-redis.mjs'),
   globalTeardown: here('test/support/jest/stop-shared-redis.mjs'),
   setupFiles: [here('test/support/jest/seed-random.ts'), here('test/support/jest/collect-warnings.ts')],
-  setupFilesAfterEnv: [here('test/support/jest/expect-assertions.ts')],
+  setupFilesAfterEnv: [
+    here('test/support/jest/expect-assertions.ts'),
+    ...(process.env.TEST_INSTRUMENTED ? [here('test/support/jest/instrument.ts')] : []),
+  ],
   testEnvironment: here('test/support/jest/environment.mjs'),
   extensionsToTreatAsEsm: ['.ts'],
   moduleFileExtensions: ['ts', 'js', 'mjs', 'cjs', 'json', 'node'],

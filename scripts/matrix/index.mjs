@@ -9,10 +9,21 @@ import { lineOf } from '../lib/counts.mjs';
 import { tryApp } from './app-row.mjs';
 import { tryBun } from './bun-row.mjs';
 import { tryGrpc } from './grpc-row.mjs';
+import { tryInstrumented } from './instrumented-row.mjs';
 import { tryAsNewcomer } from './newcomer-row.mjs';
 import { tryNode } from './node-row.mjs';
 import { Project } from './project.mjs';
-import { appRows, bunRow, grpcRows, newcomerRows, nodeRows, scriptRows, tracingRow, typesRows } from './rows.mjs';
+import {
+  appRows,
+  bunRow,
+  grpcRows,
+  instrumentedRow,
+  newcomerRows,
+  nodeRows,
+  scriptRows,
+  tracingRow,
+  typesRows,
+} from './rows.mjs';
 import { tryScript } from './script-row.mjs';
 import { Sources } from './sources.mjs';
 import { tryTracing } from './tracing-row.mjs';
@@ -38,6 +49,7 @@ const all = [
   ...typesRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryTypes(row, ...on) })),
   ...grpcRows.map((row) => ({ ...row, attempt: /** @type {Attempt} */ (...on) => tryGrpc(row, ...on) })),
   { ...tracingRow, attempt: (...on) => tryTracing(tracingRow, ...on) },
+  { ...instrumentedRow, attempt: tryInstrumented },
   { ...bunRow, attempt: (...on) => tryBun(bunRow, ...on) },
   ...nodeRows.map((row) => ({
     ...row,

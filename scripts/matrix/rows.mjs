@@ -190,6 +190,11 @@ export const grpcRows = ['10.4.8', nest10['@nestjs/core'], '11.0.20', nest11['@n
   },
 }));
 
+export const instrumentedRow = {
+  name: 'instrumented',
+  what: 'The specs of Nest applications and transactions, with the proxies of @nestjs/observe',
+};
+
 export const bunRow = {
   name: 'bun',
   what: 'Bun, Nest 12: a lock, a task, an election and the watchdog thread',

@@ -1,0 +1,13 @@
+import { join } from 'node:path';
+import { root } from '../lib/run.mjs';
+
+/**
+ * Runs the specs of Nest applications with `test/support/jest/instrument.ts`. That doesn't reach the processes which
+ * the serial specs start.
+ *
+ * @param {import('./project.mjs').Project} project
+ */
+export async function tryInstrumented(project) {
+  const tests = [join(root, 'scripts/test/index.mjs'), '--phase=parallel', 'test/nest', 'test/transactions'];
+  await project.run(process.execPath, ['--experimental-vm-modules', ...tests], { TEST_INSTRUMENTED: '1' });
+}
