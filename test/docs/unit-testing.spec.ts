@@ -1,3 +1,0 @@
-import { importGuideSpec } from './guide-spec.js';
-
-await importGuideSpec('shop/src/reports.spec.ts');
