@@ -91,6 +91,11 @@ const attempted = new WeakSet<Rows>();
 
 /** Handlers that do more than return what their service returns. */
 const AROUND_SERVICE: Record<string, Pick<Upload, 'body'> & Partial<Upload>> = {
+  'the handler returns, and reads on after the first row': {
+    handler: (rows, service) => rx.from(Promise.resolve(service(rows))).pipe(rx.mergeAll(), rx.concatWith(rows)),
+    body: async (rows) => rx.of(await rx.firstValueFrom(rows)),
+    isBusy: true,
+  },
   'awaits more before it returns the Subject': {
     body: resolveToSubject,
     handler: async (rows, service) => sleep(20, await service(rows)),

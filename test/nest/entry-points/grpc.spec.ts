@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { concatWith, firstValueFrom, from, mergeAll, of } from 'rxjs';
+import { firstValueFrom } from 'rxjs';
 import { freePort } from '../../../scripts/lib/free-port.mjs';
 import { LockFixture } from '../../support/lock-fixture.js';
 import { describeWithRedisServer } from '../../support/redis.js';
@@ -26,13 +26,6 @@ describeWithRedisServer('A locked @GrpcStreamMethod', () => {
     };
     const upload = { name: 'own', place: 'grpc service', handler, early: 6, isBusy: true };
     expect(await run({ ...upload, body: async (rows) => rows })).toEqual({ own: COMPLETE });
-  });
-
-  test('lets a handler that has returned read on after a locked service has taken the first message', async () => {
-    const handler: Upload['handler'] = (rows, service) =>
-      from(Promise.resolve(service(rows))).pipe(mergeAll(), concatWith(rows));
-    const upload = { name: 'rest', place: 'grpc service', handler, early: 3, isBusy: true };
-    expect(await run({ ...upload, body: async (rows) => of(await firstValueFrom(rows)) })).toEqual({ rest: COMPLETE });
   });
 
   test.each(['grpc Locked', 'grpc LockedHandler', 'grpc service'])(

@@ -192,7 +192,9 @@ export class KeptMessages {
     this.hasPassedEarly = true;
     if (!this.queue.source.drainBuffer) return;
     this.passedCount++;
-    if (this.place !== 'async service' || (!this.leavesBuffer && this.passedCount <= MAX_SERVICE_REPLAY))
+    // If Nest repeated nothing, its buffer was already spent, so no replay is owed.
+    const tookBuffer = !this.leavesBuffer && this.queue.repeats.length > 0;
+    if (this.place !== 'async service' || (tookBuffer && this.passedCount <= MAX_SERVICE_REPLAY))
       this.replay.push(message);
   }
 
