@@ -192,7 +192,7 @@ export class IdempotentExchange {
   }
 
   private async replayStored(stored: StoredResponse, identity: RequestIdentity): Promise<unknown> {
-    const { keys, subscriber, warn } = this.deps;
+    const { locks, name, keys, subscriber, warn } = this.deps;
     const content = await identity.content();
     const isComparable = typeof stored.content === 'string' && content !== undefined;
     if (stored.fingerprint !== identity.fingerprint || (isComparable && stored.content !== content)) {
@@ -209,6 +209,12 @@ export class IdempotentExchange {
         'BODY_NOT_COMPARED',
         "replayed a response although the request bodies couldn't be fully compared. If an interceptor reads the " +
           'body, put its @UseInterceptors above @IdempotentHandler.',
+      );
+    } else if (identity.hasDefaultBody) {
+      // Never thrown, because earlier releases replay such a request.
+      locks.warnings.report(
+        'BODY_NOT_COMPARED',
+        `${name} replayed a response although the request bodies couldn't be fully compared. Set request.body where you read the body.`,
       );
     }
     return replay(stored, this.response, this.raw);

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { elementsOf, jsonDigest } from './json-digest.js';
+import { IS_NEST_10 } from '../../compat/nest-version.js';
 import { isPlain } from '../../shared/type-guards.js';
 import { UnreadBody } from './unread-body.js';
 
@@ -19,6 +20,8 @@ export interface RequestIdentity {
   readonly fingerprint: string;
   /** Whether some content can't be inspected, such as a file that was streamed straight to another server. */
   readonly isPartial: boolean;
+  /** Whether Express 4's default stands in for a body that other code has read. */
+  readonly hasDefaultBody?: boolean;
   /** A digest of the remaining content: files, or a body that wasn't parsed. Call it once, when the handler is done. */
   readonly content: () => Promise<string | undefined>;
 }
@@ -52,7 +55,15 @@ export async function identifyRequest(request: IdempotentRequest): Promise<Reque
     rest.push([file.fieldname, file.originalname, file.mimetype, file.size, await fileDigest(file).catch(markPartial)]);
   }
   const content = rest.length === 0 ? '' : jsonDigest(rest, markPartial);
-  return { fingerprint, isPartial, content: async () => content };
+  // Its `rawBody` can't count as content: earlier releases store none for it, so a retry across releases would get a 422.
+  const hasDefaultBody = hasBody && rest.length === 0 && isSkippedByExpress4(request);
+  return { fingerprint, isPartial, hasDefaultBody, content: async () => content };
+}
+
+/** The parsers of Express 4 set the body to `{}` if they skip it, and `_body` if they don't. */
+function isSkippedByExpress4({ body, headers, raw, _body: isParsed }: IdempotentRequest): boolean {
+  if (!IS_NEST_10 || raw || isParsed) return false;
+  return isPlain(body) && Object.keys(body).length === 0 && Number(headers['content-length']) !== '{}'.length;
 }
 
 /** A field of `@fastify/multipart`. */

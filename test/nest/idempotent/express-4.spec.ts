@@ -1,0 +1,38 @@
+import { expect, jest, test } from '@jest/globals';
+import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+
+jest.unstable_mockModule('../../../libs/redis-lock/src/compat/nest-version.js', () => ({
+  IS_NEST_10: true,
+  IS_NEST_11: false,
+  IntrinsicException: Error,
+}));
+const { describeWithRedis } = await import('../../support/redis.js');
+const { NestFixture } = await import('../support/nest-fixture.js');
+const { oneRoute } = await import('./one-route.js');
+
+describeWithRedis('With the bodies of Express 4, a replay', () => {
+  const fixture = NestFixture.use();
+
+  test.each([
+    ['warns without throwing if the parsers have skipped the body', { body: {} }, 1],
+    ['is silent if a parser has found it empty', { body: {}, _body: true }, 0],
+    ['is silent if a middleware has set it', { body: { text: 'one' } }, 0],
+  ])('%s', async (_, parsed, count) => {
+    const read = async (request: Readable, _response: unknown, next: () => void) => {
+      await text(request);
+      Object.assign(request, parsed);
+      next();
+    };
+    const controllers = [oneRoute(() => 'done')];
+    const server = await fixture.server({
+      controllers,
+      lock: { warnings: 'throw' },
+      configure: (app) => app.use(read),
+    });
+    const send = async () =>
+      (await server.post('/', 'one', { 'idempotency-key': 'k', 'content-type': 'text/plain' })).status;
+    expect([await send(), await send()]).toEqual([201, 201]);
+    expect(fixture.logs.of('warn')).toEqual(Array(count).fill(expect.stringContaining('BODY_NOT_COMPARED')));
+  });
+});
