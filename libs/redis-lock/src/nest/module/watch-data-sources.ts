@@ -10,7 +10,7 @@ import type { LockInstances } from './lock-instances.js';
 export function watchDataSources(modules: ModulesContainer, instances: LockInstances): void {
   const locks = instances.all().find(isWatching);
   if (!locks) return;
-  const dataSources = providersOf(modules).flatMap(({ instance }) => dataSourcesOf(instance, instances));
+  const dataSources = providersOf(modules).flatMap((wrapper) => dataSourcesOf(wrapper, instances));
   for (const dataSource of dataSources) watchDataSource(dataSource).warnings = locks.warnings;
 }
 
@@ -21,9 +21,7 @@ export function watchDataSources(modules: ModulesContainer, instances: LockInsta
 export function watchDataSourcesEarly(modules: ModulesContainer, instances: LockInstances): void {
   if (!instances.all().some(isWatching)) return;
   for (const wrapper of providersOf(modules)) {
-    void wrapper.settlementSignal
-      ?.asPromise?.()
-      .then(() => dataSourcesOf(wrapper.instance, instances).map(watchDataSource));
+    void wrapper.settlementSignal?.asPromise?.().then(() => dataSourcesOf(wrapper, instances).map(watchDataSource));
   }
 }
 
@@ -39,12 +37,13 @@ function providersOf(modules: ModulesContainer): ReturnType<DiscoveryService['ge
  * A provider may be the data source, or a manager, repository or service that refers to it. A proxy may be lazy, so
  * it's left alone, unless Nest's `instrument` has made a proxy of each provider, as `ownProvider` shows.
  */
-function dataSourcesOf(provider: unknown, ownProvider: object): DataSourceLike[] {
-  if (types.isProxy(provider) && !types.isProxy(ownProvider)) return [];
+function dataSourcesOf(wrapper: { readonly instance: unknown }, ownProvider: object): DataSourceLike[] {
   try {
+    const provider = wrapper.instance;
+    if (types.isProxy(provider) && !types.isProxy(ownProvider)) return [];
     return [provider, ...valuesOf(provider), ...valuesOf(ownValue(provider, 'manager'))].filter(isDataSource);
   } catch {
-    // The traps of a proxy can throw outside a request.
+    // The traps of a proxy can throw outside a request. So does `instance` on Nest 10, if the provider has failed.
     return [];
   }
 }

@@ -97,10 +97,11 @@ export class CronJobs {
 
   private provider(methods: readonly [string, ...string[]]): unknown {
     for (const { providers } of this.modules.values()) {
-      for (const { token, instance } of providers.values()) {
+      for (const wrapper of providers.values()) {
+        const { token } = wrapper;
         const isMatch = typeof token === 'function' && methods.every((method) => method in Object(token.prototype));
         // A test's mock may have only the first of the methods.
-        if (isMatch && methods[0] in Object(instance)) return instance;
+        if (isMatch && methods[0] in Object(wrapper.instance)) return wrapper.instance;
       }
     }
     return undefined;

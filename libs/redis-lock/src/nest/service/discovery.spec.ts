@@ -31,3 +31,11 @@ test('finds the class of a controller and of each kind of provider', async () =>
   expect(classes).toEqual(expect.arrayContaining([Routes, Plain, PerRequest, Transient, Value, Made]));
   expect(classes).not.toContain(make);
 });
+
+test("skips a provider whose instance can't be read, as after its failure on Nest 10", async () => {
+  const app = await Test.createTestingModule({ providers: [Plain, Value] }).compile();
+  const modules = app.get(ModulesContainer);
+  const failed = [...modules.values()].map(({ providers }) => providers.get(Value)).find(Boolean);
+  Object.defineProperty(failed, 'instance', { get: (): unknown => failed?.instance });
+  expect([Plain, Value].filter((type) => classesIn(modules).has(type))).toEqual([Plain]);
+});

@@ -11,8 +11,19 @@ export function classesIn(modules: ModulesContainer): Set<Type> {
 export function* providersIn(modules: ModulesContainer): Generator<[Type, InstanceWrapper]> {
   const discovery = new DiscoveryService(modules);
   for (const wrapper of [...discovery.getProviders(), ...discovery.getControllers()]) {
+    if (hasFailed(wrapper)) continue;
     const type = [(wrapper.instance as object | undefined)?.constructor, wrapper.metatype].find(isClass);
     if (type) yield [type, wrapper];
+  }
+}
+
+/** On Nest 10, reading the instance of a provider that has failed overflows the stack. */
+function hasFailed(wrapper: InstanceWrapper): boolean {
+  try {
+    Reflect.get(wrapper, 'instance');
+    return false;
+  } catch {
+    return true;
   }
 }
 
