@@ -64,9 +64,10 @@ describe("A client on the memory store, under Jest's fake timers", () => {
   test('closes without advancing the clock if the release of makeBusy gets no reply', async () => {
     const cutOff = createLockClient({ store: 'memory', commandTimeout: '100ms' });
     await makeBusy(cutOff, 'busy');
-    const release = jest.spyOn(cutOff.deps.store, 'release').mockReturnValue(new Promise(() => {}));
+    const release = jest.spyOn(MemoryLockStore.prototype, 'release').mockReturnValue(new Promise(() => {}));
     await cutOff.close();
     expect(release).toHaveBeenCalledTimes(1);
+    release.mockRestore();
   });
 
   test('acquires and releases without advancing the clock', async () => {
