@@ -1,5 +1,4 @@
-import { Catch, type ArgumentsHost, type RpcExceptionFilter } from '@nestjs/common';
-import { BaseWsExceptionFilter, WsException } from '@nestjs/websockets';
+import { Catch, type ArgumentsHost, type RpcExceptionFilter, type WsExceptionFilter } from '@nestjs/common';
 import { LockError } from 'nestjs-redis-lock';
 import { throwError, type Observable } from 'rxjs';
 
@@ -17,10 +16,12 @@ export class LockRpcFilter implements RpcExceptionFilter<LockError> {
 }
 
 @Catch(LockError)
-export class LockWsFilter extends BaseWsExceptionFilter {
-  override catch(error: LockError, host: ArgumentsHost): void {
-    const ws = host.switchToWs();
-    const cause = { pattern: ws.getPattern(), data: ws.getData<unknown>() };
-    this.handleError(ws.getClient<object>(), new WsException({ status: 'error', ...toClientError(error) }), cause);
+export class LockWsFilter implements WsExceptionFilter<LockError> {
+  catch(error: LockError, host: ArgumentsHost): void {
+    const client = host.switchToWs().getClient<{ send(text: string): void; emit(event: string, data: object): void }>();
+    const data = { status: 'error', ...toClientError(error) };
+    // Only a client of ws has `readyState`.
+    if ('readyState' in client) client.send(JSON.stringify({ event: 'exception', data }));
+    else client.emit('exception', data);
   }
 }
