@@ -139,6 +139,8 @@ const AROUND_SERVICE: Record<string, Pick<Upload, 'body'> & Partial<Upload>> = {
   },
   "doesn't await a service that awaits the end": {
     place: 'guard grpc service',
+    // Nest itself lets a row overtake the buffered ones if it arrives just as the guard ends.
+    early: 1,
     body: collect,
     handler: (rows, service) => rx.from(service(rows) as Promise<Rows>).pipe(rx.mergeAll()),
   },
