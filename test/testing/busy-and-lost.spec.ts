@@ -224,8 +224,9 @@ describeWithRedis('On Redis', () => {
     async (kind) => {
       const options = { connection: sharedRedisUrl(), prefix: uniquePrefix() };
       const first = createLockClient(options);
-      await makeBusy(first, 'order', kind);
+      const busy = await makeBusy(first, 'order', kind);
       await first.close();
+      expect(busy.lost).toBeUndefined();
       await using second = createLockClient(options);
       expect(await second.isLocked('order')).toBe(false);
     },

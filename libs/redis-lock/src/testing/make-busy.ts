@@ -33,13 +33,15 @@ export async function makeBusy(
   const observers = { name: 'makeBusy', telemetry: undefined };
   const settings = { ...locks.deps.settings, drainMs: 0 };
   const other = new LockClient({ ...locks.deps, settings, observers, warnings: new Warnings(), ownsStore: false });
-  // Under fake timers, a release that gets no reply would never time out.
-  const timeOut = async (): Promise<void> => time.pause(settings.commandTimeoutMs, undefined, { ref: false });
-  locks.beforeStoreCloses.push(async () => Promise.race([other.close(), timeOut()]));
   const fixed = { wait: 0, renew: true, minHold: 0, maxHold: Infinity, replicas: false } as const;
   const used = Object.keys({ ...kind }).filter((option) => !(option in fixed));
   warnOfIgnoredOptions(locks.warnings, 'makeBusy()', kind, used, 'The key stays busy until you release the handle.');
   const busy = await other.acquire(name, { ...kind, ...fixed });
+  locks.beforeStoreCloses.push(async () => {
+    // Under fake timers, a release that gets no reply would never time out.
+    const timeout = time.pause(settings.commandTimeoutMs, undefined, { ref: false });
+    await Promise.race([busy.release().then(async () => other.close()), timeout]);
+  });
   if (await locks.isLocked(name)) return busy;
   throw new LockArgumentError(`makeBusy: lock "${name.text}" cannot be busy, because "enabled" is false.`, name.text);
 }
