@@ -101,7 +101,7 @@ async function readFromMaster(
   manager: EntityManager,
   query: SelectQueryBuilder<ObjectLiteral>,
 ): Promise<Record<string, unknown> | undefined> {
-  if (manager.queryRunner) return query.getRawOne();
+  if (manager.queryRunner || !('replication' in manager.connection.options)) return query.getRawOne();
   const master = manager.connection.createQueryRunner('master');
   try {
     return await query.setQueryRunner(master).getRawOne();
