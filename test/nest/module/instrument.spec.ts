@@ -47,14 +47,17 @@ describeWithRedis('With the instrument of @nestjs/observe', () => {
     });
   });
 
-  test("a lazy proxy in a provider stays asleep, and a provider's traps may throw", async () => {
+  test("a lazy proxy stays asleep, and the traps of one that isn't wrapped may throw", async () => {
     const wake = jest.fn(() => {
       throw new Error('Outside of a request');
     });
     const lazy = new Proxy({}, new Proxy({}, { get: () => wake }));
-    await start({ provide: 'holder', useValue: { lazy, manager: lazy } });
+    await start(
+      { provide: 'holder', useValue: { lazy, manager: lazy } },
+      { provide: 'lazy', useValue: new Proxy({}, { ownKeys: wake }) },
+    );
     expect(wake).not.toHaveBeenCalled();
-    await start({ provide: 'touchy', useValue: new Proxy({}, { ownKeys: wake }) });
+    await start({ provide: 'unwrapped', useValue: new Proxy(new Map(), { ownKeys: wake }) });
     expect(fixture.logs.of('warn')).toEqual([]);
   });
 

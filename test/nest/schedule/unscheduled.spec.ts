@@ -108,6 +108,25 @@ describeWithRedis('A task that can never run', () => {
     expect(fixture.logs.of('warn')).toEqual([]);
   });
 
+  test.each([
+    ['intervals', Interval],
+    ['timeouts', Timeout],
+  ])('is logged only if its %s are on', async (kind, Timer) => {
+    class Timed {
+      @Timer(3_600_000)
+      @CronLocked('report', { minHold: '10m' })
+      async write(): Promise<void> {}
+    }
+    for (const isOn of [false, true]) {
+      await fixture.module({
+        imports: [ScheduleModule.forRoot({ [kind]: isOn })],
+        providers: [Timed],
+        lock: { maxHold: '5m' },
+      });
+      expect(fixture.logs.of('warn')).toEqual(isOn ? neverRuns('"minHold"') : []);
+    }
+  });
+
   test('is logged if Nest did not build its provider, unless that has the service or is a stub', async () => {
     const Reports = reports();
     await start([{ provide: Reports, useValue: Object.assign(new Reports(), { write: async () => {} }) }]);

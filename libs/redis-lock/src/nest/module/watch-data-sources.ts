@@ -1,4 +1,4 @@
-import { types } from 'node:util';
+import { inspect, types } from 'node:util';
 import { DiscoveryService, type ModulesContainer } from '@nestjs/core';
 import { watchDataSource } from '../../transactions/typeorm/watch-data-source.js';
 import type { DataSourceLike } from '../../transactions/typeorm/typeorm-types.js';
@@ -34,18 +34,25 @@ function providersOf(modules: ModulesContainer): ReturnType<DiscoveryService['ge
 }
 
 /**
- * A provider may be the data source, or a manager, repository or service that refers to it. A proxy may be lazy, so
- * it's left alone, unless Nest's `instrument` has made a proxy of each provider, as `ownProvider` shows.
+ * A provider may be the data source, or a manager, repository or service that refers to it. The application's
+ * proxies are left alone, because they may be lazy. Those of Nest's `instrument` wrap `ownProvider` too.
  */
 function dataSourcesOf(wrapper: { readonly instance: unknown }, ownProvider: object): DataSourceLike[] {
   try {
     const provider = wrapper.instance;
-    if (types.isProxy(provider) && !types.isProxy(ownProvider)) return [];
+    if (proxyDepth(provider) > proxyDepth(ownProvider)) return [];
     return [provider, ...valuesOf(provider), ...valuesOf(ownValue(provider, 'manager'))].filter(isDataSource);
   } catch {
     // The traps of a proxy can throw outside a request. So does `instance` on Nest 10, if the provider has failed.
     return [];
   }
+}
+
+/** How many proxies wrap a value, up to two. Only `inspect` can see a proxy's target without running its traps. */
+function proxyDepth(value: unknown): number {
+  if (!types.isProxy(value)) return 0;
+  const text = inspect(value, { showProxy: true, depth: 0, customInspect: false, colors: false });
+  return /^Proxy \[\s*Proxy \[/u.test(text) ? 2 : 1;
 }
 
 /** Recognizes a data source by its public members, because the library doesn't import TypeORM. */

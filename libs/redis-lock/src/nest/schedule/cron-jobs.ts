@@ -3,11 +3,13 @@ import { isCronTime } from '../../client/tasks/ticks/schedule.js';
 import type { CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
 import { time } from '../../shared/time.js';
 import type { LockService } from '../service/lock.service.js';
-import type { CronMetadata } from './schedule-metadata.js';
+import type { CronMetadata, MethodSchedule } from './schedule-metadata.js';
 
 /** The part of `SchedulerRegistry` from @nestjs/schedule that we use. */
 interface JobRegistry {
   getCronJobs(): ReadonlyMap<string, CronJobLike>;
+  getIntervals?(): readonly string[] | undefined;
+  getTimeouts?(): readonly string[] | undefined;
 }
 
 /** The private part of `SchedulerOrchestrator`, which is the only place that has the random name of an unnamed job. */
@@ -48,6 +50,15 @@ export class CronJobs {
     if (cron.name) return this.findByName(cron.name);
     if (!this.hasStarted && !this.names.has(cron)) this.readNames();
     return this.findByName(this.names.get(cron));
+  }
+
+  /** Whether the options of a method's decorator or of `ScheduleModule` keep it off this node. */
+  isDisabled({ decorator, cron }: MethodSchedule): boolean {
+    if (decorator === '@Interval') return !this.findRegistry()?.getIntervals?.()?.length;
+    if (decorator === '@Timeout') return !this.findRegistry()?.getTimeouts?.()?.length;
+    if (!cron) return false;
+    const job = this.findByMetadata(cron);
+    return !job || Boolean(cron.disabled && !(job.isActive ?? job.running));
   }
 
   /** Whether a later `@Cron` of the same name has replaced this one, which older schedulers allow. */

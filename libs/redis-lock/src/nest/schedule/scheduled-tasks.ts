@@ -27,8 +27,8 @@ export class ScheduledTasks {
     private readonly instance: string | undefined,
   ) {
     this.jobs = new CronJobs(modules);
-    cronJobsOf.set(identityOf(locks), this.jobs);
     if (isMock(locks)) return;
+    cronJobsOf.set(identityOf(locks), this.jobs);
     locks.tasks.findJob = (name): CronJobLike | undefined => this.jobs.findByName(name);
     const methodLocks = [...classesIn(modules)].flatMap((type) => [...methodLocksOf(type).values()].flat());
     locks.tasks.declared = new Set(methodLocks.flatMap(({ task }) => task?.key.text ?? []));
@@ -104,8 +104,7 @@ export class ScheduledTasks {
   /** Why a task that isn't disabled can never run. The scheduler itself reports request-scoped providers. */
   private findObstacle(method: TaskMethod): string | undefined {
     const { task, schedule } = method;
-    const job = method.job();
-    if (schedule.cron && (!job || (schedule.cron.disabled && !(job.isActive ?? job.running)))) return undefined;
+    if (this.jobs.isDisabled(schedule)) return undefined;
     if (schedule.cron && this.jobs.hasLostName(schedule.cron))
       return `another @Cron is named "${schedule.cron.name}" too. Give each its own name.`;
     if (method.lacksService(this.instance))
