@@ -214,7 +214,8 @@ export class IdempotentExchange {
       // Never thrown, because earlier releases replay such a request.
       locks.warnings.report(
         'BODY_NOT_COMPARED',
-        `${name} replayed a response although the request bodies couldn't be fully compared. Set request.body where you read the body.`,
+        `@IdempotentHandler on ${name}: replayed a response although the request bodies couldn't be fully compared. ` +
+          'Set request.body where you read the body.',
       );
     }
     return replay(stored, this.response, this.raw);

@@ -60,10 +60,10 @@ export async function identifyRequest(request: IdempotentRequest): Promise<Reque
   return { fingerprint, isPartial, hasDefaultBody, content: async () => content };
 }
 
-/** The parsers of Express 4 set the body to `{}` if they skip it, and `_body` if they don't. */
+/** The parsers of Express 4 set the body to `{}` if they skip it, and `_body` if they don't. Multer's has no prototype. */
 function isSkippedByExpress4({ body, headers, raw, _body: isParsed }: IdempotentRequest): boolean {
-  if (!IS_NEST_10 || raw || isParsed) return false;
-  return isPlain(body) && Object.keys(body).length === 0 && Number(headers['content-length']) !== '{}'.length;
+  if (!IS_NEST_10 || raw || isParsed || !isPlain(body) || !Object.getPrototypeOf(body)) return false;
+  return Object.keys(body).length === 0 && Number(headers['content-length']) !== '{}'.length;
 }
 
 /** A field of `@fastify/multipart`. */

@@ -40,7 +40,8 @@ function providersOf(modules: ModulesContainer): ReturnType<DiscoveryService['ge
 function dataSourcesOf(wrapper: { readonly instance: unknown }, ownProvider: object): DataSourceLike[] {
   try {
     const provider = wrapper.instance;
-    if (proxyDepth(provider) > proxyDepth(ownProvider)) return [];
+    if (types.isProxy(provider) && !types.isProxy(ownProvider)) return [];
+    if (isProxyOfProxy(provider) && !isProxyOfProxy(ownProvider)) return [];
     return [provider, ...valuesOf(provider), ...valuesOf(ownValue(provider, 'manager'))].filter(isDataSource);
   } catch {
     // The traps of a proxy can throw outside a request. So does `instance` on Nest 10, if the provider has failed.
@@ -48,11 +49,11 @@ function dataSourcesOf(wrapper: { readonly instance: unknown }, ownProvider: obj
   }
 }
 
-/** How many proxies wrap a value, up to two. Only `inspect` can see a proxy's target without running its traps. */
-function proxyDepth(value: unknown): number {
-  if (!types.isProxy(value)) return 0;
+/** Only `inspect` can see a proxy's target without running its traps. */
+function isProxyOfProxy(value: unknown): boolean {
+  if (!types.isProxy(value)) return false;
   const text = inspect(value, { showProxy: true, depth: 0, customInspect: false, colors: false });
-  return /^Proxy \[\s*Proxy \[/u.test(text) ? 2 : 1;
+  return /^Proxy \[\s*Proxy \[/u.test(text);
 }
 
 /** Recognizes a data source by its public members, because the library doesn't import TypeORM. */
