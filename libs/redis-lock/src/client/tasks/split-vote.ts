@@ -1,5 +1,6 @@
 import { retry } from '../../engine/commands/retries.js';
 import { backoffDelay } from '../../shared/backoff.js';
+import { COOLDOWN_HOLDER } from '../../shared/holder-messages.js';
 import { LockBusyError } from '../../shared/lock.errors.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
@@ -9,16 +10,17 @@ const BACKOFF = { initialMs: 20, maxMs: 500 };
 
 /**
  * Makes a single attempt that all nodes make at the same moment. On Redlock, that can cause a *split vote*: each node
- * gets a minority of the servers, so all of them find the lock busy although none holds it. A node that then finds the
- * lock free retries after a random delay.
+ * gets a minority of the servers, so all of them find the lock busy although none holds it. A node retries after a random
+ * delay until a majority names a holder, or it sees a cooldown, which only a run can leave.
  */
 export function retryOnSplitVote<T>(locks: LockRunner, { text }: LockKey, acquire: () => Promise<T>): Promise<T> {
   return retry(acquire, {
     async nextDelayMs(error, retries) {
       const mayBeSplit = error instanceof LockBusyError && locks.deps.store.canSplitVote === true;
       if (!mayBeSplit || retries === MAX_RETRIES) return undefined;
-      const { status } = await locks.callStore(text, async (store) => store.inspect(text));
-      return status === 'held' ? undefined : backoffDelay(retries, BACKOFF);
+      const state = await locks.callStore(text, async (store) => store.inspect(text));
+      const isTaken = state.status === 'held' && (!state.isPresumed || state.holder === COOLDOWN_HOLDER);
+      return isTaken ? undefined : backoffDelay(retries, BACKOFF);
     },
   });
 }

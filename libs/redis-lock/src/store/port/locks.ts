@@ -127,6 +127,8 @@ export interface HeldReply {
   readonly queued: number;
   /** The member's place in the queue; absent if it isn't queued. */
   readonly place?: QueuePlace;
+  /** @internal Set by `inspect` if the holder has a majority only with the servers that didn't reply. */
+  readonly isPresumed?: true;
 }
 
 /** A place in the queue of a key. */

@@ -22,8 +22,9 @@ export class Inspection extends Vote<LockState, LockState> {
     const { all, majority } = this.servers;
     const most = repliesForTopHolder(this.held);
     const outstanding = all.length - this.replies - missing;
-    if (most.length >= majority || (outstanding <= 0 && most.length > 0 && most.length + missing >= majority)) {
-      this.settle(mergeHeldReplies(most, majority));
+    if (most.length >= majority) this.settle(mergeHeldReplies(most, majority));
+    else if (outstanding <= 0 && most.length > 0 && most.length + missing >= majority) {
+      this.settle({ ...mergeHeldReplies(most, majority), isPresumed: true });
     } else if (most.length + outstanding + missing < majority || outstanding <= 0) this.settle({ status: 'free' });
   }
 }
