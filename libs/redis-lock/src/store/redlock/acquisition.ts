@@ -21,7 +21,7 @@ import { time } from '../../shared/time.js';
 export class Acquisition extends Vote<ServerReply, AcquireReply> {
   private readonly owned: { readonly server: RedisConnection; readonly token: number; readonly agreed: boolean }[] = [];
   private readonly held: HeldReply[] = [];
-  /** The servers that replied `held` or `late`, and so have nothing to undo. */
+  /** The servers that replied `held` or `late`, or never ran the command, and so have nothing to undo. */
   private readonly untouched: RedisConnection[] = [];
   /** How many servers granted the lock and knew only numbers below the proposed token. */
   private accepted = 0;
@@ -86,6 +86,10 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
     if (reply.fence > this.fence) this.fence = reply.fence;
     if (!isNew) this.wasOwner = true;
     else if (agreed) this.accepted++;
+  }
+
+  protected override onServerFailure(server: RedisConnection, { mayHaveRun }: LockUnavailableError): void {
+    if (!mayHaveRun) this.untouched.push(server);
   }
 
   protected decide(missing: number): void {
@@ -190,11 +194,12 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
     }
   }
 
+  /** Repeats only after a lost connection. Otherwise it could follow the member's next attempt, which may keep the token. */
   private undoAt(server: RedisConnection, token: number): void {
-    if (!server.isReady) return;
+    if (!server.isReady) return this.servers.missed.defer(server, () => this.undoAt(server, token));
     const [lock] = this.keys;
     server
       .run(undoScript, this.key, [lock], [formatHold({ member: this.command.member, token })])
-      .catch(() => undefined);
+      .catch(() => server.isReady || this.undoAt(server, token));
   }
 }

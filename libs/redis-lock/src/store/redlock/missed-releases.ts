@@ -17,12 +17,21 @@ export interface ReleaseCall {
  * until their leases end, and one more failure could leave a free key without a majority.
  */
 export class MissedReleases {
-  private readonly byServer = new Map<RedisConnection, ReleaseCall[]>();
+  private readonly byServer = new Map<RedisConnection, (() => unknown)[]>();
 
   add(server: RedisConnection, call: ReleaseCall, { retryable }: LockUnavailableError): void {
     if (!retryable) return;
+    this.defer(server, async () =>
+      server
+        .run(releaseScript, call.key, call.keys, call.args)
+        .catch((error: LockUnavailableError) => this.add(server, call, error)),
+    );
+  }
+
+  /** Calls `send` when the server is ready again, before any new command. */
+  defer(server: RedisConnection, send: () => unknown): void {
     const missed = this.byServer.get(server) ?? [];
-    if (missed.length < MAX_PER_SERVER) missed.push(call);
+    if (missed.length < MAX_PER_SERVER) missed.push(send);
     this.byServer.set(server, missed);
   }
 
@@ -30,10 +39,6 @@ export class MissedReleases {
   resend(server: RedisConnection): void {
     const missed = this.byServer.get(server) ?? [];
     this.byServer.delete(server);
-    for (const call of missed) {
-      server
-        .run(releaseScript, call.key, call.keys, call.args)
-        .catch((error: LockUnavailableError) => this.add(server, call, error));
-    }
+    for (const send of missed) send();
   }
 }
