@@ -10,6 +10,7 @@ import { acquireScript, type ServerReply } from './scripts/acquire.js';
 import { undoScript } from './scripts/undo.js';
 import type { RedlockDeps } from './redlock-deps.js';
 import type { Cancellation } from './cancellations.js';
+import { scheduleRepairs } from './repair.js';
 import { TokenWriteBack } from './token-write-back.js';
 import { time } from '../../shared/time.js';
 
@@ -158,13 +159,15 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
     );
   }
 
-  private obtain({ remainingMs, nodes }: MajorityGrant): void {
+  private obtain({ remainingMs, nodes: granted }: MajorityGrant): void {
     if (remainingMs - driftOf(remainingMs) - elapsedSince(this.sentAt) <= 0) {
       this.undo();
       const what = 'its lease expired before a majority of the nodes responded; raise "ttl"';
       return this.fail(new LockUnavailableError(this.key, what));
     }
     this.state = 'obtained';
+    const { key, member } = this.command;
+    const nodes = scheduleRepairs(this.deps, { key, member, token: this.token }, this.keys, granted);
     this.settle({ status: 'acquired', token: this.token, remainingMs, nodes });
   }
 

@@ -1,3 +1,5 @@
+import type { Deadline } from '../../shared/deadlines.js';
+
 /**
  * Shared by a member's votes in flight. `cancelled`: the member has released the lock since, so they must not restore
  * it.
@@ -5,6 +7,7 @@
 export interface Cancellation {
   watchers: number;
   cancelled: boolean;
+  nextRepair?: Deadline;
 }
 
 /** Tells votes that still expect replies that their member has released the lock. */
@@ -32,6 +35,7 @@ export class Cancellations {
     const cancellation = this.byMember.get(member);
     if (!cancellation) return;
     cancellation.cancelled = true;
+    cancellation.nextRepair?.cancel();
     this.byMember.delete(member);
   }
 }

@@ -16,7 +16,8 @@ import type { Cancellation } from './cancellations.js';
  */
 export class Renewal extends Vote<number, RenewReply> {
   private readonly gone: RedisConnection[] = [];
-  private isRenewed = false;
+  /** For how long a majority has the lock, once that is known. */
+  private majorityMs: number | undefined;
   private readonly cancellation: Cancellation;
   private repairs = 0;
 
@@ -41,7 +42,7 @@ export class Renewal extends Vote<number, RenewReply> {
 
   protected onReply(server: RedisConnection, remainingMs: number): void {
     if (remainingMs >= 0) this.grants.push(remainingMs);
-    else if (this.isRenewed) this.repair(server);
+    else if (this.majorityMs !== undefined) this.repair(server, this.majorityMs);
     else this.gone.push(server);
   }
 
@@ -49,8 +50,8 @@ export class Renewal extends Vote<number, RenewReply> {
     const { all, majority } = this.servers;
     const granted = this.majorityGrant();
     if (granted) {
-      this.isRenewed = true;
-      for (const server of this.gone) this.repair(server);
+      this.majorityMs = granted.remainingMs;
+      for (const server of this.gone) this.repair(server, granted.remainingMs);
       this.settle({ status: 'renewed', ...granted });
     } else if (this.rulesOutMajority(this.gone.length)) {
       this.releaseRemainder();
@@ -65,9 +66,15 @@ export class Renewal extends Vote<number, RenewReply> {
     if (this.repairs === 0) this.deps.cancellations.unwatch(this.command.member, this.cancellation);
   }
 
-  private repair(server: RedisConnection): void {
-    if (this.cancellation.cancelled || !server.isReady) return;
-    const { member, token, leaseMs } = this.command;
+  /** The lease for a server that lacks the lock. */
+  protected copyLeaseMs(_majorityMs: number): number {
+    return this.command.leaseMs;
+  }
+
+  private repair(server: RedisConnection, majorityMs: number): void {
+    const leaseMs = this.copyLeaseMs(majorityMs);
+    if (this.cancellation.cancelled || !server.isReady || leaseMs <= 0) return;
+    const { member, token } = this.command;
     const [lock] = this.keys;
     this.repairs++;
     const notAfter = server.clock.timeAfter(this.servers.timeoutMs);
