@@ -117,6 +117,7 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
         mayBlock: options.watchdog === 'thread',
       },
       commands: this.commands,
+      probe: async () => this.health.probe(scratchKey(prefix)),
     });
     this.deps = { servers, tokens: new TokenProposer(servers), cancellations: new Cancellations(), fencing };
     this.admin = new RedlockAdmin(servers, prefix, commandTimeoutMs);

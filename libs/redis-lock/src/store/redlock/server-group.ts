@@ -4,6 +4,7 @@ import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ScriptText } from '../redis/capabilities/adapt-script.js';
 import type { ObservedCommands } from '../redis/server/observed-commands.js';
 import { dedupeWarnings } from '../redis/server/dedupe-warnings.js';
+import { RefusalWatch, type Probe, type Refusal } from '../redis/server/refusal-watch.js';
 import { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
 import type { RedisServerSource } from '../redis/ioredis/open-connection.js';
@@ -22,6 +23,8 @@ export interface ServerGroupOptions {
   readonly pingKeys: () => readonly string[];
   readonly batching: Batching;
   readonly commands: ObservedCommands;
+  /** Finds out whether votes still time out. */
+  readonly probe: Probe<Refusal>;
 }
 
 /** The independent Redis servers of Redlock, with one connection each. */
@@ -31,9 +34,12 @@ export class ServerGroup {
   readonly timeoutMs: number;
   readonly deadlines = new Deadlines();
   readonly missed = new MissedReleases();
+  /** Follows votes that time out, until one is decided. */
+  readonly timeouts: RefusalWatch<Refusal>;
 
   /** @throws LockArgumentError if a source is invalid. */
-  constructor({ sources, logins, timeoutMs, warnings, ...shared }: ServerGroupOptions) {
+  constructor({ sources, logins, timeoutMs, warnings, probe, ...shared }: ServerGroupOptions) {
+    this.timeouts = new RefusalWatch(probe, warnings);
     this.timeoutMs = timeoutMs;
     this.majority = Math.floor(sources.length / 2) + 1;
     const common = dedupeWarnings(warnings);
@@ -120,6 +126,7 @@ export class ServerGroup {
 
   async close(): Promise<void> {
     this.deadlines.clear();
+    this.timeouts.stop();
     await Promise.all(this.all.map(async (server) => server.close()));
   }
 

@@ -17,6 +17,8 @@ export interface MajorityGrant {
  * replies suffice, or at the timeout. Later replies still go to {@link onReply}.
  */
 export abstract class Vote<Reply, Outcome> {
+  /** Whether the timeout has ended the vote before a majority replied. */
+  hasTimedOut = false;
   protected decided = false;
   /** How many servers may still reply. */
   protected pending: number;
@@ -90,6 +92,7 @@ export abstract class Vote<Reply, Outcome> {
 
   protected settle(outcome: Outcome): void {
     this.postpone();
+    this.servers.timeouts.end();
     this.resolve(outcome);
   }
 
@@ -124,7 +127,11 @@ export abstract class Vote<Reply, Outcome> {
   }
 
   private onTimeout(): void {
-    if (!this.decided) this.evaluate(this.failures + this.pending);
+    if (this.decided) return;
+    const missing = this.failures + this.pending;
+    this.hasTimedOut = this.rulesOutMajority(missing);
+    if (this.hasTimedOut) this.servers.timeouts.onRefused();
+    this.evaluate(missing);
   }
 
   private evaluate(missing: number): void {
