@@ -128,6 +128,7 @@ export class RedisLockStore
           ...shared,
           batching,
           pingKeys,
+          probeKey: scratchKey(options.prefix),
           prefix: options.prefix,
           source: connection,
           login: options.login,

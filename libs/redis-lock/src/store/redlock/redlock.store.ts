@@ -111,13 +111,14 @@ export class RedlockLockStore implements LockStore, Required<AdminStore & Health
       warnings,
       scripts: SCRIPTS,
       pingKeys: () => [scratchKey(prefix), ...(fencing ? [this.fence] : [])],
+      probeKey: scratchKey(prefix),
       batching: {
         script: batchScript,
         fence: fencing ? this.fence : undefined,
         mayBlock: options.watchdog === 'thread',
       },
       commands: this.commands,
-      probe: async () => this.health.probe(scratchKey(prefix)),
+      probeVote: async () => this.health.probe(scratchKey(prefix)),
     });
     this.deps = { servers, tokens: new TokenProposer(servers), cancellations: new Cancellations(), fencing };
     this.admin = new RedlockAdmin(servers, prefix, commandTimeoutMs);

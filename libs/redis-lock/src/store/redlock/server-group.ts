@@ -21,10 +21,11 @@ export interface ServerGroupOptions {
   readonly warnings: Notices;
   readonly scripts: readonly ScriptText[];
   readonly pingKeys: () => readonly string[];
+  readonly probeKey: string;
   readonly batching: Batching;
   readonly commands: ObservedCommands;
   /** Finds out whether votes still time out. */
-  readonly probe: Probe<Refusal>;
+  readonly probeVote: Probe<Refusal>;
 }
 
 /** The independent Redis servers of Redlock, with one connection each. */
@@ -38,8 +39,8 @@ export class ServerGroup {
   readonly timeouts: RefusalWatch<Refusal>;
 
   /** @throws LockArgumentError if a source is invalid. */
-  constructor({ sources, logins, timeoutMs, warnings, probe, ...shared }: ServerGroupOptions) {
-    this.timeouts = new RefusalWatch(probe, warnings);
+  constructor({ sources, logins, timeoutMs, warnings, probeVote, ...shared }: ServerGroupOptions) {
+    this.timeouts = new RefusalWatch(probeVote, warnings);
     this.timeoutMs = timeoutMs;
     this.majority = Math.floor(sources.length / 2) + 1;
     const common = dedupeWarnings(warnings);

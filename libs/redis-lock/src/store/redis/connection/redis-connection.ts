@@ -53,6 +53,8 @@ export class RedisConnection {
   private readonly sender: BatchingSender;
   private readonly backlog: Backlog;
   private readonly watches: RefusalWatch<Refusal>[] = [];
+  /** The connections from {@link openInbox} that have a socket. */
+  private readonly inboxes = new Set<Redis>();
   /** Follows the refusals of scripts. */
   readonly refusals: RefusalWatch<LockUnavailableError>;
   /** The connections on which this server's locks wait for its replicas. */
@@ -60,7 +62,9 @@ export class RedisConnection {
 
   /** @throws LockArgumentError if the source is invalid. */
   constructor(private readonly options: RedisConnectionOptions) {
-    this.link = new ServerLink(options);
+    // A replica accepts subscribers, so nothing else would make them leave it.
+    const onMoved = (): void => this.inboxes.forEach((inbox) => socketOf(inbox)?.destroy());
+    this.link = new ServerLink({ ...options, onMoved });
     this.redis = this.link.redis;
     const { commandTimeoutMs, replyTimeoutMs = commandTimeoutMs, batching } = options;
     this.backlog = new Backlog(replyTimeoutMs, options.replyTimeoutMs === undefined);
@@ -239,7 +243,10 @@ export class RedisConnection {
   }
 
   openInbox(): Redis {
-    return openRedis(this.options.source, this.options.commandTimeoutMs, true, this.options.login);
+    const inbox = openRedis(this.options.source, this.options.commandTimeoutMs, true, this.options.login);
+    inbox.on('connecting', () => this.inboxes.add(inbox));
+    for (const event of ['close', 'end']) inbox.on(event, () => this.inboxes.delete(inbox));
+    return inbox;
   }
 
   /** Closes the connection to a node that no longer has slots. Waiting callers can retry, and reach another node. */

@@ -9,8 +9,9 @@ const IDLE_MS = { default: 30_000, min: 1_000, max: 7_200_000 };
  * Keeps a NAT, a load balancer or the server from dropping an idle connection, and replaces a connection that was
  * dropped anyway. TCP keep-alive alone isn't enough, because proxies and Redis count only commands as activity.
  * @param limitMs how long the server may take to reply.
+ * @param probeKey a key that never exists. The probe is then a write, which a master that has become a replica refuses.
  */
-export function keepAlive(redis: Redis, limitMs: number): void {
+export function keepAlive(redis: Redis, limitMs: number, probeKey?: string): void {
   const idleMs = Math.min(IDLE_MS.max, Math.max(IDLE_MS.min, Number(redis.options.keepAlive) || IDLE_MS.default));
   // By default, ioredis 5 leaves TCP keep-alive to the system, which waits two hours.
   if (redis.options.keepAlive === 0) redis.options.keepAlive = idleMs;
@@ -23,7 +24,7 @@ export function keepAlive(redis: Redis, limitMs: number): void {
     read = stream.bytesRead;
     if (!isIdle) return;
     // An error reply also proves that the connection is alive.
-    const reply = touch(redis).catch(() => undefined);
+    const reply = touch(redis, probeKey).catch(() => undefined);
     withTimeout(reply, limitMs, () => new Error(`No response for ${limitMs} ms`)).catch((error: Error) =>
       stream.destroy(error),
     );
@@ -37,9 +38,9 @@ export function keepAlive(redis: Redis, limitMs: number): void {
 }
 
 /** Sends a command that changes nothing. PING would need a permission that the locks don't. */
-async function touch(redis: Redis): Promise<unknown> {
+async function touch(redis: Redis, probeKey: string | undefined): Promise<unknown> {
   const subscriber = redis.condition?.subscriber;
-  if (!subscriber) return redis.time();
+  if (!subscriber) return probeKey === undefined ? redis.time() : redis.hdel(probeKey, 'idle');
   const [channel] = subscriber.channels('subscribe');
   return channel === undefined ? redis.ping() : redis.subscribe(channel);
 }

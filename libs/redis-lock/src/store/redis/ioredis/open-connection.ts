@@ -52,6 +52,9 @@ export type RedisClusterSource = RedisClusterNodes | RedisClusterClientLike;
  */
 export type RedisConnectionSource = RedisServerSource | RedisClusterSource;
 
+/** The event that a connection emits before it reconnects because its server is a replica. */
+export const READ_ONLY = 'readOnly';
+
 /** How long a server has for its first reply, in command timeouts. */
 const FIRST_REPLY_TIMEOUTS = 2;
 
@@ -69,6 +72,7 @@ function retryDelay(times: number): number {
  * Opens one of our own connections. It overrides every user option that could break a lock: ioredis queues and resends
  * nothing, keys get no prefix, numbers stay numbers, and a lost server is retried forever, unless `reconnects` is
  * false.
+ * @param probeKey see {@link keepAlive}.
  * @throws LockArgumentError
  */
 export function openRedis(
@@ -76,6 +80,7 @@ export function openRedis(
   commandTimeoutMs: number,
   reconnects = true,
   login?: Login,
+  probeKey?: string,
 ): Redis {
   let droppedSocket: unknown;
   const ours: RedisOptions = {
@@ -103,6 +108,7 @@ export function openRedis(
       // Reconnect once per socket, however many commands it refuses: ioredis adds a listener every time.
       if (!unwrapScriptError(error.message).startsWith('READONLY') || droppedSocket === redis.stream) return false;
       droppedSocket = redis.stream;
+      redis.emit(READ_ONLY);
       return true;
     },
     retryStrategy: reconnects ? retryDelay : () => null,
@@ -114,7 +120,7 @@ export function openRedis(
   const redis = connect(source, ours);
   relaxReadyCheck(redis);
   enforceFirstReplyTimeout(redis, FIRST_REPLY_TIMEOUTS * commandTimeoutMs);
-  keepAlive(redis, Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS));
+  keepAlive(redis, Math.max(FIRST_REPLY_TIMEOUTS * commandTimeoutMs, TLS_MS), probeKey);
   redis.on('error', hidePassword);
   ignoreLateErrors(redis);
   if (login) stayAuthenticated(redis, login);

@@ -11,7 +11,7 @@ import { Outage } from './outage.js';
 import { Reachability } from './reachability.js';
 import { isSelectError, notConnectedError, stillConnectingError, describeSelectError } from '../errors/redis-errors.js';
 import type { Login } from '../ioredis/login.js';
-import { closeRedis, openRedis, type RedisServerSource } from '../ioredis/open-connection.js';
+import { closeRedis, openRedis, READ_ONLY, type RedisServerSource } from '../ioredis/open-connection.js';
 import { ServerClock } from './server-clock.js';
 import { checkServerVersion } from './version-check.js';
 import { warnOncePerSentinel, SENTINEL_DOWN } from '../ioredis/sentinel-connector.js';
@@ -50,10 +50,14 @@ export interface ServerLinkOptions extends Pick<ScriptAdapterOptions, 'prefix' |
   readonly acks?: readonly Ack[];
   /** Whether other servers can grant locks while this one is unreachable. */
   readonly isOneOfMany?: boolean;
+  /** See `keepAlive`. A Cluster needs none, because its slot table names the masters. */
+  readonly probeKey?: string;
   /** Called when the connection breaks. */
   readonly onBroken?: () => void;
   /** Called whenever the server can serve locks again, before waiting callers resume. */
   readonly onReady?: () => void;
+  /** Called when the connection is back, if the address may lead to another server than before. */
+  readonly onMoved?: () => void;
 }
 
 /** Our connection to one Redis. It reconnects whenever it breaks, and knows when the server can serve locks. */
@@ -70,6 +74,8 @@ export class ServerLink {
   private readonly reachability: Reachability;
   /** The callers of {@link untilReady}. Each is told true when the connection is ready, or false if it's closed first. */
   private readonly waiters = new Set<(isReady: boolean) => void>();
+  /** The `run_id` of the last server, '' if it reported none, or `READ_ONLY` if it has become a replica. */
+  private lastServer: string | undefined;
   private prepared = false;
   private retired = false;
   private closed = false;
@@ -80,12 +86,13 @@ export class ServerLink {
     this.ownWarnings = dedupeWarnings(warnings);
     const until = isOneOfMany ? '' : ', so locks cannot be acquired until it is back';
     this.outage = new Outage({ warnings, startMessage: `Redis is unreachable${until}`, endMessage: 'Redis is back.' });
-    this.redis = openRedis(source, commandTimeoutMs, true, options.login);
+    this.redis = openRedis(source, commandTimeoutMs, true, options.login, options.probeKey);
     this.reachability = new Reachability(this.redis, this.outage);
     this.adapter = new ScriptAdapter({ ...options, warnings: options.common ?? this.ownWarnings, call: this.call });
     this.redis.on('connecting', () => (this.unusableReason = undefined));
     this.redis.on('error', (error) => isSelectError(error) && (this.unusableReason = describeSelectError(error)));
     this.redis.on(SENTINEL_DOWN, warnOncePerSentinel(warnings));
+    this.redis.on(READ_ONLY, () => (this.lastServer = READ_ONLY));
     this.redis.on('ready', () => void this.prepare());
     this.redis.on('close', () => this.onClose());
     this.redis.on('end', () => this.onEnd());
@@ -170,6 +177,9 @@ export class ServerLink {
     const handshake = await this.handshakeWhenLoaded(isStale).catch((error: Error) => void stream.destroy(error));
     if (!handshake || isStale()) return;
     this.unusableReason ??= handshake.tooOld;
+    const runId = /^run_id:(\w+)/m.exec(handshake.info)?.[1] ?? '';
+    if (runId !== (this.lastServer ?? runId)) this.options.onMoved?.();
+    this.lastServer = runId;
     this.outage.end();
     this.prepared = true;
     this.resumeWaiters(true);
