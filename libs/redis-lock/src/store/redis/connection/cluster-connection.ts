@@ -152,9 +152,9 @@ export class ClusterConnection implements Servers {
     }
   }
 
-  /** Uses any node that is ready. */
-  async checkPublishPermission(channel: string): Promise<void> {
-    const node = [...this.nodes.values()].find(({ isReady }) => isReady);
+  /** Prefers the inbox's node, which has just replied. Another one may seem ready although it's cut off. */
+  async checkPublishPermission(channel: string, { options: { host, port } }: Redis): Promise<void> {
+    const node = [this.nodes.get(`${host}:${port}`), ...this.nodes.values()].find((each) => each?.isReady);
     if (!node) throw this.unreachableError(channel);
     await node.checkPublishPermission(channel);
   }

@@ -48,7 +48,7 @@ export interface Servers {
    * Publishes an empty message to find out whether publishing to a channel is allowed.
    * @throws the server's error.
    */
-  checkPublishPermission(channel: string): Promise<void>;
+  checkPublishPermission(channel: string, inbox: Redis): Promise<void>;
 
   /**
    * Opens a connection for subscriptions. Returns undefined until a server is known. In a Cluster, where any node will

@@ -85,7 +85,7 @@ export class Subscription {
       // One command per channel, because a server that shards its channels refuses several slots at once.
       const subscribed = Promise.all(channels.map((channel) => redis.subscribe(channel)));
       await withTimeout(subscribed, commandTimeoutMs, () => new Error('no response'));
-      await servers.checkPublishPermission(channels[0]);
+      await servers.checkPublishPermission(channels[0], redis);
       if (!this.closed && generation === this.generation) onOpened?.();
     } catch (error) {
       if (isRefusal(error) && !this.closed) {

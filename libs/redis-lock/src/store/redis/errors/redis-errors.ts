@@ -52,6 +52,8 @@ const KNOWN_ERRORS: readonly KnownError[] = [
   transient(/^MASTERDOWN /, 'Redis lost its master'),
   transient(/^NOREPLICAS /, 'Redis refuses writes because too few replicas are connected'),
   transient(/^OOM /, 'Redis is out of memory', 'raise maxmemory'),
+  // Dragonfly checks each command of a script, even after the first write.
+  { ...transient(/^ERR Out of memory/, 'Redis is out of memory', 'raise maxmemory'), mayHaveRun: true },
   transient(/^MISCONF /, 'Redis refuses writes because it cannot save its data'),
   transient(
     /^ERR max number of clients/,

@@ -19,6 +19,7 @@ interface Internals {
   readonly connecting: boolean;
   readonly options: { readonly sentinelCommandTimeout: number };
   connect(emit: Emit): ReturnType<AbstractConnector['connect']>;
+  check(info: { role?: string }): boolean;
   disconnect(): void;
   resolve(address: Address): Promise<unknown>;
   connectToSentinel(address: Address, options?: object): Redis;
@@ -52,10 +53,19 @@ export class ManagedSentinelConnector extends Base {
     return super.connect(emit);
   }
 
+  /** ioredis drops a server with the wrong role without an error. */
+  override check(info: { role?: string }): boolean {
+    const isAccepted = super.check(info);
+    if (!isAccepted && info.role === 'slave') this.emit('error', new Error('a Sentinel names a replica as the master'));
+    return isAccepted;
+  }
+
   override disconnect(): void {
     super.disconnect();
     this.probe?.stop();
     for (const client of this.clients) client.disconnect();
+    // A client that is between two attempts to connect emits no 'end'.
+    this.clients.clear();
   }
 
   override async resolve(address: Address): Promise<unknown> {
