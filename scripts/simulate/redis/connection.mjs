@@ -103,6 +103,11 @@ export class SimulatedRedis extends EventEmitter {
     return this.#send('publish', [channel, message]);
   }
 
+  /** @param {string} key @param {string} field */
+  hdel(key, field) {
+    return this.#send('hdel', [key, field]);
+  }
+
   ping() {
     return this.#send('ping', []);
   }

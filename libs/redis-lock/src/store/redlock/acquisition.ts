@@ -148,7 +148,7 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
 
   /** Writes the token to a majority, which also tells on how many servers, and for how long, the lock is still ours. */
   private writeBackToken(): void {
-    const writeBack = new TokenWriteBack(this.servers, this.command, this.keys, this.token);
+    const writeBack = this.createWriteBack();
     this.postpone();
     writeBack.start().then(
       (written) => this.obtain(written),
@@ -157,6 +157,10 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
         this.fail(error);
       },
     );
+  }
+
+  private createWriteBack(): TokenWriteBack {
+    return new TokenWriteBack(this.servers, this.command, this.keys, this.token);
   }
 
   private obtain({ remainingMs, nodes: granted }: MajorityGrant): void {
@@ -178,7 +182,7 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
       if (this.servers.resent !== this.resentBefore) this.undoAt(server, token);
       return;
     }
-    if (token !== this.token) return TokenWriteBack.writeTo(server, this.command, this.keys, this.token);
+    if (token !== this.token) return this.createWriteBack().writeTo(server);
     this.grants.push(this.command.leaseMs);
   }
 
@@ -197,12 +201,9 @@ export class Acquisition extends Vote<ServerReply, AcquireReply> {
     }
   }
 
-  /** Repeats only after a lost connection. Otherwise it could follow the member's next attempt, which may keep the token. */
   private undoAt(server: RedisConnection, token: number): void {
-    if (!server.isReady) return this.servers.missed.defer(server, () => this.undoAt(server, token));
     const [lock] = this.keys;
-    server
-      .run(undoScript, this.key, [lock], [formatHold({ member: this.command.member, token })])
-      .catch(() => server.isReady || this.undoAt(server, token));
+    const owner = formatHold({ member: this.command.member, token });
+    this.servers.missed.sendInOrder(server, () => server.run(undoScript, this.key, [lock], [owner]));
   }
 }

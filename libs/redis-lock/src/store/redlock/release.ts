@@ -1,7 +1,7 @@
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ReleaseCommand, ReleaseReply } from '../lock-store.js';
 import type { RedisConnection } from '../redis/connection/redis-connection.js';
-import type { ReleaseCall } from './missed-releases.js';
+import type { ReleaseCall } from './missed-commands.js';
 import type { ServerGroup } from './server-group.js';
 import { Vote } from './vote.js';
 import { releaseScript } from './scripts/release.js';
@@ -30,7 +30,7 @@ export class Release extends Vote<Status, ReleaseReply> {
   }
 
   protected override onServerFailure(server: RedisConnection, error: LockUnavailableError): void {
-    this.servers.missed.add(server, this.call, error);
+    this.servers.missed.addRelease(server, this.call, error);
   }
 
   protected onReply(_: RedisConnection, status: Status): void {

@@ -9,7 +9,7 @@ import { RedisConnection } from '../redis/connection/redis-connection.js';
 import type { Login } from '../redis/ioredis/login.js';
 import type { RedisServerSource } from '../redis/ioredis/open-connection.js';
 import type { Batching } from '../redis/connection/batching-sender.js';
-import { MissedReleases } from './missed-releases.js';
+import { MissedCommands } from './missed-commands.js';
 
 export interface ServerGroupOptions {
   readonly sources: readonly RedisServerSource[];
@@ -34,7 +34,7 @@ export class ServerGroup {
   readonly majority: number;
   readonly timeoutMs: number;
   readonly deadlines = new Deadlines();
-  readonly missed = new MissedReleases();
+  readonly missed = new MissedCommands();
   /** Follows votes that time out, until one is decided. */
   readonly timeouts: RefusalWatch<Refusal>;
 

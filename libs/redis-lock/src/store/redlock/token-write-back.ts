@@ -18,18 +18,18 @@ export class TokenWriteBack extends Vote<number, MajorityGrant> {
     super(servers, command.key);
   }
 
-  /** Writes the token to one server that granted the lock late. */
-  static writeTo(
-    server: RedisConnection,
-    { key, member }: AcquireCommand,
-    keys: readonly string[],
-    token: number,
-  ): void {
-    server.run(tokenScript, key, keys, [member, token]).catch(() => undefined);
+  /** Writes the token to one server. Under another token, its hold could be neither renewed nor released. */
+  writeTo(server: RedisConnection): void {
+    const { key, keys, command, token } = this;
+    this.servers.missed.sendInOrder(server, () => server.run(tokenScript, key, keys, [command.member, token]));
   }
 
   start(): Promise<MajorityGrant> {
     return this.broadcast(tokenScript, this.keys, () => [this.command.member, this.token] as const);
+  }
+
+  protected override onServerFailure(server: RedisConnection): void {
+    if (!server.isReady) this.writeTo(server);
   }
 
   protected onReply(_: RedisConnection, remainingMs: number): void {
