@@ -25,6 +25,8 @@ export class Renewal extends Vote<number, RenewReply> {
     private readonly deps: RedlockDeps,
     private readonly command: RenewCommand,
     private readonly keys: readonly [lock: string, queue: string, fence: string],
+    /** The lease for a server that lacks the lock. */
+    private readonly copyLeaseMs: (majorityMs: number) => number = () => command.leaseMs,
   ) {
     super(deps.servers, command.key);
     this.cancellation = deps.cancellations.watch(command.member);
@@ -64,11 +66,6 @@ export class Renewal extends Vote<number, RenewReply> {
 
   protected override onAllSettled(): void {
     if (this.repairs === 0) this.deps.cancellations.unwatch(this.command.member, this.cancellation);
-  }
-
-  /** The lease for a server that lacks the lock. */
-  protected copyLeaseMs(_majorityMs: number): number {
-    return this.command.leaseMs;
   }
 
   private repair(server: RedisConnection, majorityMs: number): void {

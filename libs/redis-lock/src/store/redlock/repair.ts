@@ -6,18 +6,8 @@ import { Renewal } from './renewal.js';
 /** The pause before each repair, in ms. */
 const PAUSES_MS = [500, 1_000];
 
-/** No reply to PTTL is lower, so the renew script only reads. */
+/** No reply to PTTL is lower, so the renew script only confirms the lock, and a fixed lease stays as it is. */
 const NO_RENEWAL = -2;
-
-/** Confirms that a majority has a lock without extending its lease, and writes it to the servers that lack it. */
-class Repair extends Renewal {
-  private readonly sentAt = time.now();
-
-  /** A copy must not outlast the majority's lease, even if its command takes the whole timeout to arrive. */
-  protected override copyLeaseMs(majorityMs: number): number {
-    return Math.floor(majorityMs - (time.now() - this.sentAt) - this.servers.timeoutMs);
-  }
-}
 
 /**
  * Repairs a new lock that some servers haven't granted, because a rival was there first or they weren't connected. On a
@@ -42,7 +32,10 @@ export function scheduleRepairs(
       if (cancellation.cancelled) return;
       schedule(round + 1);
       if (nodes() === servers.all.length) return;
-      new Repair(deps, { ...hold, leaseMs: NO_RENEWAL }, keys).start().then(
+      const sentAt = time.now();
+      // A copy must not outlast the majority's lease, even if its command takes the whole timeout to arrive.
+      const copyLeaseMs = (ms: number): number => Math.floor(ms - (time.now() - sentAt) - servers.timeoutMs);
+      new Renewal(deps, { ...hold, leaseMs: NO_RENEWAL }, keys, copyLeaseMs).start().then(
         (reply) => reply.status === 'renewed' && (repaired = reply.nodes as () => number),
         () => undefined,
       );

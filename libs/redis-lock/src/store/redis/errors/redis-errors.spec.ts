@@ -37,6 +37,7 @@ describe('toUnavailable', () => {
     ['@user_script: 9: -MISCONF Errors writing to the AOF file', 'cannot save its data', true],
     ['@user_script: 9: -NOREPLICAS Not enough good replicas to write.', 'too few replicas', true],
     ['@user_script: 9: Lua script attempted to access a non local key in a cluster node', 'moved while', true],
+    ['-ERR Out of memory', 'raise maxmemory', true],
     ["-READONLY You can't write against a read only replica.", 'is a replica', true],
     ['user_script:9: no field "READONLY x"', 'refused the command', false],
   ])('unwraps the error of a script: %s', (inner, what, retryable) => {

@@ -64,8 +64,6 @@ export class ManagedSentinelConnector extends Base {
     super.disconnect();
     this.probe?.stop();
     for (const client of this.clients) client.disconnect();
-    // A client that is between two attempts to connect emits no 'end'.
-    this.clients.clear();
   }
 
   override async resolve(address: Address): Promise<unknown> {
@@ -98,7 +96,8 @@ export class ManagedSentinelConnector extends Base {
     ignoreLateErrors(client);
     if (options) keepAlive(client, this.options.sentinelCommandTimeout);
     this.clients.add(client);
-    client.once('end', () => this.clients.delete(client));
+    // Only a listener reconnects. ioredis closes it with the connection, and between two attempts no 'end' follows.
+    for (const event of ['close', 'end']) client.once(event, () => this.clients.delete(client));
     const query = new SentinelQuery(client);
     if (!options) this.query = query;
     else client.on('error', (error) => this.connecting && this.emit(SENTINEL_DOWN, query.unreachableError(error)));
