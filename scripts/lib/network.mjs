@@ -136,6 +136,11 @@ export class Network {
     for (const link of this.#linksWith(replies)) link.frozen = true;
   }
 
+  /** Sends new connections to another server, as a changed DNS name does. @param {number} port */
+  pointAt(port) {
+    this.#targetPort = this.#laterPort = port;
+  }
+
   /** From now on nobody can connect (ECONNREFUSED); connections that are there stay. */
   refuse() {
     this.#server?.close();

@@ -21,7 +21,7 @@ describeWithRedisServer('Idle connections', () => {
     await ask(server, 'CONFIG', 'RESETSTAT');
     const calls = async (name: string): Promise<number> =>
       Number(new RegExp(`_${name}:calls=(\\d+)`).exec(String(await ask(server, 'INFO', 'commandstats')))?.[1]);
-    await waitFor(async () => (await calls('time')) >= 2 && (await calls('subscribe')) >= 2);
+    await waitFor(async () => (await calls('hdel')) >= 2 && (await calls('subscribe')) >= 2);
     expect([await calls('auth'), await calls('hello')]).toEqual([NaN, NaN]);
     expect(await refusals([server])).toEqual([]);
   });
@@ -33,7 +33,7 @@ describeWithRedisServer('Idle connections', () => {
     const subscribers = async (): Promise<string[]> =>
       String(await fixture.redis.client('LIST', 'TYPE', 'PUBSUB')).match(/^id=\d+/gm) ?? [];
     const first = await waitFor(async () => (await subscribers())[0]);
-    await waitFor(async () => String(await fixture.redis.client('LIST')).includes('cmd=time'));
+    await waitFor(async () => String(await fixture.redis.client('LIST')).includes('cmd=hdel'));
     network.freeze();
     await fixture.redis.config('RESETSTAT');
     // A subscription starts over until the connection for commands is back too, and has confirmed it.

@@ -33,7 +33,7 @@ describeWithRedisServer('The undocumented members that the library uses', () => 
 
     test('for Sentinels', () => {
       const options = { sentinels: [{ host: '127.0.0.1', port: fixture.server.port }], name: 'locks' };
-      const members = { resolve: method, connectToSentinel: method, connecting: false, options };
+      const members = { check: method, resolve: method, connectToSentinel: method, connecting: false, options };
       expect(new SentinelConnector(options)).toMatchObject(members);
     });
 

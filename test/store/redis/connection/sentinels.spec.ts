@@ -3,6 +3,9 @@ import type { LockClientOptions } from 'nestjs-redis-lock';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
+import { openRedis } from '../../../../libs/redis-lock/src/store/redis/ioredis/open-connection.js';
+import { SENTINEL_DOWN } from '../../../../libs/redis-lock/src/store/redis/ioredis/sentinel-connector.js';
+import { askPatiently } from '../../../../scripts/lib/topologies/ask.mjs';
 import { startSentinelGroup } from '../../../../scripts/lib/topologies/index.mjs';
 import { LockFixture } from '../../../support/lock-fixture.js';
 import { connected } from '../../../support/connected.js';
@@ -108,6 +111,19 @@ describeWithRedisServer('Sentinels that do not reply', () => {
       expect(onConsole).not.toHaveBeenCalled();
     });
 
+    test('is down, reconnecting keeps none of its clients', async () => {
+      const sentinels = [...group.connection.sentinels, { host: '127.0.0.1', port: NOBODY }];
+      const redis = openRedis({ ...group.connection, sentinels }, 10_000);
+      fixture.closeLater(() => redis.disconnect());
+      const { clients } = Reflect.get(redis, 'connector') as { clients: Set<unknown> };
+      for (let round = 0; round < 3; round++) {
+        if (round > 0) redis.stream.destroy();
+        await Promise.all([once(redis, 'ready'), once(redis, SENTINEL_DOWN)]);
+      }
+      await waitFor(() => clients.size <= sentinels.length);
+      expect(redis.status).toBe('ready');
+    });
+
     test('hangs, the next one is tried, and one warning names it', async () => {
       const [hanging, ...others] = group.sentinels;
       hanging?.pause();
@@ -121,6 +137,27 @@ describeWithRedisServer('Sentinels that do not reply', () => {
         ),
       ]);
     });
+  });
+});
+
+describeWithRedisServer('A Sentinel that names a replica', () => {
+  const fixture = LockFixture.use();
+
+  test('is logged once, and so is the recovery', async () => {
+    const group = await startSentinelGroup({ replicas: 1, sentinels: 1, downAfterMs: 600_000 });
+    fixture.closeLater(group.stop);
+    const master = await group.currentMaster();
+    await askPatiently(master, 'REPLICAOF', '127.0.0.1', fixture.server.port);
+    const client = fixture.client({ connection: group.connection, commandTimeout: '2s' });
+    await waitFor(() => fixture.warnings.length > 0);
+    const error = await rejection(client.acquire('order', { wait: 0 }));
+    expect(error).toHaveProperty('message', expect.stringContaining('names a replica'));
+    await askPatiently(master, 'REPLICAOF', 'NO', 'ONE');
+    await connected(client);
+    expect(fixture.warnings).toEqual([
+      expect.stringMatching(/REDIS_UNREACHABLE.*names a replica/),
+      expect.stringContaining('REDIS_RECOVERED'),
+    ]);
   });
 });
 

@@ -3,6 +3,8 @@ import { Cluster } from 'ioredis';
 import { LockUnavailableError } from 'nestjs-redis-lock';
 import { storeContract, type StoreUnderTest } from 'nestjs-redis-lock/testing';
 import { ClusterConnection } from '../../../../libs/redis-lock/src/store/redis/connection/cluster-connection.js';
+import { Subscription } from '../../../../libs/redis-lock/src/store/redis/connection/subscription.js';
+import { time } from '../../../../libs/redis-lock/src/shared/time.js';
 import { physicalKey } from '../../../../libs/redis-lock/src/store/redis/physical-key.js';
 import { RedisLockStore } from '../../../../libs/redis-lock/src/store/redis/redis.store.js';
 import { renewScript } from '../../../../libs/redis-lock/src/store/redis/scripts/renew.js';
@@ -39,6 +41,29 @@ describeWithRedisServer('A Cluster', () => {
     }
     expect((await fixture.redisKeys()).filter((name) => !name.startsWith(`${fixture.prefix}:fence:{`))).toEqual([]);
     expect(fixture.warnings).toEqual([]);
+  });
+
+  test("checks the permission to publish on the inbox's node, so that no other node can delay it", async () => {
+    const source = { cluster: fixture.cluster.seeds };
+    const servers = new ClusterConnection({ source, commandTimeoutMs: 10_000, scripts: [], warnings: { warn() {} } });
+    fixture.closeLater(async () => servers.close());
+    await waitFor(() => servers.lockServers().filter(({ server }) => server.isReady).length === 3);
+    const random = jest.spyOn(time, 'random').mockReturnValue(0.99);
+    const isOpen = deferred();
+    const subscription = new Subscription({
+      servers,
+      commandTimeoutMs: 10_000,
+      channels: ['inbox'],
+      onMessage() {},
+      onRefused() {},
+      onOpened: () => isOpen.resolve(),
+    });
+    fixture.closeLater(async () => subscription.close());
+    const checks = servers.lockServers().map(({ server }) => jest.spyOn(server, 'checkPublishPermission'));
+    subscription.open();
+    random.mockRestore();
+    await isOpen.promise;
+    expect(checks.map(({ mock }) => mock.calls.length)).toEqual([0, 0, 1]);
   });
 
   test('has one counter per slot, however many locks the slot has', async () => {
