@@ -101,6 +101,11 @@ const FAULTS = {
     return `${server.machine.name} stops for ${ms(share * LONGEST.serverStop)}`;
   },
   'server restarts': (world, { pick, share }) => restart(world, serverOf(world, pick), share * LONGEST.serverDown),
+  'server dies'(world, { pick }) {
+    const server = serverOf(world, pick);
+    goDown(world, server);
+    return `${server.machine.name} goes down for good`;
+  },
   'server refuses'(world, { pick, share, refusal }) {
     const server = serverOf(world, pick);
     if (server.refusal) return `${server.machine.name} refuses writes already`;

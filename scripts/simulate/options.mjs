@@ -5,7 +5,8 @@ export const USAGE = `npm run simulate -- [--topology ${TOPOLOGIES.join('|')}] [
   --seed     the first seed; the others follow it
   --seeds    how many, if not as many as there is time for
   --calls    mixed: callers combine options at random, and the order and duration of waits are checked
-  --ticks    plays at least this many ticks of a scheduled task instead of callers, however long that takes
+  --ticks    plays at least this many ticks of a scheduled task instead of callers, however long that takes;
+             on a single server, or with --topology redlock
   --plan     prints the trace of a plan that was printed before
   --library  the folder of another build of the library`;
 
@@ -24,8 +25,8 @@ export function readOptions(args) {
     calls: {},
     library: {},
   });
-  if (ticks !== undefined && (topology ?? 'single') !== 'single') {
-    throw new UsageError('--ticks simulates a single server: leave out --topology');
+  if (ticks !== undefined && topology === 'memory') {
+    throw new UsageError('--ticks needs Redis: use --topology single or redlock');
   }
   if (calls === 'mixed' && (ticks !== undefined || topology === 'redlock')) {
     throw new UsageError('--calls mixed needs a queue and callers: leave out --topology redlock and --ticks');

@@ -66,7 +66,7 @@ const CYCLE = 8;
  *
  * @typedef {object} Fault
  * @property {number} at in ms
- * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server refuses' | import('./tampering.mjs').Tampering} kind
+ * @property {typeof FAULTS[number] | 'deployment' | 'outage' | 'server dies' | 'server refuses' | import('./tampering.mjs').Tampering} kind
  * @property {import('../lib/campaign/refusals.mjs').Refusal} [refusal] what a server that refuses replies
  * @property {number} pick whom it hits, from 0 to 1
  * @property {number} share of the longest time that it may take, from 0 to 1
@@ -75,6 +75,7 @@ const CYCLE = 8;
  * @property {number} seed
  * @property {Topology} topology
  * @property {number} ms how long callers begin something new, in ms
+ * @property {number} [servers] replaces the topology's usual number
  * @property {number} clients
  * @property {number} callers of each client
  * @property {number} keys
@@ -87,6 +88,7 @@ const CYCLE = 8;
  * @property {number} aheadMs how far the counter of the tokens is ahead of the servers' clocks, as after a failover
  * @property {Fault[]} faults
  * @property {import('./tasks/plan.mjs').TaskPlan} [task]
+ * @property {import('./tasks/plan.mjs').RedlockTaskPlan} [redlockTask]
  * @property {import('./tasks/deployment-plan.mjs').DeploymentPlan} [deployments]
  * @property {import('./mixed/plan.mjs').MixedPlan} [mixed]
  */

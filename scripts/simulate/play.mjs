@@ -3,6 +3,7 @@ import { heal, inject } from './faults.mjs';
 import { describe, Violation } from './ledger.mjs';
 import { MixedWorld } from './mixed/mixed-world.mjs';
 import { DeploymentWorld } from './tasks/deployment-world.mjs';
+import { RedlockTaskWorld } from './tasks/redlock-world.mjs';
 import { TaskWorld } from './tasks/task-world.mjs';
 
 /** How long callers may take to finish once nothing is broken any more, in ms: more than the longest wait. */
@@ -40,7 +41,9 @@ export async function play(library, plan, records) {
     for (let number = 0; number < plan.clients; number++) world.startNode();
     inject(world);
     await scheduler.run(plan.ms, isBroken);
-    if (world instanceof TaskWorld || world instanceof DeploymentWorld) ticks = await world.settle();
+    if (world instanceof TaskWorld || world instanceof DeploymentWorld || world instanceof RedlockTaskWorld) {
+      ticks = await world.settle();
+    }
     if (!isBroken()) await finish(world);
     // Node reports what nobody has handled when it has nothing else to do.
     await new Promise((resolve) => setImmediate(resolve));
@@ -52,9 +55,10 @@ export async function play(library, plan, records) {
 }
 
 /** @param {import('./plan.mjs').Plan} plan @returns {typeof World} */
-function worldOf({ deployments, task, mixed }) {
+function worldOf({ deployments, task, redlockTask, mixed }) {
   if (deployments) return DeploymentWorld;
   if (task) return TaskWorld;
+  if (redlockTask) return RedlockTaskWorld;
   return mixed ? MixedWorld : World;
 }
 
@@ -98,7 +102,7 @@ async function finish(world) {
 function checkNoKeys(world) {
   const { scheduler, store, home } = world;
   for (const { machine, data } of world.servers.map((server) => (server.tick(scheduler.now), server))) {
-    const left = data.keys().filter((key) => !/:fence$|:answer/.test(key));
+    const left = data.keys().filter((key) => !/:fence$|:answer|:runs}:trace$/.test(key));
     if (left.length > 0) world.violated(new Violation('left behind', `${left.join(', ')} on ${machine.name}`));
   }
   if (!home) return;

@@ -4,7 +4,7 @@ import { mixedPlanOf } from './mixed/plan.mjs';
 import { parsePlan, planOf } from './plan.mjs';
 import { play } from './play.mjs';
 import { shrink } from './shrink.mjs';
-import { taskPlanOf } from './tasks/plan.mjs';
+import { redlockTaskPlanOf, taskPlanOf } from './tasks/plan.mjs';
 
 /**
  * @typedef {import('./library.mjs').Library} Library
@@ -48,10 +48,11 @@ async function search({ library, seed, ms, seeds = Infinity, ticks, calls, topol
   const cpu = process.cpuUsage();
   /** @type {Found} */
   const found = { seeds: 0, acquired: 0, ticks: [], cpuMs: 0, history: 0 };
+  const tickPlanOf = topology === 'redlock' ? redlockTaskPlanOf : taskPlanOf;
   const goesOn = (/** @type {number} */ elapsed) => (ticks ? found.ticks.length < ticks : elapsed < ms);
   for (let elapsed = 0, saysAt = SAYS_MS; goesOn(elapsed) && found.seeds < seeds && !found.broken;) {
     const next = (seed + found.seeds++) % 2 ** 32;
-    const plan = ticks ? taskPlanOf(next) : (calls === 'mixed' ? mixedPlanOf : planOf)(next, topology);
+    const plan = ticks ? tickPlanOf(next) : (calls === 'mixed' ? mixedPlanOf : planOf)(next, topology);
     const { acquired, digest, violations, ticks: results } = await play(library, plan);
     found.ticks.push(...results);
     found.acquired += acquired;
@@ -111,7 +112,7 @@ async function explain(library, { plan, kind }, said) {
   const smallest = await shrink(library, plan, kind);
   await replay(library, smallest, said);
   said(`This trace again: npm run simulate -- --plan '${JSON.stringify(smallest)}'`);
-  const mode = (plan.task ?? plan.deployments) ? '--ticks 1' : `--topology ${plan.topology}`;
+  const mode = `--topology ${plan.topology}${(plan.task ?? plan.deployments ?? plan.redlockTask) ? ' --ticks 1' : ''}`;
   said(
     `The whole of it: npm run simulate -- --seed ${plan.seed} --seeds 1 ${mode}${plan.mixed ? ' --calls mixed' : ''}`,
   );

@@ -9,10 +9,18 @@ import { deploymentPlanOf } from './deployment-plan.mjs';
  * @property {number} throws the share of runs that throw
  * @property {{ ttl: number, catchUp?: number, attempts?: number }} options
  * @property {{ at: number, kind: (typeof ACTIONS)[number], pick: number, share: number }[]} actions of whoever is on call
+ *
+ * @typedef {object} RedlockTaskPlan likewise on Redlock
+ * @property {'cron' | 'interval'} kind
+ * @property {number} period
+ * @property {number} workMs how long a run takes at most
+ * @property {number} delayMs the longest fixed delay between a node and a server, each way
  */
 
 /** The ticks of one seed. */
 const TICKS = 50;
+
+const NO_CALLERS = { callers: 0, keys: 0, operations: [], ttls: [] };
 
 /** Redis keeps its data through all of these: a task whose record is lost promises nothing. */
 const FAULTS = /** @type {const} */ ([
@@ -39,7 +47,7 @@ const ACTIONS = /** @type {const} */ (['pause', 'pause until', 'resume', 'resume
  */
 export function taskPlanOf(seed) {
   const random = randomOf(seed ^ 0x71c5);
-  const base = { ...planOf(seed, 'single'), callers: 0, keys: 0, operations: [], ttls: [] };
+  const base = { ...planOf(seed, 'single'), ...NO_CALLERS };
   if (seed % 3 === 0) {
     const clients = 1 + Math.floor(random() * 3);
     const deployments = deploymentPlanOf(random, clients);
@@ -88,5 +96,50 @@ export function taskPlanOf(seed) {
     slowMs,
     faults: faults.sort((one, other) => one.at - other.at),
     task: { period, workMs, throws, options, actions: actions.sort((one, other) => one.at - other.at) },
+  };
+}
+
+/**
+ * The plan of a seed whose nodes fire a task together on Redlock, which splits votes. At most a minority of the servers
+ * dies, and a round trip takes about half of `nodeTimeout` at most, so no fault excuses a dropped tick.
+ *
+ * @param {number} seed
+ * @returns {import('../plan.mjs').Plan}
+ */
+export function redlockTaskPlanOf(seed) {
+  const random = randomOf(seed ^ 0x71c5);
+  /** @template const T @param {readonly T[]} values */
+  const oneOf = (values) => /** @type {T} */ (values[Math.floor(random() * values.length)]);
+  const [servers, period] = [oneOf([3, 5]), oneOf([2_000, 10_000])];
+  const faults = Array.from({ length: Math.floor((random() * (servers + 1)) / 2) }, () => ({
+    at: oneOf([0, Math.floor(random() * TICKS) * period + random() * oneOf([40, period])]),
+    kind: /** @type {const} */ ('server dies'),
+    pick: random(),
+    share: 1,
+  }));
+  const [kind, workMs, delayMs] = [oneOf(['cron', 'interval']), oneOf([5, 1_000, 5_000]), oneOf([0, 2, 8])];
+  return {
+    ...planOf(seed, 'redlock'),
+    ...NO_CALLERS,
+    ms: TICKS * period,
+    servers,
+    clients: oneOf([2, 3, 4, 5]),
+    slow: 1,
+    slowMs: oneOf([0, 1, 4]),
+    clockError: oneOf([0, 0.001]),
+    // A cooldown counts from the time in the token, so a token that is ahead lengthens it, and an interval skips a tick.
+    aheadMs: 0,
+    faults: faults.sort((one, other) => one.at - other.at),
+    redlockTask: { kind, period, workMs, delayMs },
+  };
+}
+
+/** The `cronTime` of a job that fires at each multiple of a period. @param {number} period in ms */
+export function cronTimeOf(period) {
+  const after = (/** @type {Date} */ start) => (Math.floor(start.getTime() / period) + 1) * period;
+  return {
+    source: `every ${period} ms`,
+    timeZone: 'UTC',
+    getNextDateFrom: (/** @type {Date} */ start) => ({ toMillis: () => after(start) }),
   };
 }

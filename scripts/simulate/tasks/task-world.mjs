@@ -1,6 +1,7 @@
 import { heal } from '../faults.mjs';
 import { ALONE, describe, isStillOurs, Violation } from '../ledger.mjs';
 import { EPOCH_MS, World } from '../world/world.mjs';
+import { cronTimeOf } from './plan.mjs';
 import { TickLedger } from './tick-ledger.mjs';
 
 /** @typedef {import('../world/world.mjs').Node} Node */
@@ -99,11 +100,7 @@ export class TaskWorld extends World {
     const isActive = () => !this.isOver && this.nodes.includes(node);
     const isOn = () => isActive() && this.scheduler.now >= this.#offUntil;
     const job = {
-      cronTime: {
-        source: `every ${period} ms`,
-        timeZone: 'UTC',
-        getNextDateFrom: (/** @type {Date} */ start) => ({ toMillis: () => after(start.getTime()) }),
-      },
+      cronTime: cronTimeOf(period),
       get isActive() {
         return isOn();
       },

@@ -26,6 +26,8 @@ export class Network {
   lateGrants = 0;
   /** What is added to every round trip, in ms. */
   latencyMs = 0;
+  /** What is added each way between a client and a server, in ms. @type {Map<Machine, Map<RedisServer, number>>} */
+  delays = new Map();
   /** @type {Set<(line: Line, to: Machine) => boolean>} */
   #partitions = new Set();
   /** What waits for a partition to end, in order. @type {{ line: Line, to: Machine, arrived: () => void }[]} */
@@ -47,10 +49,11 @@ export class Network {
     return new Line(this, machine, server);
   }
 
-  /** When something arrives that is sent now, behind what was sent before. @param {number} before */
-  arrival(before) {
+  /** When something arrives that is sent now, behind what was sent before. @param {Line} line @param {number} before */
+  arrival({ machine, server }, before) {
     const { random, slow } = this;
     let ms = this.latencyMs / 2 + TRIP_MS.min + random() * (TRIP_MS.max - TRIP_MS.min);
+    ms += this.delays.get(machine)?.get(server) ?? 0;
     if (slow.share > 0 && random() < slow.share) ms += random() * slow.ms;
     return Math.max(before, this.scheduler.now + ms);
   }
@@ -177,14 +180,14 @@ export class Line {
   /** @param {() => void} arrived */
   #toServer(arrived) {
     const { network } = this;
-    this.#up = network.arrival(Math.max(this.#up, this.heldUntil));
+    this.#up = network.arrival(this, Math.max(this.#up, this.heldUntil));
     network.deliver(this, this.server.machine, this.#up, arrived);
   }
 
   /** @param {() => void} arrived */
   #toClient(arrived) {
     const { network } = this;
-    this.#down = network.arrival(Math.max(this.#down, this.heldUntil));
+    this.#down = network.arrival(this, Math.max(this.#down, this.heldUntil));
     network.deliver(this, this.machine, this.#down, () => {
       if (this.isOpen) arrived();
     });

@@ -77,7 +77,7 @@ export class World {
     this.scheduler.failed = (error) => this.violated(new Violation('uncaught', describe(error)));
     this.uninstall = install(library.time, this.scheduler, this.random);
     this.servers = Array.from(
-      { length: SERVERS[plan.topology] },
+      { length: plan.servers ?? SERVERS[plan.topology] },
       (_, index) => new RedisServer(this.newMachine(`server ${index + 1}`)),
     );
     /** Where all clients are that share a store in memory. */

@@ -23,7 +23,7 @@ describe('The options of a simulation', () => {
     [['--topology', 'ring'], '--topology is "ring"'],
     [['--seeds', '0'], '--seeds is "0"'],
     [['--ticks', 'many'], '--ticks is "many"'],
-    [['--ticks', '9', '--topology', 'redlock'], 'leave out --topology'],
+    [['--ticks', '9', '--topology', 'memory'], 'use --topology single or redlock'],
     [['--calls', 'odd'], '--calls is "odd"'],
     [['--calls', 'mixed', '--topology', 'redlock'], 'needs a queue'],
     [['--plan', '{}'], '--plan must be a plan'],

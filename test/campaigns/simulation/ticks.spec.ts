@@ -9,9 +9,9 @@ async function simulateTicks(seed: number, ...args: string[]): Promise<Outcome> 
 }
 
 /** The exit code and the broken rules of a library with a fault. */
-async function simulateWith(patch: Patch, seed = 1): Promise<unknown[]> {
+async function simulateWith(patch: Patch, seed = 1, ...args: string[]): Promise<unknown[]> {
   const copy = await PatchedCopy.make([patch]);
-  const { code, figures } = await simulateTicks(seed, '--library', copy.folder);
+  const { code, figures } = await simulateTicks(seed, '--library', copy.folder, ...args);
   await copy.remove();
   return [code, figures['broken rules']?.details];
 }
@@ -78,4 +78,21 @@ describe('The simulation of a scheduled task', () => {
     },
     600_000,
   );
+});
+
+describe('The simulation of a scheduled task on Redlock', () => {
+  const redlock = ['--topology', 'redlock'];
+
+  test('runs each of 3,000 ticks once, unless a run is in the way', async () => {
+    const { code, err, figures } = await simulateTicks(CAMPAIGN_SEED, ...redlock);
+    expect({ code, err, broken: figures['broken rules']?.details }).toEqual({ code: 0, err: '', broken: [] });
+    expect(figures['ticks']?.value).toBe(3_000);
+    expect(figures['completed, cron']?.value).toBeGreaterThan(0);
+    expect(figures['completed, interval']?.value).toBeGreaterThan(0);
+  }, 600_000);
+
+  test('fails if a server that is down counts for the holder after a split vote', async () => {
+    const patch = { find: '!state.isPresumed', put: 'true' };
+    expect(await simulateWith(patch, 1, ...redlock)).toEqual([1, [expect.stringMatching(/: dropped: /)]]);
+  }, 600_000);
 });

@@ -1,0 +1,78 @@
+import { ALONE, Violation } from '../ledger.mjs';
+import { EPOCH_MS, World } from '../world/world.mjs';
+import { cronTimeOf } from './plan.mjs';
+
+/** @typedef {import('../world/world.mjs').Node} Node */
+
+const NAME = 'export';
+
+/** How much earlier or later than its work a run can have the lock, in ms: the default `nodeTimeout`. */
+const SLACK_MS = 50;
+
+/** By then, the last tick has been retried and its run has ended, in ms. */
+const SETTLE_MS = 30_000;
+
+/** A world whose nodes fire one task at the same moments. Redlock keeps no task record, so only the runs are judged. */
+export class RedlockTaskWorld extends World {
+  #task = /** @type {import('./plan.mjs').RedlockTaskPlan} */ (this.plan.redlockTask);
+  #cooldownMs = this.#task.kind === 'interval' ? 0.9 * this.#task.period : 0;
+
+  /** Like the times of the runs, these are in ms since the world began. */
+  #ticks = Array.from({ length: this.plan.ms / this.#task.period }, (_, index) => (index + 1) * this.#task.period);
+
+  /** @type {{ tick: number, start: number, end: number }[]} */
+  #runs = [];
+
+  /** @override @param {Node} node */
+  begin(node) {
+    const delays = new Map(this.servers.map((server) => [server, this.random() * this.#task.delayMs]));
+    this.network.delays.set(node.machine, delays);
+    void this.#schedule(node);
+  }
+
+  /** Returns the result of each tick. */
+  async settle() {
+    await this.scheduler.run(this.plan.ms + SETTLE_MS, () => this.violations.length > 0);
+    if (this.violations.length > 0) return [];
+    return this.#ticks.map((tick) => {
+      const last = this.#runs.findLast((run) => run.tick <= tick);
+      if (last?.tick === tick) return `completed, ${this.#task.kind}`;
+      if (last && tick < last.end + SLACK_MS) return 'overlapped';
+      if (last && tick < last.start + this.#cooldownMs + SLACK_MS) return 'in the cooldown of a late run';
+      this.violated(new Violation('dropped', `no node ran the ${this.#task.kind} tick at ${tick} ms`));
+      return 'dropped';
+    });
+  }
+
+  /** Nodes that start together fire an interval together too. @param {Node} node */
+  async #schedule(node) {
+    const { kind, period } = this.#task;
+    const now = () => this.library.time.wallNow() - EPOCH_MS;
+    const job = { cronTime: cronTimeOf(period), isActive: true };
+    const work = async (/** @type {number} */ tick) => this.#work(node, tick);
+    const guarded = node.client.guard(NAME, work, kind === 'cron' ? { job: () => job } : { every: period });
+    for (const tick of this.#ticks) {
+      while (now() < tick) await this.sleep(tick - now());
+      // A majority always answers in time, so a rejection breaks the rule against unhandled ones.
+      void guarded.call(kind === 'cron' ? job : undefined, tick);
+    }
+    job.isActive = false;
+  }
+
+  /** @param {Node} node @param {number} tick */
+  async #work({ name, machine }, tick) {
+    const who = `${name}, ${this.#task.kind} tick at ${tick} ms`;
+    const run = { tick, start: this.scheduler.now, end: Infinity };
+    this.note(tick, () => `${who} begins`);
+    const twin = this.#runs.find((other) =>
+      this.#task.kind === 'cron' ? other.tick === tick : run.start < other.start + this.#cooldownMs - SLACK_MS,
+    );
+    if (twin) this.violated(new Violation('twice', `${who} repeats the run from ${twin.start.toFixed(0)} ms`));
+    this.#runs.push(run);
+    const token = this.library.currentLock().fencingToken;
+    const section = this.ledger.enter({ key: NAME, who, machine, token, ...ALONE, isHeld: () => true });
+    await this.sleep(this.random() * this.#task.workMs);
+    this.ledger.leave(section);
+    run.end = this.scheduler.now;
+  }
+}
