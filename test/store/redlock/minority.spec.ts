@@ -58,23 +58,40 @@ describe('A lock that starts on a bare majority', () => {
     await fixture.expectNothingLeft();
   });
 
-  test('is not restored once its majority is gone', async () => {
+  test('is neither restored nor released under its holder once its majority is gone', async () => {
     const client = await connectedClient();
     await occupy(0, 'order', 100);
     await client.acquire('order');
     await server(1).redis.del(fixture.redisKey('order'));
     await fixture.sleep(2_000);
-    expect(await fixture.client().tryRun('order', () => 1)).toMatchObject({ ran: true });
+    const copies = await Promise.all(fixture.servers.map(async ({ redis }) => redis.exists(fixture.redisKey('order'))));
+    expect(copies).toEqual([0, 0, 1]);
+  });
+
+  test('extends a copy that is just being written, and without fencing writes no counter', async () => {
+    const client = fixture.client({ fencing: false });
+    await fixture.sleep(100);
+    fixture.latency = 20;
+    await occupy(0, 'order', 100);
+    const lock = await client.acquire('order', { ttl: '3s', renew: false });
+    await fixture.sleep(508);
+    await lock.extend('1m');
+    await fixture.sleep(5_000);
+    expect(await fixture.redis.keys('*')).toEqual([fixture.redisKey('order')]);
   });
 });
 
-test('A lock that all servers have granted costs no further command', async () => {
-  const client = await connectedClient();
-  const log = await fixture.commandLog();
-  await client.acquire('order');
-  await fixture.sleep(2_000);
-  expect(await log.ofKey(fixture.redisKey('order'))).toHaveLength(1);
-});
+test.each([true, false])(
+  'A lock that all reachable servers have costs no further command (all up: %s)',
+  async (isUp) => {
+    server(2).isUp = isUp;
+    const client = await connectedClient();
+    const log = await fixture.commandLog();
+    await client.acquire('order');
+    await fixture.sleep(2_000);
+    expect(await log.ofKey(fixture.redisKey('order'))).toHaveLength(1);
+  },
+);
 
 describe('A server that goes down just after it has granted a lock keeps nothing', () => {
   test.each<[string, () => Promise<unknown>, boolean]>([

@@ -3,7 +3,10 @@ import type { RedisConnection } from '../redis/connection/redis-connection.js';
 import { releaseScript } from './scripts/release.js';
 
 /** How many commands are kept for each server. The earliest matter, since an unreachable server grants no new locks. */
-const MAX_PER_SERVER = 1_000;
+const MAX_PER_SERVER = 2_000;
+
+/** The rest is for releases, which a burst of failed attempts must not crowd out. */
+const MAX_IN_ORDER = 1_000;
 
 /** One call of the release script. It's safe to repeat at any time, because a member's name is never used again. */
 export interface ReleaseCall {
@@ -21,7 +24,7 @@ export class MissedCommands {
 
   addRelease(server: RedisConnection, call: ReleaseCall, { retryable }: LockUnavailableError): void {
     if (!retryable) return;
-    this.defer(server, async () =>
+    this.defer(server, MAX_PER_SERVER, async () =>
       server
         .run(releaseScript, call.key, call.keys, call.args)
         .catch((error: LockUnavailableError) => this.addRelease(server, call, error)),
@@ -35,7 +38,7 @@ export class MissedCommands {
   sendInOrder(server: RedisConnection, run: () => Promise<unknown>): void {
     const again = (): void => this.sendInOrder(server, run);
     if (server.isReady) run().catch(() => server.isReady || again());
-    else this.defer(server, again);
+    else this.defer(server, MAX_IN_ORDER, again);
   }
 
   /** Call this when a server is ready again. */
@@ -45,9 +48,9 @@ export class MissedCommands {
     for (const send of missed) send();
   }
 
-  private defer(server: RedisConnection, send: () => unknown): void {
+  private defer(server: RedisConnection, limit: number, send: () => unknown): void {
     const missed = this.byServer.get(server) ?? [];
-    if (missed.length < MAX_PER_SERVER) missed.push(send);
+    if (missed.length < limit) missed.push(send);
     this.byServer.set(server, missed);
   }
 }

@@ -10,6 +10,9 @@ import { renewScript } from './scripts/renew.js';
 import { undoScript } from './scripts/undo.js';
 import type { Cancellation } from './cancellations.js';
 
+/** As a lease, this makes the renew script change nothing, because no reply to PTTL is lower. */
+export const CONFIRM_ONLY = -2;
+
 /**
  * Extends a lease on a majority of the servers that still have it. A server that lacks the lock, because it restarted
  * or never granted it, is repaired if the key is free there. That doesn't count for this renewal, but helps the next.
@@ -56,7 +59,8 @@ export class Renewal extends Vote<number, RenewReply> {
       for (const server of this.gone) this.repair(server, granted.remainingMs);
       this.settle({ status: 'renewed', ...granted });
     } else if (this.rulesOutMajority(this.gone.length)) {
-      this.releaseRemainder();
+      // A mere confirmation doesn't reach the holder, whose work goes on.
+      if (this.command.leaseMs !== CONFIRM_ONLY) this.releaseRemainder();
       this.settle({ status: 'gone' });
     } else if (this.grants.length + this.gone.length + missing >= all.length) {
       const what = `only ${this.grants.length} of ${all.length} nodes have renewed it, ${majority} are needed`;
@@ -75,10 +79,13 @@ export class Renewal extends Vote<number, RenewReply> {
     const [lock] = this.keys;
     this.repairs++;
     const notAfter = server.clock.timeAfter(this.servers.timeoutMs);
-    const repaired = server.run(acquireScript, this.key, this.keys, [member, String(token), String(leaseMs), notAfter]);
+    const keys = this.deps.fencing ? this.keys : this.keys.slice(0, 2);
+    const repaired = server.run(acquireScript, this.key, keys, [member, String(token), String(leaseMs), notAfter]);
     repaired
       .then(
-        ({ status }) => {
+        ({ status }): unknown => {
+          // Another repair has just written a copy, perhaps with a shorter lease.
+          if (status === 'own') return server.run(renewScript, this.key, [lock], [this.owner, this.command.leaseMs]);
           if (status !== 'granted') return;
           if (this.cancellation.cancelled) return server.run(undoScript, this.key, [lock], [this.owner]);
           this.grants.push(leaseMs);

@@ -1,13 +1,10 @@
 import { time } from '../../shared/time.js';
 import type { RenewCommand } from '../lock-store.js';
 import type { RedlockDeps } from './redlock-deps.js';
-import { Renewal } from './renewal.js';
+import { CONFIRM_ONLY, Renewal } from './renewal.js';
 
 /** The pause before each repair, in ms. */
 const PAUSES_MS = [500, 1_000];
-
-/** No reply to PTTL is lower, so the renew script only confirms the lock, and a fixed lease stays as it is. */
-const NO_RENEWAL = -2;
 
 /**
  * Repairs a new lock that some servers haven't granted, because a rival was there first or they weren't connected. On a
@@ -31,11 +28,11 @@ export function scheduleRepairs(
     cancellation.nextRepair = servers.deadlines.schedule(pauseMs, () => {
       if (cancellation.cancelled) return;
       schedule(round + 1);
-      if (nodes() === servers.all.length) return;
+      if (nodes() >= servers.all.filter(({ isReady }) => isReady).length) return;
       const sentAt = time.now();
       // A copy must not outlast the majority's lease, even if its command takes the whole timeout to arrive.
       const copyLeaseMs = (ms: number): number => Math.floor(ms - (time.now() - sentAt) - servers.timeoutMs);
-      new Renewal(deps, { ...hold, leaseMs: NO_RENEWAL }, keys, copyLeaseMs).start().then(
+      new Renewal(deps, { ...hold, leaseMs: CONFIRM_ONLY }, keys, copyLeaseMs).start().then(
         (reply) => reply.status === 'renewed' && (repaired = reply.nodes as () => number),
         () => undefined,
       );
