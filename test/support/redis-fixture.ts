@@ -115,6 +115,8 @@ export function keptBy(client: LockClient): string[] {
     if ('acquire' in value && 'renew' in value) return;
     // Scripts are constants, and make up most of what a client can reach.
     if ('sha' in value) return;
+    // An inbox stays connected. Jest's environment finds a socket that outlives its client.
+    if (path.endsWith('.inboxes')) return;
     // Statistics stay, within their bounds (lock-counts.spec.ts).
     if (value instanceof Monitor) return;
     // So do the sites that have had their one warning (overlap-warnings.spec.ts).

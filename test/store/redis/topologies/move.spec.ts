@@ -49,6 +49,10 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     return fixture.client({ connection, ...options });
   }
 
+  async function subscriber(): Promise<unknown> {
+    return String(await ask(old, 'CLIENT', 'LIST', 'TYPE', 'PUBSUB')).split(' ')[0];
+  }
+
   async function failOver(): Promise<void> {
     await until(old, 'INFO replication', /state=online/);
     await ask(old, 'FAILOVER', 'TO', host, next.port);
@@ -70,8 +74,6 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     const client = node();
     await client.acquire('order', { ttl: '1h' });
     await until(old, 'INFO commandstats', /publish/);
-    const subscriber = async (): Promise<unknown> =>
-      String(await ask(old, 'CLIENT', 'LIST', 'TYPE', 'PUBSUB')).split(' ')[0];
     const first = await subscriber();
     address.cut('answers');
     await client.isLocked('order');
@@ -79,6 +81,18 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     await failOver();
     address.cut('answers');
     await until(next, 'PUBSUB CHANNELS', /inbox/);
+  });
+
+  test('an inbox stays if commands return to its server after READONLY', async () => {
+    await permit();
+    const client = node({ commandTimeout: '1s' });
+    await client.acquire('order', { ttl: '1h' });
+    await until(old, 'INFO commandstats', /publish/);
+    const first = await subscriber();
+    await failOver();
+    address.pointAt(old.port);
+    await expect(client.tryAcquire('other')).rejects.toMatchObject({ code: 'LOCK_UNAVAILABLE' });
+    expect(await subscriber()).toBe(first);
   });
 
   test("the manual's steps keep locks, tasks and the dashboard working", async () => {

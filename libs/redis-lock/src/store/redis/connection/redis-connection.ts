@@ -10,6 +10,7 @@ import { parseReplicas, type ReplicaCount } from '../server/server-info.js';
 import { NO_INFO, NO_WAIT } from '../server/server-warnings.js';
 import { explainRedisError, isCrossSlot, isRefusal, toUnavailable } from '../errors/redis-errors.js';
 import { openRedis } from '../ioredis/open-connection.js';
+import { runIdOf } from '../ioredis/ready-check.js';
 import { overloadedError } from '../../store-errors.js';
 import { RefusalWatch, type Probe, type Refusal } from '../server/refusal-watch.js';
 import { ping, type Pong } from './ping.js';
@@ -62,9 +63,7 @@ export class RedisConnection {
 
   /** @throws LockArgumentError if the source is invalid. */
   constructor(private readonly options: RedisConnectionOptions) {
-    // A replica accepts subscribers, so nothing else would make them leave it.
-    const onMoved = (): void => this.inboxes.forEach((inbox) => socketOf(inbox)?.destroy());
-    this.link = new ServerLink({ ...options, onMoved });
+    this.link = new ServerLink({ ...options, onMoved: (runId) => this.moveInboxes(runId) });
     this.redis = this.link.redis;
     const { commandTimeoutMs, replyTimeoutMs = commandTimeoutMs, batching } = options;
     this.backlog = new Backlog(replyTimeoutMs, options.replyTimeoutMs === undefined);
@@ -260,6 +259,11 @@ export class RedisConnection {
     this.flush();
     for (const watch of this.watches) watch.stop();
     await Promise.all([this.replicaPool.close(), this.link.close(false)]);
+  }
+
+  /** A replica accepts subscribers, so nothing else makes them leave it. A needless reconnect costs waiters their turn. */
+  private moveInboxes(runId: string): void {
+    for (const inbox of this.inboxes) if (runIdOf(inbox) !== runId) socketOf(inbox)?.destroy();
   }
 
   private readonly recover = async (call: ScriptCall, error: unknown, used: Capabilities): Promise<unknown> => {

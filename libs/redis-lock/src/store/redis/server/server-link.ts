@@ -12,6 +12,7 @@ import { Reachability } from './reachability.js';
 import { isSelectError, notConnectedError, stillConnectingError, describeSelectError } from '../errors/redis-errors.js';
 import type { Login } from '../ioredis/login.js';
 import { closeRedis, openRedis, READ_ONLY, type RedisServerSource } from '../ioredis/open-connection.js';
+import { runIdOf } from '../ioredis/ready-check.js';
 import { ServerClock } from './server-clock.js';
 import { checkServerVersion } from './version-check.js';
 import { warnOncePerSentinel, SENTINEL_DOWN } from '../ioredis/sentinel-connector.js';
@@ -57,7 +58,7 @@ export interface ServerLinkOptions extends Pick<ScriptAdapterOptions, 'prefix' |
   /** Called whenever the server can serve locks again, before waiting callers resume. */
   readonly onReady?: () => void;
   /** Called when the connection is back, if the address may lead to another server than before. */
-  readonly onMoved?: () => void;
+  readonly onMoved?: (runId: string) => void;
 }
 
 /** Our connection to one Redis. It reconnects whenever it breaks, and knows when the server can serve locks. */
@@ -177,8 +178,8 @@ export class ServerLink {
     const handshake = await this.handshakeWhenLoaded(isStale).catch((error: Error) => void stream.destroy(error));
     if (!handshake || isStale()) return;
     this.unusableReason ??= handshake.tooOld;
-    const runId = /^run_id:(\w+)/m.exec(handshake.info)?.[1] ?? '';
-    if (runId !== (this.lastServer ?? runId)) this.options.onMoved?.();
+    const runId = runIdOf(this.redis) ?? '';
+    if (runId !== (this.lastServer ?? runId)) this.options.onMoved?.(runId);
     this.lastServer = runId;
     this.outage.end();
     this.prepared = true;
