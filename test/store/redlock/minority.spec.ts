@@ -73,7 +73,7 @@ describe('A lock that starts on a bare majority', () => {
     await fixture.sleep(100);
     fixture.latency = 20;
     await occupy(0, 'order', 100);
-    const lock = await client.acquire('order', { ttl: '3s', renew: false });
+    const lock = await client.acquire('order', { ttl: '3s', renew: false, wait: 0 });
     await fixture.sleep(508);
     await lock.extend('1m');
     await fixture.sleep(5_000);

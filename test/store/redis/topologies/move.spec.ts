@@ -73,7 +73,8 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     await permit();
     const client = node();
     await client.acquire('order', { ttl: '1h' });
-    await until(old, 'INFO commandstats', /publish/);
+    await until(old, 'PUBSUB CHANNELS', /inbox/);
+    await until(old, 'CLIENT LIST', /cmd=publish/);
     const first = await subscriber();
     address.cut('answers');
     await client.isLocked('order');
@@ -87,7 +88,8 @@ describeWithRedisServer('When the address moves to another Redis and the old one
     await permit();
     const client = node({ commandTimeout: '1s' });
     await client.acquire('order', { ttl: '1h' });
-    await until(old, 'INFO commandstats', /publish/);
+    await until(old, 'PUBSUB CHANNELS', /inbox/);
+    await until(old, 'CLIENT LIST', /cmd=publish/);
     const first = await subscriber();
     await failOver();
     address.pointAt(old.port);
