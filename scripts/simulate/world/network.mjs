@@ -140,7 +140,8 @@ export class Line {
       }
       this.network.trace?.answered(this, name, args, answer);
       this.#toClient(() => {
-        this.network.onReply?.(this, answer);
+        // The idle probe isn't a lock command, and its refusal fails no caller.
+        if (name !== 'hdel') this.network.onReply?.(this, answer);
         answered(answer);
       });
     });
