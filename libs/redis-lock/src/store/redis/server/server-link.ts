@@ -75,8 +75,9 @@ export class ServerLink {
   private readonly reachability: Reachability;
   /** The callers of {@link untilReady}. Each is told true when the connection is ready, or false if it's closed first. */
   private readonly waiters = new Set<(isReady: boolean) => void>();
-  /** The `run_id` of the last server, '' if it reported none, or `READ_ONLY` if it has become a replica. */
-  private lastServer: string | undefined;
+  /** The `run_id` of the last server, or '' if it reported none. */
+  private lastRunId: string | undefined;
+  private wasReadOnly = false;
   private prepared = false;
   private retired = false;
   private closed = false;
@@ -93,7 +94,7 @@ export class ServerLink {
     this.redis.on('connecting', () => (this.unusableReason = undefined));
     this.redis.on('error', (error) => isSelectError(error) && (this.unusableReason = describeSelectError(error)));
     this.redis.on(SENTINEL_DOWN, warnOncePerSentinel(warnings));
-    this.redis.on(READ_ONLY, () => (this.lastServer = READ_ONLY));
+    this.redis.on(READ_ONLY, () => (this.wasReadOnly = true));
     this.redis.on('ready', () => void this.prepare());
     this.redis.on('close', () => this.onClose());
     this.redis.on('end', () => this.onEnd());
@@ -179,8 +180,9 @@ export class ServerLink {
     if (!handshake || isStale()) return;
     this.unusableReason ??= handshake.tooOld;
     const runId = runIdOf(this.redis) ?? '';
-    if (runId !== (this.lastServer ?? runId)) this.options.onMoved?.(runId);
-    this.lastServer = runId;
+    if (this.wasReadOnly || runId !== (this.lastRunId ?? runId)) this.options.onMoved?.(runId);
+    this.lastRunId = runId;
+    this.wasReadOnly = false;
     this.outage.end();
     this.prepared = true;
     this.resumeWaiters(true);
