@@ -1,0 +1,17 @@
+import { expect, jest, test } from '@jest/globals';
+import { LockUnavailableError } from '../../shared/lock.errors.js';
+import { MissedCommands } from './missed-commands.js';
+
+test('A burst of failed attempts leaves room for the releases that a server misses', () => {
+  const [undo, release] = [jest.fn(async () => 1), jest.fn(async () => 1)];
+  const server = { isReady: false, run: release };
+  const call = { key: 'order', keys: [], args: ['member', '1', '0'] } as const;
+  const error = new LockUnavailableError('order', 'no connection', { retryable: true });
+  const missed = new MissedCommands();
+  for (let count = 0; count < 3_000; count++) missed.sendInOrder(server as never, undo);
+  for (let count = 0; count < 3_000; count++) missed.addRelease(server as never, call, error);
+  server.isReady = true;
+  missed.resend(server as never);
+  expect(undo).toHaveBeenCalledTimes(1_000);
+  expect(release).toHaveBeenCalledTimes(1_000);
+});
