@@ -51,6 +51,13 @@ export default {
       from: { path: `${src}(${Object.keys(LAYERS).join('|')})/` },
       to: { path: `${src}(cli|core|dashboard|otel|terminus|testing|typeorm)/` },
     },
+    ...inwardsOnly(['rules', 'data'], `${src}client/tasks/`),
+    {
+      name: 'the-rules-and-data-of-tasks-use-nothing-that-acts',
+      severity: error,
+      from: { path: `${src}client/tasks/(rules|data)/` },
+      to: { path: `${src}client/tasks/`, pathNot: 'tasks/(rules|data)/' },
+    },
     {
       name: 'the-rules-of-tasks-use-no-clock-and-no-store',
       severity: error,
@@ -58,7 +65,7 @@ export default {
       to: {
         dependencyTypesNot: ['type-only'],
         pathNot:
-          'tasks/rules/|(record/(task-(record|settings|state)|recorded-runs)|ticks/tick-timing|shared/backoff)[.]ts',
+          'tasks/rules/|(data/(durations|task-(record|settings|state)|recorded-runs|tick-timing)|shared/backoff)[.]ts',
       },
     },
     {

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { CronTime } from 'cron';
 import type { Locator, Page } from 'playwright-core';
-import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/record/task-record.js';
-import { Schedule } from '../../libs/redis-lock/src/client/tasks/ticks/schedule.js';
+import type { TaskRecord } from '../../libs/redis-lock/src/client/tasks/data/task-record.js';
+import { Schedule } from '../../libs/redis-lock/src/client/tasks/data/schedule.js';
 import { NestFixture } from '../nest/support/nest-fixture.js';
 import { documentedPermissions, makeUser } from '../support/acl.js';
 import { rejection } from '../support/outcomes.js';

@@ -1,8 +1,8 @@
 import { Violation } from '../ledger.mjs';
 
 /**
- * @typedef {import('../../../libs/redis-lock/src/client/tasks/record/task-record.js').TaskRecord} TaskRecord
- * @typedef {import('../../../libs/redis-lock/src/client/tasks/record/task-settings.js').TaskSettings} TaskSettings
+ * @typedef {import('../../../libs/redis-lock/src/client/tasks/data/task-record.js').TaskRecord} TaskRecord
+ * @typedef {import('../../../libs/redis-lock/src/client/tasks/data/task-settings.js').TaskSettings} TaskSettings
  *
  * @typedef {object} Fate what became of a tick
  * @property {number} attempt the highest that began with a valid lease

@@ -78,8 +78,8 @@ export { LockAnswerNotKeptError, type AnswerNotKeptReason } from '../shared/answ
 export type { LockHolder } from '../shared/holder-messages.js';
 export { ReadWriteLock, type ReadWriteState } from '../client/permits/read-write-lock.js';
 export { Semaphore, type PermitOptions, type SemaphoreState } from '../client/permits/semaphore.js';
-export type { TaskOptions } from '../client/tasks/task-options.js';
-export type { CronJobLike } from '../client/tasks/ticks/job-tracker.js';
+export type { TaskOptions } from '../client/tasks/data/task-options.js';
+export type { CronJobLike } from '../client/tasks/job-tracker.js';
 export type {
   PauseTaskOptions,
   ResumeTaskOptions,

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { ForcedHolder, ForcedRelease } from '../../client/inspecting/forced-release.js';
-import { TASK_PREFIX } from '../../client/tasks/task-keys.js';
+import { TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
 import { withClient } from '../connection/client.js';
 import { EXIT, type ExitCode } from '../errors.js';
 import { detailsText, isLocked } from '../locks/details-text.js';

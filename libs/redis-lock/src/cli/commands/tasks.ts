@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { isRunning } from '../../client/tasks/record/task-record.js';
+import { isRunning } from '../../client/tasks/data/task-record.js';
 import { parseDuration, RETENTION } from '../../shared/duration.js';
 import type { TaskHealth } from '../../shared/task-status.js';
 import { withClient } from '../connection/client.js';

@@ -1,5 +1,5 @@
 import type { TaskStatus, RecordedRun } from '../../shared/task-status.js';
-import { isRunning } from '../../client/tasks/record/task-record.js';
+import { isRunning } from '../../client/tasks/data/task-record.js';
 import type { Invocation } from '../commands/command.js';
 import { processText } from '../locks/lock-columns.js';
 import { clockText } from '../output/clock-text.js';

@@ -1,10 +1,10 @@
 import { LockKey } from '../key/lock-key.js';
 import type { LockOptions } from '../options/lock-options.js';
 import { DEFAULT_SETTINGS, resolveLockSettings } from '../options/lock-settings.js';
-import { taskKey, tickKey } from './task-keys.js';
-import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } from './task-options.js';
-import { LATE_START_MS } from './rules/durations.js';
-import type { CronJobLike } from './ticks/job-tracker.js';
+import { taskKey, tickKey } from './data/task-keys.js';
+import { RECOVERY_OPTIONS, resolveRecovery, type Recovery, type TaskOptions } from './data/task-options.js';
+import { LATE_START_MS } from './data/durations.js';
+import type { CronJobLike } from './job-tracker.js';
 
 /** How a client reaches a task without a call from the scheduler. */
 export interface TaskSource {

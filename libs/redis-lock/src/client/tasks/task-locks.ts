@@ -8,14 +8,14 @@ import type { LockState } from '../../store/lock-store.js';
 import { time } from '../../shared/time.js';
 import { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
-import { TICK_COOLDOWN_MS } from './rules/durations.js';
+import { TICK_COOLDOWN_MS } from './data/durations.js';
 import type { RunRequest, TaskPolicy } from './rules/model.js';
 import { retryOnSplitVote } from './split-vote.js';
 import type { TaskDefinition } from './task-definition.js';
-import { tickKey } from './task-keys.js';
-import { BRIEF_LOCK, TaskRecordStore } from './record/record-store.js';
-import { isRunning } from './record/task-record.js';
-import { cooldownFor, type Timing } from './ticks/tick-timing.js';
+import { tickKey } from './data/task-keys.js';
+import { BRIEF_LOCK, TaskRecordStore } from './record-store.js';
+import { isRunning } from './data/task-record.js';
+import { cooldownFor, type Timing } from './data/tick-timing.js';
 
 /** The pause before a call asks again for a lock that a node holds only to update the record, in ms. */
 const BUSY_RETRY_MS = 50;

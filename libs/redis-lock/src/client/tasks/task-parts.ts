@@ -1,11 +1,11 @@
 import type { LockRunner } from '../running/lock-runner.js';
-import type { TaskRecorder } from './record/task-recorder.js';
+import type { TaskRecorder } from './task-recorder.js';
 import type { TaskDefinition, TaskSource } from './task-definition.js';
 import type { TaskLocks } from './task-locks.js';
 import type { TaskPolicy } from './rules/model.js';
 import type { TaskReporter } from './task-reporter.js';
-import type { JobTracker } from './ticks/job-tracker.js';
-import type { ScheduleDeclaration } from './ticks/schedule-declaration.js';
+import type { JobTracker } from './job-tracker.js';
+import type { ScheduleDeclaration } from './schedule-declaration.js';
 
 /** What the runs and the checks of one task share on one client. */
 export interface TaskParts {

@@ -5,8 +5,8 @@ import { time } from '../../shared/time.js';
 import type { LockKey } from '../key/lock-key.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import type { Skipped, TaskProblem } from './rules/model.js';
-import type { Attempt, TaskRecord } from './record/task-record.js';
-import { currentPause, type TaskSettings } from './record/task-settings.js';
+import type { Attempt, TaskRecord } from './data/task-record.js';
+import { currentPause, type TaskSettings } from './data/task-settings.js';
 
 const CODES = { missed: 'TASK_MISSED', abandoned: 'TASK_ABANDONED', exhausted: 'TASK_EXHAUSTED' } as const;
 

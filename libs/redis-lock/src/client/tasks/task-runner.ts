@@ -8,9 +8,9 @@ import { recordAfterCommit, onWorkReturned } from '../../transactions/holding/af
 import type { LockOptions } from '../options/lock-options.js';
 import type { LockRunner } from '../running/lock-runner.js';
 import { findTask, runsByLock } from './current-task.js';
-import { hasStarted } from './record/recorded-runs.js';
-import type { Declared } from './record/task-record.js';
-import { TaskRecorder } from './record/task-recorder.js';
+import { hasStarted } from './data/recorded-runs.js';
+import type { Declared } from './data/task-record.js';
+import { TaskRecorder } from './task-recorder.js';
 import type { ScheduleView, Skipped, TaskPolicy } from './rules/model.js';
 import { startRun, type Started } from './start-run.js';
 import { TaskChecker } from './task-checker.js';
@@ -19,9 +19,9 @@ import { isScheduled, TaskLocks, type DueRun } from './task-locks.js';
 import type { TaskParts } from './task-parts.js';
 import { resolvePolicy } from './task-policy.js';
 import { currentReport, isReasonToSkip, TaskReporter } from './task-reporter.js';
-import { JobTracker, type CronJobLike, type TaskCall } from './ticks/job-tracker.js';
-import { ScheduleDeclaration } from './ticks/schedule-declaration.js';
-import { LONGEST_PERIOD_MS, retryDeadline } from './ticks/tick-timing.js';
+import { JobTracker, type CronJobLike, type TaskCall } from './job-tracker.js';
+import { ScheduleDeclaration } from './schedule-declaration.js';
+import { LONGEST_PERIOD_MS, retryDeadline } from './data/tick-timing.js';
 
 /**
  * Runs one scheduled task on one client. Every run follows the same path, whether the scheduler calls it, an operator

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { LockClient } from '../../client/lock-client.js';
 import { requireAdmin } from '../../client/inspecting/require-admin.js';
 import { toLockDetails, type LockDetails } from '../../client/inspecting/lock-details.js';
-import { isTaskBookkeeping } from '../../client/tasks/task-keys.js';
+import { isTaskBookkeeping } from '../../client/tasks/data/task-keys.js';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import type { ListReply } from '../../store/lock-store.js';
 import type { Listing, LockRow } from '../frames.js';

@@ -1,5 +1,5 @@
-import { isRunning } from '../../client/tasks/record/task-record.js';
-import { TASK_PREFIX, taskKey } from '../../client/tasks/task-keys.js';
+import { isRunning } from '../../client/tasks/data/task-record.js';
+import { TASK_PREFIX, taskKey } from '../../client/tasks/data/task-keys.js';
 import { LockArgumentError, LockUnavailableError } from '../../shared/lock.errors.js';
 import { time } from '../../shared/time.js';
 import type { TaskRow } from '../frames.js';

@@ -1,6 +1,6 @@
-import { taskKey } from '../../client/tasks/task-keys.js';
+import { taskKey } from '../../client/tasks/data/task-keys.js';
 import { assessTask } from '../../client/tasks/control/task-health.js';
-import { isRunning } from '../../client/tasks/record/task-record.js';
+import { isRunning } from '../../client/tasks/data/task-record.js';
 import type { TaskStatus, RecordedRun } from '../../shared/task-status.js';
 import type { TaskRow, TaskSkip } from '../frames.js';
 import type { Report, ReportedTask } from '../reporting/messages.js';

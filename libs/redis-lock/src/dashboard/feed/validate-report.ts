@@ -1,4 +1,4 @@
-import { TASK_PREFIX } from '../../client/tasks/task-keys.js';
+import { TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
 import type { Report } from '../reporting/messages.js';
 import { mergeHotKeys } from '../reporting/hot-key-log.js';
 import { sumByTemplate } from './activity-totals.js';

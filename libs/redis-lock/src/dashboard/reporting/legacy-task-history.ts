@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import { historyKey, TASK_PREFIX } from '../../client/tasks/task-keys.js';
-import { KEPT_MS } from '../../client/tasks/record/task-record.js';
+import { historyKey, TASK_PREFIX } from '../../client/tasks/data/task-keys.js';
+import { KEPT_MS } from '../../client/tasks/data/task-record.js';
 import type { TaskHistory } from '../../shared/telemetry.js';
 import { time } from '../../shared/time.js';
 import type { LockStore } from '../../store/lock-store.js';

@@ -6,7 +6,7 @@ import { lockMethod } from '../locked/wrap-method.js';
 import { overridesOf } from '../locked/method-lock-registry.js';
 import { checkOptions, type LockedDecorator, type LockedOptions } from '../locked/locked.decorator.js';
 import { isMock } from '../service/mocked-service.js';
-import { RECOVERY_OPTIONS, type TaskOptions } from '../../client/tasks/task-options.js';
+import { RECOVERY_OPTIONS, type TaskOptions } from '../../client/tasks/data/task-options.js';
 import { TaskMethod } from './task-method.js';
 
 /** Options of a scheduled task. */

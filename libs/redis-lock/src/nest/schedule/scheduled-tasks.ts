@@ -1,8 +1,8 @@
 import type { Type } from '@nestjs/common';
 import type { ModulesContainer } from '@nestjs/core';
-import { isCronTime, Schedule } from '../../client/tasks/ticks/schedule.js';
-import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
-import { needsCronMessage } from '../../client/tasks/task-options.js';
+import { isCronTime, Schedule } from '../../client/tasks/data/schedule.js';
+import { warnOfUnreadableJob, type CronJobLike } from '../../client/tasks/job-tracker.js';
+import { needsCronMessage } from '../../client/tasks/data/task-options.js';
 import { findOptionConflict, warnIfNeverRuns, warnOfSkippedTicks } from '../../client/tasks/task-policy.js';
 import { identityOf } from '../../shared/identity.js';
 import { LockArgumentError } from '../../shared/lock.errors.js';

@@ -1,6 +1,6 @@
 import { currentTask, findTask, runsByLock, type CurrentTask } from '../../client/tasks/current-task.js';
 import type { TaskDefinition } from '../../client/tasks/task-definition.js';
-import type { CronJobLike } from '../../client/tasks/ticks/job-tracker.js';
+import type { CronJobLike } from '../../client/tasks/job-tracker.js';
 import type { TaskPolicy } from '../../client/tasks/rules/model.js';
 import { TaskRunner } from '../../client/tasks/task-runner.js';
 import { markWorkReturned } from '../../transactions/holding/after-commit.js';

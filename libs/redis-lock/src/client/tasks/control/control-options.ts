@@ -3,7 +3,7 @@ import { processName } from '../../../shared/process-name.js';
 import { parseDuration, RETENTION } from '../../../shared/duration.js';
 import { assertKnownOptions, throwInvalidOption } from '../../../shared/invalid-option.js';
 import { time } from '../../../shared/time.js';
-import { isTime } from '../record/task-record.js';
+import { isTime } from '../data/task-record.js';
 
 /** A time: ms since 1970, a `Date`, or ISO 8601 text with its offset, such as `'2026-03-01T02:00Z'`. */
 export type TaskTime = number | Date | string;

@@ -2,11 +2,11 @@ import type { RecordedRun, TaskStatus } from '../../../shared/task-status.js';
 import { time } from '../../../shared/time.js';
 import type { LockStore } from '../../../store/lock-store.js';
 import type { LockRunner } from '../../running/lock-runner.js';
-import { taskKey } from '../task-keys.js';
-import { TaskRecordStore } from '../record/record-store.js';
-import { latestDeclared, NO_STATE, type TaskState } from '../record/task-state.js';
-import { isRunning, isTime, KEPT_RUNS, markAbandoned, type TaskRecord } from '../record/task-record.js';
-import { currentPause } from '../record/task-settings.js';
+import { taskKey } from '../data/task-keys.js';
+import { TaskRecordStore } from '../record-store.js';
+import { latestDeclared, NO_STATE, type TaskState } from '../data/task-state.js';
+import { isRunning, isTime, KEPT_RUNS, markAbandoned, type TaskRecord } from '../data/task-record.js';
+import { currentPause } from '../data/task-settings.js';
 import { assessTask, findLateness } from './task-health.js';
 
 /**

@@ -13,11 +13,11 @@ import {
   type ResumeTaskOptions,
   type RunTaskOptions,
 } from './control-options.js';
-import { historyKey, parseTaskNames, settingsKey, TASK_KEYS, TASK_PREFIX, taskKey } from '../task-keys.js';
-import { BRIEF_LOCK, TaskRecordStore } from '../record/record-store.js';
+import { historyKey, parseTaskNames, settingsKey, TASK_KEYS, TASK_PREFIX, taskKey } from '../data/task-keys.js';
+import { BRIEF_LOCK, TaskRecordStore } from '../record-store.js';
 import { currentReport } from '../task-reporter.js';
 import { TaskPeers, type StartedTask } from './task-peers.js';
-import { withPause, withResume, type TaskSettings } from '../record/task-settings.js';
+import { withPause, withResume, type TaskSettings } from '../data/task-settings.js';
 import { readStatus } from './read-status.js';
 import type { TaskStatus } from '../../../shared/task-status.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { RecordedRun } from '../../../shared/task-status.js';
-import { NO_RECORD, type TaskRecord } from '../record/task-record.js';
-import type { TaskSettings } from '../record/task-settings.js';
+import { NO_RECORD, type TaskRecord } from '../data/task-record.js';
+import type { TaskSettings } from '../data/task-settings.js';
 import { assessTask, findLateness } from './task-health.js';
 
 const HOUR = 3_600_000;

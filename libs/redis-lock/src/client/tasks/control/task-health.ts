@@ -1,8 +1,8 @@
 import type { TaskHealth, TaskStatus } from '../../../shared/task-status.js';
-import { latestDeclared, type TaskState } from '../record/task-state.js';
-import { isRunning, isTime, KEPT_RUNS, type Declared } from '../record/task-record.js';
-import { currentPause, isPausedTick } from '../record/task-settings.js';
-import { intervalOf, nextDueAt } from '../ticks/tick-timing.js';
+import { latestDeclared, type TaskState } from '../data/task-state.js';
+import { isRunning, isTime, KEPT_RUNS, type Declared } from '../data/task-record.js';
+import { currentPause, isPausedTick } from '../data/task-settings.js';
+import { intervalOf, nextDueAt } from '../data/tick-timing.js';
 
 /** How long after its time a run may take to reach the record, in ms. */
 const GRACE_MS = 10_000;

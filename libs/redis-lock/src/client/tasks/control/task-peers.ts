@@ -5,9 +5,9 @@ import { setTimeoutAfterIo } from '../../../shared/timeout.js';
 import type { PeerSubscription } from '../../../store/lock-store.js';
 import type { LockRunner } from '../../running/lock-runner.js';
 import { catchNotAcquired } from '../../running/try-run.js';
-import { taskKey } from '../task-keys.js';
-import { formatError } from '../record/format-error.js';
-import { isTime } from '../record/task-record.js';
+import { taskKey } from '../data/task-keys.js';
+import { formatError } from '../data/format-error.js';
+import { isTime } from '../data/task-record.js';
 import { parseJson } from '../../../shared/parse-json.js';
 
 /** A run by hand that has begun. */

@@ -1,9 +1,9 @@
 // Of the ticks after a recovering task's cursor, the latest runs if it's young enough. All others were missed, unless
 // they were paused or the job was switched off. A run that was still going is no explanation here.
-import { currentPause, isPausedTick, spansOutside } from '../record/task-settings.js';
-import { latestDeclared } from '../record/task-state.js';
-import type { Recovery } from '../task-options.js';
-import { MAX_CLOCK_SKEW_MS, START_MS } from './durations.js';
+import { currentPause, isPausedTick, spansOutside } from '../data/task-settings.js';
+import { latestDeclared } from '../data/task-state.js';
+import type { Recovery } from '../data/task-options.js';
+import { MAX_CLOCK_SKEW_MS, START_MS } from '../data/durations.js';
 import { withMissed, switchedOffUntil, unexplainedTicks } from './missed-ticks.js';
 import type { Facts, ScheduleView } from './model.js';
 import type { Finding, RuleFacts } from './plan.js';

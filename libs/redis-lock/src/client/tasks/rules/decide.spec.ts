@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { CronTime } from 'cron';
 import type { RecordedRun } from '../../../shared/task-status.js';
-import { NO_RECORD, type TaskRecord } from '../record/task-record.js';
-import type { TaskSettings } from '../record/task-settings.js';
-import type { Recovery } from '../task-options.js';
-import { Schedule } from '../ticks/schedule.js';
+import { NO_RECORD, type TaskRecord } from '../data/task-record.js';
+import type { TaskSettings } from '../data/task-settings.js';
+import type { Recovery } from '../data/task-options.js';
+import { Schedule } from '../data/schedule.js';
 import { decide, decideCheck, decideInspection } from './decide.js';
 import type { CheckFacts, RunRequest, ScheduleView, TaskPolicy } from './model.js';
 

@@ -26,8 +26,8 @@
 // - Only the holder of the task's lock reports a problem or starts a run, and only from what it has read under that lock.
 // - A cursor passes a tick only after a node has looked whether that tick was missed.
 // - A retry comes before any newer tick.
-import { hasAbandonedRedo, type NewRun } from '../record/recorded-runs.js';
-import { currentPause, isPausedTick } from '../record/task-settings.js';
+import { hasAbandonedRedo, type NewRun } from '../data/recorded-runs.js';
+import { currentPause, isPausedTick } from '../data/task-settings.js';
 import type {
   CheckDecision,
   CheckFacts,

@@ -2,11 +2,11 @@
 // cooldown that was still going. Any other tick was missed. A recovering task has a stricter rule for the ticks since it
 // got its options: see `catch-up.ts`.
 import type { RecordedRun } from '../../../shared/task-status.js';
-import type { TaskRecord } from '../record/task-record.js';
-import { spansOutside, type Period } from '../record/task-settings.js';
-import { latestDeclared } from '../record/task-state.js';
-import type { Schedule, TickRange } from '../ticks/schedule.js';
-import { MAX_CLOCK_SKEW_MS, TICK_COOLDOWN_MS, WRONG_CLOCK_MS } from './durations.js';
+import type { TaskRecord } from '../data/task-record.js';
+import { spansOutside, type Period } from '../data/task-settings.js';
+import { latestDeclared } from '../data/task-state.js';
+import type { Schedule, TickRange } from '../data/schedule.js';
+import { MAX_CLOCK_SKEW_MS, TICK_COOLDOWN_MS, WRONG_CLOCK_MS } from '../data/durations.js';
 import type { Facts, ScheduleView } from './model.js';
 import type { Finding } from './plan.js';
 

@@ -1,12 +1,12 @@
 // What the rules get and return. `decide.ts` explains the terms. Times are in ms since 1970.
 import type { LockError } from '../../../shared/lock.errors.js';
 import type { LockState } from '../../../store/lock-store.js';
-import type { NewRun } from '../record/recorded-runs.js';
-import type { Attempt, TaskRecord } from '../record/task-record.js';
-import type { TaskState } from '../record/task-state.js';
-import type { Recovery } from '../task-options.js';
-import type { Schedule, TickRange } from '../ticks/schedule.js';
-import type { Timing } from '../ticks/tick-timing.js';
+import type { NewRun } from '../data/recorded-runs.js';
+import type { Attempt, TaskRecord } from '../data/task-record.js';
+import type { TaskState } from '../data/task-state.js';
+import type { Recovery } from '../data/task-options.js';
+import type { Schedule, TickRange } from '../data/schedule.js';
+import type { Timing } from '../data/tick-timing.js';
 
 /** The options of a task as they apply on one client, with its defaults and its store. */
 export interface TaskPolicy {

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { LockBusyError } from '../../../shared/lock.errors.js';
-import { NO_RECORD } from '../record/task-record.js';
+import { NO_RECORD } from '../data/task-record.js';
 import type { TaskPolicy } from './model.js';
 import {
   checkDelayAfter,

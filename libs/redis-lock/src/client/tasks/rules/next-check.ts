@@ -7,9 +7,9 @@
 // - when a schedule that it doesn't follow is due, and for `WATCH_OTHER_SCHEDULE_MS` after that: see `otherSchedulesDue`.
 // Times are in ms since 1970.
 import { backoffDelay } from '../../../shared/backoff.js';
-import { isRunning, type Declared } from '../record/task-record.js';
-import { latestDeclared, type TaskState } from '../record/task-state.js';
-import { nextDueAt } from '../ticks/tick-timing.js';
+import { isRunning, type Declared } from '../data/task-record.js';
+import { latestDeclared, type TaskState } from '../data/task-state.js';
+import { nextDueAt } from '../data/tick-timing.js';
 import type { Skipped, TaskPolicy } from './model.js';
 
 /** The backoff between checks while a tick is pending. Its maximum bounds the time to recover. */

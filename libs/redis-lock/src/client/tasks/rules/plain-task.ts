@@ -1,6 +1,6 @@
-import { hasStarted, type NewRun } from '../record/recorded-runs.js';
-import { isRunning } from '../record/task-record.js';
-import { QUIET_BEFORE_TICK_MS, MISSED_AFTER_MS } from './durations.js';
+import { hasStarted, type NewRun } from '../data/recorded-runs.js';
+import { isRunning } from '../data/task-record.js';
+import { QUIET_BEFORE_TICK_MS, MISSED_AFTER_MS } from '../data/durations.js';
 import { isCursorBehind, withMissed, tickToInspect, unexplainedTicks } from './missed-ticks.js';
 import type { CheckDecision, CheckFacts, Facts, Inspection, Plan, ScheduleView, Skipped, TaskKind } from './model.js';
 import { applyRules, type Finding } from './plan.js';

@@ -1,4 +1,4 @@
-import { WRONG_CLOCK_MS } from './durations.js';
+import { WRONG_CLOCK_MS } from '../data/durations.js';
 import type { Facts, Plan } from './model.js';
 
 /** The facts, with the record as the earlier rules have left it. */

@@ -1,5 +1,5 @@
-import { isSameRecord } from '../record/task-record.js';
-import { intervalOf } from '../ticks/tick-timing.js';
+import { isSameRecord } from '../data/task-record.js';
+import { intervalOf } from '../data/tick-timing.js';
 import { catchUp, followSchedule } from './catch-up.js';
 import { tickToInspect } from './missed-ticks.js';
 import type { CheckDecision, CheckFacts, Facts, Inspection, Plan, Skipped, TaskKind } from './model.js';

@@ -1,7 +1,7 @@
-import { isAttempt, type NewRun } from '../record/recorded-runs.js';
-import { isRunning, markAbandoned, type Attempt, type TaskRecord } from '../record/task-record.js';
-import { currentPause } from '../record/task-settings.js';
-import { RETRY_LEFT_TO_OTHERS_MS } from './durations.js';
+import { isAttempt, type NewRun } from '../data/recorded-runs.js';
+import { isRunning, markAbandoned, type Attempt, type TaskRecord } from '../data/task-record.js';
+import { currentPause } from '../data/task-settings.js';
+import { RETRY_LEFT_TO_OTHERS_MS } from '../data/durations.js';
 import type { Facts } from './model.js';
 import type { Finding, RuleFacts } from './plan.js';
 

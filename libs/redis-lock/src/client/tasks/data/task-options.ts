@@ -1,8 +1,8 @@
-import { parseDuration, RETENTION, type Duration } from '../../shared/duration.js';
-import { numberFromText } from '../../shared/env-values.js';
-import { LockArgumentError } from '../../shared/lock.errors.js';
-import type { AccessOptions } from '../options/lock-options.js';
-import { throwInvalidOption } from '../../shared/invalid-option.js';
+import { parseDuration, RETENTION, type Duration } from '../../../shared/duration.js';
+import { numberFromText } from '../../../shared/env-values.js';
+import { LockArgumentError } from '../../../shared/lock.errors.js';
+import type { AccessOptions } from '../../options/lock-options.js';
+import { throwInvalidOption } from '../../../shared/invalid-option.js';
 
 /** Options of a scheduled task. `wait` defaults to 0, a single attempt to get the lock. */
 export interface TaskOptions extends Omit<AccessOptions, 'signal' | 'reentrant'> {

@@ -1,6 +1,6 @@
 import { time } from '../../../shared/time.js';
-import type { Declared } from '../record/task-record.js';
-import { OUTAGE_RETRY_MS } from '../rules/durations.js';
+import type { Declared } from './task-record.js';
+import { OUTAGE_RETRY_MS } from './durations.js';
 
 /** Where a run stands in its schedule. */
 export interface Timing {

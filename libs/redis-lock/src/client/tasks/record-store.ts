@@ -1,24 +1,24 @@
-import type { LockSettings } from '../../../engine/model/settings.js';
-import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
-import type { Hold } from '../../../engine/holding/hold.js';
-import { isRetryable } from '../../../engine/commands/retries.js';
-import { now } from '../../../shared/clock.js';
-import { RETENTION } from '../../../shared/duration.js';
-import { LockLostError, LockUnavailableError } from '../../../shared/lock.errors.js';
-import { time } from '../../../shared/time.js';
-import { withTimeout } from '../../../shared/timeout.js';
-import { LockKey } from '../../key/lock-key.js';
+import type { LockSettings } from '../../engine/model/settings.js';
+import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import type { Hold } from '../../engine/holding/hold.js';
+import { isRetryable } from '../../engine/commands/retries.js';
+import { now } from '../../shared/clock.js';
+import { RETENTION } from '../../shared/duration.js';
+import { LockLostError, LockUnavailableError } from '../../shared/lock.errors.js';
+import { time } from '../../shared/time.js';
+import { withTimeout } from '../../shared/timeout.js';
+import { LockKey } from '../key/lock-key.js';
 import {
   recordFinishedWork,
   writeWhileHeld,
   type RecordWrite,
   type WriteOutcome,
-} from '../../idempotency/record-writer.js';
-import type { LockRunner } from '../../running/lock-runner.js';
-import { historyKey, settingsKey, taskKey } from '../task-keys.js';
-import { isRunning, KEPT_MS, NO_RECORD, parseHistory, parseRecord, type TaskRecord } from './task-record.js';
-import { NO_SETTINGS, parseSettings, type TaskSettings } from './task-settings.js';
-import type { TaskState } from './task-state.js';
+} from '../idempotency/record-writer.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import { historyKey, settingsKey, taskKey } from './data/task-keys.js';
+import { isRunning, KEPT_MS, NO_RECORD, parseHistory, parseRecord, type TaskRecord } from './data/task-record.js';
+import { NO_SETTINGS, parseSettings, type TaskSettings } from './data/task-settings.js';
+import type { TaskState } from './data/task-state.js';
 
 /**
  * The settings of a lock that is held for only a few commands. A node that dies delays the task by this lease at most.

@@ -1,12 +1,12 @@
-import { time } from '../../../shared/time.js';
-import type { Warnings } from '../../../shared/warnings.js';
+import { time } from '../../shared/time.js';
+import type { Warnings } from '../../shared/warnings.js';
 import { isStopped, type JobTracker } from './job-tracker.js';
-import type { TaskState } from '../record/task-state.js';
-import type { Declared } from '../record/task-record.js';
-import { WATCH_OTHER_SCHEDULE_MS } from '../rules/durations.js';
-import { otherSchedulesDue } from '../rules/next-check.js';
-import { nextDueAt } from './tick-timing.js';
-import type { TaskSource } from '../task-definition.js';
+import type { TaskState } from './data/task-state.js';
+import type { Declared } from './data/task-record.js';
+import { WATCH_OTHER_SCHEDULE_MS } from './data/durations.js';
+import { otherSchedulesDue } from './rules/next-check.js';
+import { nextDueAt } from './data/tick-timing.js';
+import type { TaskSource } from './task-definition.js';
 
 /** At how many of its own ticks a node must find a different schedule in the store before it warns. */
 const DISAGREEMENTS_BEFORE_WARNING = 3;

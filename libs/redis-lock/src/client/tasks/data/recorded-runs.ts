@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import type { RecordedRun } from '../../../shared/task-status.js';
 import { KEPT_RUNS, type Attempt, type TaskRecord } from './task-record.js';
-import { retryDelayAfter, type Recovery } from '../task-options.js';
+import { retryDelayAfter, type Recovery } from './task-options.js';
 
 /** A run that is about to start. */
 export interface NewRun {

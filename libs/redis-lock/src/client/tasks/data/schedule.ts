@@ -1,4 +1,4 @@
-import { RECENT_TICK_MS } from '../rules/durations.js';
+import { RECENT_TICK_MS } from './durations.js';
 
 /** A luxon date, which the `cron` package calculates with. */
 interface DateLike {

@@ -1,10 +1,10 @@
-import { runOutsideContext } from '../../../shared/async-context.js';
-import { time } from '../../../shared/time.js';
-import type { Notices } from '../../../shared/warnings.js';
-import { RECENT_TICK_MS } from '../rules/durations.js';
-import type { ScheduleView } from '../rules/model.js';
-import { isCronTime, Schedule } from './schedule.js';
-import type { Timing } from './tick-timing.js';
+import { runOutsideContext } from '../../shared/async-context.js';
+import { time } from '../../shared/time.js';
+import type { Notices } from '../../shared/warnings.js';
+import { RECENT_TICK_MS } from './data/durations.js';
+import type { ScheduleView } from './rules/model.js';
+import { isCronTime, Schedule } from './data/schedule.js';
+import type { Timing } from './data/tick-timing.js';
 
 /** The part of a `CronJob` that the library reads. */
 export interface CronJobLike {

@@ -1,18 +1,18 @@
-import { isRetryable } from '../../../engine/commands/retries.js';
-import type { ScopeHandle } from '../../../engine/holding/scope-handle.js';
-import { time } from '../../../shared/time.js';
-import type { LockRunner } from '../../running/lock-runner.js';
-import type { ScheduleDeclaration } from '../ticks/schedule-declaration.js';
-import { NO_SETTINGS } from './task-settings.js';
+import { isRetryable } from '../../engine/commands/retries.js';
+import type { ScopeHandle } from '../../engine/holding/scope-handle.js';
+import { time } from '../../shared/time.js';
+import type { LockRunner } from '../running/lock-runner.js';
+import type { ScheduleDeclaration } from './schedule-declaration.js';
+import { NO_SETTINGS } from './data/task-settings.js';
 import { TaskRecordStore } from './record-store.js';
-import { latestDeclared, NO_STATE, type TaskState } from './task-state.js';
-import { canRetry, type DueRun } from '../task-locks.js';
-import type { TaskPolicy } from '../rules/model.js';
-import type { TaskRecord } from './task-record.js';
-import type { TaskReporter } from '../task-reporter.js';
-import { LONGEST_PERIOD_MS } from '../ticks/tick-timing.js';
-import { formatError } from './format-error.js';
-import { withEnd } from './recorded-runs.js';
+import { latestDeclared, NO_STATE, type TaskState } from './data/task-state.js';
+import { canRetry, type DueRun } from './task-locks.js';
+import type { TaskPolicy } from './rules/model.js';
+import type { TaskRecord } from './data/task-record.js';
+import type { TaskReporter } from './task-reporter.js';
+import { LONGEST_PERIOD_MS } from './data/tick-timing.js';
+import { formatError } from './data/format-error.js';
+import { withEnd } from './data/recorded-runs.js';
 
 /** The pause before a record is read again, in ms. */
 const READ_RETRY_MS = 50;
