@@ -23,7 +23,7 @@ describe('The layer rules that lint checks', () => {
 describe('The architecture page', () => {
   const page = readPage('docs/architecture.md');
 
-  it('names only functions that are in the files it gives', () => {
+  it('names only functions that exist in the files it cites', () => {
     const steps = [...page.matchAll(/^\d+\. \[(?<path>\S+)\]\(\S+\)\s+`(?<name>\w+)`/gmu)];
     expect(steps.length).toBeGreaterThan(10);
     const wrong = steps.filter(({ groups }) => {

@@ -184,7 +184,7 @@ describeWithRedisServer('The claims of the articles', () => {
       await fixture.expectNothingLeft();
     });
 
-    test('a thread as the owner lets in two concurrent requests of one Node process; ours follows the async call, so they exclude each other', async () => {
+    test('a lock owned by thread ID lets in two concurrent requests of one Node process; ours is owned by the async call, so they exclude each other', async () => {
       const [request, another] = [1, 2].map(() => new CountingLock(redis, key, `${process.pid}:1`));
       expect(await request?.tryLock()).toBe(true);
       expect(await another?.tryLock()).toBe(true);

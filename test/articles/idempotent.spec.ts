@@ -88,7 +88,7 @@ describeWithRedisServer('Idempotent calls, as the articles describe them', () =>
     expect(await provider.charges()).toBe(3);
   });
 
-  test('SET NX, then the work: the second call is rejected without a result, and forever if the first one fails', async () => {
+  test('SET NX, then the work: the second call gets no result, and a failed first call blocks every retry', async () => {
     provider.failures = 1;
     const mark = async (): Promise<Receipt | undefined> =>
       (await redis.set(done, '1', 'EX', 86_400, 'NX')) ? provider.charge('7') : undefined;

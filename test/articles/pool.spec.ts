@@ -45,7 +45,7 @@ describeWithRedisServer('Pools, as the articles describe them', () => {
     nodes[1].semaphore('pool', { permits }),
   ];
 
-  test('a limit per process lets two nodes use twice as many; ours counts across all nodes', async () => {
+  test('a limit per process lets two nodes use twice the limit; ours counts across all nodes', async () => {
     const gate = deferred();
     const perProcess = nodes.flatMap(() => Array.from({ length: 5 }, async () => pool.use(async () => gate.promise)));
     expect(pool.most).toBe(10);

@@ -49,7 +49,7 @@ describeWithRedisServer('Redlock, as the articles describe it', () => {
     });
   });
 
-  test("quorum: three of five servers hold a lock, and two don't", async () => {
+  test('quorum: three of five servers are enough to acquire a lock, and two are not', async () => {
     const [one, other] = [await servers.connectedClient(), await servers.connectedClient()];
     const first = await one.acquire('order', { ttl: TTL });
     await waitFor(() => first.nodes === 5);

@@ -49,7 +49,7 @@ describeWithRedisServer('The command line', () => {
     expect((await cli(['--version'])).stdout).toBe(`${version}\n`);
   });
 
-  test('lets the doctor find a server that evicts locks', async () => {
+  test('reports a server that evicts locks with the doctor command', async () => {
     const server = await fixture.ownRedis('--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru');
     const { code, findings } = await runDoctor(['--url', server.url]);
     expect(findings).toContainEqual(expect.stringMatching(/^FAIL .*allkeys-lru/));
@@ -57,7 +57,7 @@ describeWithRedisServer('The command line', () => {
   });
 });
 
-describeWithRedisServer('The command conformance', () => {
+describeWithRedisServer('The conformance command', () => {
   test('accepts a plain Redis', async () => {
     await using server = await startRedis();
     const result = await cliJson(['conformance', '--url', server.url, '--timeout', '15s']);

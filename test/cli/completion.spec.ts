@@ -6,7 +6,7 @@ import { cli } from './support/cli.js';
 
 const has = (shell: string): boolean => spawnSync(shell, ['--version']).status === 0;
 
-describeIf(has('bash'), 'bash')('The completion of bash', () => {
+describeIf(has('bash'), 'bash')('Completion for bash', () => {
   async function complete(...words: readonly string[]): Promise<string[]> {
     const { stdout: script } = await cli(['completion', 'bash']);
     const typed = `COMP_WORDS=(nestjs-redis-lock ${words.map((word) => `'${word}'`).join(' ')}); COMP_CWORD=${words.length}`;
@@ -35,14 +35,14 @@ describeIf(has('bash'), 'bash')('The completion of bash', () => {
   });
 });
 
-describeIf(has('zsh'), 'zsh')('The completion of zsh', () => {
+describeIf(has('zsh'), 'zsh')('Completion for zsh', () => {
   test('is a script that zsh accepts', async () => {
     const { stdout } = await cli(['completion', 'zsh']);
     expect(spawnSync('zsh', ['-n'], { input: stdout, encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
   });
 });
 
-describeIf(has('fish'), 'fish')('The completion of fish', () => {
+describeIf(has('fish'), 'fish')('Completion for fish', () => {
   test('is a script that fish accepts', async () => {
     const { stdout } = await cli(['completion', 'fish']);
     // fish takes Node's standard input, which is a socket, for a directory.

@@ -50,7 +50,7 @@ describeWithRedis('Each rule of the protocol', () => {
     ]);
   });
 
-  test('leaves nothing behind, broken or not', async () => {
+  test('leaves no keys behind, whether or not the server breaks it', async () => {
     expect(await server.call('KEYS', `${prefix}*`)).toEqual([]);
   });
 });

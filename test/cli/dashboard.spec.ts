@@ -93,7 +93,7 @@ describe('The dashboard command', () => {
   test.each([
     ['a wrong password', ['--user', 'nobody'], /^error: Redis rejected the password/],
     [
-      'a port that is no number',
+      'a port that is not a number',
       ['--port', 'http'],
       /^error: --port must be a number from 0 to 65535\nUse --port 7420/,
     ],

@@ -21,7 +21,7 @@ test('The doctor tries every script of the library', async () => {
   expect((await digestsIn('redlock/scripts')).filter((sha) => !tried.has(sha))).toEqual([]);
 });
 
-test('The doctor tries every command of the documented user', () => {
+test('The doctor tries every command that the documented user may run', () => {
   const documented = documentedPermissions('lock').flatMap((right) => (right.startsWith('+') ? [right.slice(1)] : []));
   // These need a separate connection; see the "messages" check.
   const own = ['subscribe', 'publish'];

@@ -27,7 +27,7 @@ describeWithRedisServer('In the stored data, the doctor reports', () => {
     ]);
   });
 
-  test('no fault with the token counters of a Cluster, also under a longer prefix', async () => {
+  test('no problem with the token counters of a Cluster, even under a longer prefix', async () => {
     const token = '1797534070370000';
     expect(
       await withData(async (redis) => redis.mset('lock:fence:{1a}', token, 'lock:shop:eu:fence:{1a}', token)),
@@ -55,7 +55,7 @@ describeWithRedisServer('In the stored data, the doctor reports', () => {
     ]);
   });
 
-  test('no fault with what the library writes for locks of every kind', async () => {
+  test('no problem with what the library writes for locks of every kind', async () => {
     const server = await fixture.ownRedis(...PERSISTENT);
     const redis = newRedis(server.url);
     fixture.closeLater(() => redis.disconnect());

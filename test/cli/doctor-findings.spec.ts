@@ -46,7 +46,7 @@ describeWithRedisServer('The doctor reports', () => {
     expect(findings).toEqual(['FAIL eviction: maxmemory-policy allkeys-lru: locks are evicted when memory is full']);
   });
 
-  test('a full memory', async () => {
+  test('that the memory is full', async () => {
     const findings = await findingsOf(['--maxmemory', '1mb']);
     expect(findings).toEqual([expect.stringMatching(/^FAIL scripts: \d+ of \d+ fail, .*: Redis is out of memory/)]);
   });
@@ -83,7 +83,7 @@ describeWithRedisServer('The doctor reports', () => {
     ]);
   });
 
-  test('a renamed command that locks can do without, and says what it costs', async () => {
+  test("a renamed command that locks don't require, and the effect of its absence", async () => {
     const findings = await findingsOf(['--rename-command', 'PUBSUB', 'hidden']);
     expect(findings).toContainEqual(
       'WARN renamed commands: Unknown to this server: pubsub|numsub. As a result, a process that dies while ' +
@@ -106,7 +106,7 @@ describeWithRedisServer('The doctor reports', () => {
     expect(findings).toContainEqual(expect.stringMatching(/^WARN messages: Waiters cannot be notified/));
   });
 
-  test('no fault with the documented user, and skips the checks that this user may not run', async () => {
+  test('no problem with the documented user, and skips the checks that this user may not run', async () => {
     const { code, findings } = await asUser(documentedPermissions('lock'));
     expect(findings.filter((line) => !line.startsWith('SKIP'))).toEqual([]);
     expect(findings).toContainEqual(expect.stringMatching(/^SKIP persistence: Not reported by Redis: NOPERM/));
@@ -131,7 +131,7 @@ describeWithRedisServer('The doctor reports', () => {
     ]);
   });
 
-  test('a node of a Cluster in place of one Redis', async () => {
+  test('a Cluster node in place of a standalone server', async () => {
     const findings = await findingsOf(['--cluster-enabled', 'yes']);
     expect(findings).toContainEqual('FAIL role: This is a Cluster node');
   });

@@ -98,7 +98,7 @@ describeWithRedisServer('On the command line', () => {
     expect((await Promise.all(waiters))[0]?.held).toBe(true);
   });
 
-  test("release promises no end to the work of a holder that it couldn't notify", async () => {
+  test("release warns that a holder it couldn't notify may still be working", async () => {
     const key = fixture.redisKey('order:7');
     const hold = `web-2-411-${'0'.repeat(32)}#1/${Date.now() * 1_000}`;
     await fixture.redis.multi().hset(key, hold, '').pexpire(key, 600_000).exec();
@@ -126,7 +126,7 @@ describeWithRedisServer('On the command line', () => {
     expect(await fixture.isFree('account:2')).toBe(false);
   });
 
-  test('release takes a key that only looks like a pattern', async () => {
+  test('release treats a key that looks like a pattern as a literal key', async () => {
     for (const key of ['account:*', 'account:2']) await fixture.client().acquire(key);
     expect((await cli(['release', 'account:*', '--yes', ...flags()])).code).toBe(0);
     expect([await fixture.isFree('account:*'), await fixture.isFree('account:2')]).toEqual([true, false]);

@@ -124,7 +124,7 @@ describe('The tasks command', () => {
     expect([code, task.ticks]).toEqual([1, [task.lastTick]]);
   });
 
-  test('--check fails until the failed tick is rerun, which a run without a tick points out', async () => {
+  test('--check fails until the failed tick is rerun, and run without --tick prints the command for that', async () => {
     const { locks, task, status } = await node();
     task.work = () => Promise.reject(new Error('no rows'));
     await rejection(locks.runTask('report', { tick: task.lastTick }));
@@ -178,14 +178,14 @@ describe('The tasks command', () => {
     expect(await tasks(...flags)).toMatchObject({ code: 2, stderr: expect.stringContaining('--max-run') });
   });
 
-  test('takes a time that it has printed', async () => {
+  test('accepts a time in the format that it prints', async () => {
     const { task, status } = await node();
     const [, nextTick = ''] = /Next tick +(.*)/.exec((await tasks('report')).stdout) ?? [];
     await tasks('pause', 'report', '--until', nextTick, '--yes');
     expect((await status())?.pause?.until).toBe(task.nextTick);
   });
 
-  test('remove forgets all about a task, but not during a run', async () => {
+  test('remove deletes all data of a task, but not during a run', async () => {
     const { locks } = await node();
     await locks.pauseTask('report');
     const history = JSON.stringify([{ at: 1, ms: 1, failed: false }]);
@@ -202,7 +202,7 @@ describe('The tasks command', () => {
     expect(await fixture.redis.keys(`${fixture.prefix}:*report*`)).toEqual([]);
   });
 
-  test('remove ends the pause and the history of a task that a node still has, and lists it again', async () => {
+  test('remove clears the pause and the history of a task that a node still schedules, and the task is listed again', async () => {
     const { locks, task } = await node();
     await locks.pauseTask('report');
     await tasks('remove', 'report', '--yes');
@@ -276,7 +276,7 @@ describe('The tasks command', () => {
   });
 
   describeWithTerminal('in a terminal', () => {
-    test("release says what may start beside a task's run", async () => {
+    test("release warns that a task's next attempt or tick may overlap its current run", async () => {
       await fixture.client().acquire('scheduler:report');
       const terminal = Terminal.run(['release', 'scheduler:report', ...redis()]);
       fixture.closeLater(() => terminal.kill());

@@ -40,7 +40,7 @@ describeWithTerminal('In a terminal', () => {
     expect(terminal.shown).toContain(SHOW_CURSOR);
   });
 
-  test('release shows the holder and the consequences, and changes nothing after a no', async () => {
+  test('release shows the holder and the consequences, and changes nothing if the user declines', async () => {
     await fixture.client().acquire('order:7');
     const terminal = run(['release', 'order:7']);
     await terminal.shows(new RegExp(`:${process.pid} [^]*two callers run at the same time[^]*Take order:7 away\\? `));
@@ -49,7 +49,7 @@ describeWithTerminal('In a terminal', () => {
     expect(await fixture.isFree('order:7')).toBe(false);
   });
 
-  test('release force-releases the lock after a yes', async () => {
+  test('release force-releases the lock if the user confirms', async () => {
     await fixture.client().acquire('order:7');
     const terminal = run(['release', 'order:7']);
     await terminal.shows(/Take order:7 away\? /);

@@ -43,7 +43,7 @@ describeWithRedisServer('The command line finds and force-releases a lock', () =
     expect(await findAndRelease({ connection }, flags, { REDIS_PASSWORD: 'secret' })).toEqual(TAKEN);
   });
 
-  test('but does not call it held if only a minority of Redlock servers confirms it', async () => {
+  test('but does not report it as held if only a minority of Redlock servers confirms it', async () => {
     const [first, second, third] = await Promise.all([fixture.ownRedis(), fixture.ownRedis(), fixture.ownRedis()]);
     const nodes = [first.url, second.url, third.url];
     await third.stop();

@@ -27,7 +27,7 @@ describe('An invalid command line', () => {
     [['list', '--tls-ca', '/nowhere.pem', ...REDIS], /--tls-ca can't be read/],
     [['watch', ...REDIS], /A live table needs a terminal\nPass --json, or use list/],
     [['completion', 'tcsh'], /Unsupported shell\nUse bash, zsh, fish/],
-  ])('exits with 2 and says what to write: %j', async (args, says) => {
+  ])('exits with 2 and shows the correct usage: %j', async (args, says) => {
     const { code, stdout, stderr } = await cli(args);
     expect(stderr).toMatch(says);
     expect(stderr).not.toContain('hunter2');

@@ -74,7 +74,7 @@ describeWithRedis('The accessibility of the dashboard', () => {
       expect(found).toEqual([]);
     });
 
-    test('takes the colours of the system, or those that the user has chosen', async () => {
+    test("uses the system's colour scheme, or the one that the user has chosen", async () => {
       const page = await openLocks(browser, await start(), { colorScheme: 'dark' });
       const dark = await background(page);
       const colours = page.getByRole('combobox', { name: 'Colours' });

@@ -45,7 +45,7 @@ describeWithRedis('The connection of the dashboard page', () => {
   describeWithBrowser('in a browser', (browser) => {
     test.each([
       ['the browser asks for', '', { httpCredentials: { username: 'ada', password: 's3cret' } }],
-      ['are in the address', 'ada:s3cret@', {}],
+      ['are in the URL', 'ada:s3cret@', {}],
     ])('works with a name and a password that %s', async (_, user, options) => {
       const server = await fixture.server({ imports: [dashboard({ guards: [PasswordGuard], actions: true })] });
       const page = await openLocks(browser, `${server.url.replace('//', `//${user}`)}/locks`, options);

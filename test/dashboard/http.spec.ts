@@ -28,7 +28,7 @@ describeWithRedis('The dashboard over HTTP', () => {
   describe.each(PLATFORMS)('on %s', (platform) => {
     const places: [what: string, path: string, parts: Pick<ServerSetup, 'configure'>][] = [
       ['at its path', '/locks', {}],
-      ['with a slash behind it', '/locks/', {}],
+      ['with a trailing slash', '/locks/', {}],
       ['under a global prefix', '/api/locks', { configure: (app) => void app.setGlobalPrefix('api') }],
       [
         'with a version',
@@ -146,7 +146,7 @@ describeWithRedis('The dashboard over HTTP', () => {
     expect([slow?.closed, errors]).toEqual([false, []]);
   });
 
-  test('drops a stream that has to end while its page has stopped reading', async () => {
+  test('destroys a stream at shutdown if its page has stopped reading', async () => {
     let stalled!: ServerResponse;
     const configure: ServerSetup['configure'] = (app) =>
       void app.use((_: unknown, response: ServerResponse, next: () => void) => {
@@ -170,7 +170,7 @@ describeWithRedis('The dashboard over HTTP', () => {
     expect(await forced).toEqual([expect.objectContaining({ key: 'order:7', by: 'ada' })]);
   });
 
-  test('is not in the documents of Swagger', async () => {
+  test('does not appear in Swagger documents', async () => {
     const server = await fixture.server({ imports: [dashboard()] });
     const { paths } = SwaggerModule.createDocument(server.app, new DocumentBuilder().build());
     expect(paths).toEqual({});

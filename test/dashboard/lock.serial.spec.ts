@@ -83,7 +83,7 @@ describeWithRedis('The page of one lock', () => {
       await waiting;
     });
 
-    test('says that a holder had already left, and takes nothing from the next one', async () => {
+    test("says that a holder had already left, and does not release the next holder's lock", async () => {
       const { url } = await start();
       await lockOnHost(fixture, 'order:7');
       const page = await openLocks(browser, url + ORDER);

@@ -48,7 +48,7 @@ describeWithRedis('The list of locks', () => {
       expect(await leaseOf('order:8')).toBe('just granted');
     });
 
-    test('is filtered by key, template and host, and remembers it in its address', async () => {
+    test('is filtered by key, template and host, and keeps the filter in its URL', async () => {
       const { url } = await fixture.server({ imports: [dashboard()] });
       await lockOnHost(fixture, 'order:7');
       await lockOnHost(fixture, 'order:8', { host: 'batch-1' });

@@ -22,7 +22,7 @@ const withVersions = (app: INestApplication): void =>
   void app.setGlobalPrefix('api').enableVersioning({ type: VersioningType.URI, defaultVersion: '1' });
 
 const PLACES: readonly Place[] = [
-  { what: 'with a slash behind its path', path: '/locks/' },
+  { what: 'with a trailing slash', path: '/locks/' },
   { what: 'under a global prefix and a version', path: '/api/v1/locks', configure: withVersions },
   { what: 'behind a proxy that strips a path', path: '/tools/locks/', proxy: { from: '/tools/', to: '/' } },
   {
@@ -38,7 +38,7 @@ describeWithRedis('The dashboard', () => {
 
   describeWithBrowser('in a browser', (browser) => {
     describe.each(PLATFORMS)('on %s', (platform) => {
-      test.each(PLACES)('comes up, is live and releases a lock $what', async ({ path, configure, proxy }) => {
+      test.each(PLACES)('loads, updates live and releases a lock $what', async ({ path, configure, proxy }) => {
         const app = await fixture.server({ platform, imports: [dashboard({ actions: true })], configure });
         let { url } = app;
         if (proxy) {

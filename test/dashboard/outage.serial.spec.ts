@@ -25,7 +25,7 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
       return { redis, locks: server.locks, url: `${server.url}/locks` };
     }
 
-    test('calls the locks unknown from the start, with the error above the headline', async () => {
+    test('shows "Locks unknown" when it is opened, with the error above the headline', async () => {
       const { redis, url } = await start();
       await redis.stop();
       const page = await openLocks(browser, url);
@@ -38,7 +38,7 @@ describeWithRedisServer('While Redis is down, the dashboard page', () => {
       await page.getByText('its holders and waiters are unknown').waitFor();
     });
 
-    test('stops stating what it last saw, in each view, until Redis is back', async () => {
+    test('stops showing stale data as current, in every view, until Redis is back', async () => {
       const { redis, locks, url } = await start();
       await locks.acquire('order:7', { ttl: '10m' });
       const open = async (hash: string): Promise<Page> => openLocks(browser, url + hash);

@@ -29,7 +29,7 @@ describeWithRedis('An operator on call', () => {
     test.each([
       ['desktop', { width: 1280, height: 800 }],
       ['phone', PHONE],
-    ])('sees a failure on the front page, and repeats its tick, on a %s', async (_, viewport) => {
+    ])('sees a failure on the front page, and reruns the failed tick, on a %s', async (_, viewport) => {
       const { url, broken } = await start();
       const page = await openLocks(browser, url, { viewport });
       const alert = page.getByRole('list', { name: 'Tasks that need attention' }).getByRole('listitem');

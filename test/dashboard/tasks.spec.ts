@@ -64,7 +64,7 @@ describeWithRedis('Tasks in the dashboard', () => {
     expect(page.frames.flatMap(({ tasks = [] }) => tasks.map(({ key }) => key))).toEqual(['scheduler:report']);
   });
 
-  test('name the process that skipped one, until it has run it', async () => {
+  test('name the process that skipped a task, until that process runs it', async () => {
     const server = await node();
     const tick = server.locks.guard('report', () => undefined, { every: 50 });
     const elsewhere = await fixture.lockElsewhere('scheduler:report');
@@ -105,7 +105,7 @@ describeWithRedis('Tasks in the dashboard', () => {
   });
 
   describe.each(PLATFORMS)('on %s', (platform) => {
-    test('are run, paused and resumed in the name of the requesting user', async () => {
+    test('are run, paused and resumed on behalf of the requesting user', async () => {
       const by = ({ headers }: { headers: Record<string, string> }): string => headers['x-user'] ?? 'nobody';
       const server = await fixture.server({ platform, imports: [dashboard({ taskActions: true, by })] });
       const task = dailyTask(fixture, server.locks, 'report');
@@ -129,23 +129,29 @@ describeWithRedis('Tasks in the dashboard', () => {
     });
   });
 
-  test.each(['run', 'pause', 'resume'])('%s needs the guard, the page itself and "taskActions"', async (action) => {
-    const server = await fixture.server({
-      imports: [dashboard({ guards: [AdminGuard], taskActions: true }), dashboard({ path: 'releases', actions: true })],
-    });
-    const task = dailyTask(fixture, server.locks, 'report');
-    await server.locks.runTask('report');
-    if (action === 'resume') await server.locks.pauseTask('report');
-    const before = await server.locks.listTasks();
-    const post = async (headers: Record<string, string>, path = '/locks'): Promise<number> =>
-      (await server.post(path, { action, task: 'report' }, headers)).status;
-    expect(await post(SAME_ORIGIN)).toBe(403);
-    expect(await post({ ...ADMIN, 'sec-fetch-site': 'cross-site' })).toBe(403);
-    expect(await post({ ...ADMIN, ...SAME_ORIGIN, 'content-type': 'text/plain' })).toBe(415);
-    expect(await post(SAME_ORIGIN, '/releases')).toBe(403);
-    expect([await server.locks.listTasks(), task.ticks]).toEqual([before, [undefined]]);
-    expect(await post({ ...ADMIN, ...SAME_ORIGIN })).toBe(200);
-  });
+  test.each(['run', 'pause', 'resume'])(
+    '%s requires the guard\'s approval, a same-origin request and "taskActions"',
+    async (action) => {
+      const server = await fixture.server({
+        imports: [
+          dashboard({ guards: [AdminGuard], taskActions: true }),
+          dashboard({ path: 'releases', actions: true }),
+        ],
+      });
+      const task = dailyTask(fixture, server.locks, 'report');
+      await server.locks.runTask('report');
+      if (action === 'resume') await server.locks.pauseTask('report');
+      const before = await server.locks.listTasks();
+      const post = async (headers: Record<string, string>, path = '/locks'): Promise<number> =>
+        (await server.post(path, { action, task: 'report' }, headers)).status;
+      expect(await post(SAME_ORIGIN)).toBe(403);
+      expect(await post({ ...ADMIN, 'sec-fetch-site': 'cross-site' })).toBe(403);
+      expect(await post({ ...ADMIN, ...SAME_ORIGIN, 'content-type': 'text/plain' })).toBe(415);
+      expect(await post(SAME_ORIGIN, '/releases')).toBe(403);
+      expect([await server.locks.listTasks(), task.ticks]).toEqual([before, [undefined]]);
+      expect(await post({ ...ADMIN, ...SAME_ORIGIN })).toBe(200);
+    },
+  );
 
   test('"taskActions" allows no forced release', async () => {
     const server = await node({ taskActions: true });

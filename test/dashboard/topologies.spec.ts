@@ -49,7 +49,7 @@ describeWithRedisServer('The dashboard receives locks and the reports of other p
     expect(await waitingAsShown({ nodes: nodes.map(({ url }) => url), nodeTimeout: '5s' })).toBe(3);
   });
 
-  test('as a user who may do what locks need, and SCAN', async () => {
+  test('as a user with only the permissions for locks and SCAN', async () => {
     const server = await fixture.ownRedis();
     await makeUser([server], 'locks', [...documentedPermissions(fixture.prefix), '+scan']);
     expect(await waitingAsShown({ connection: { port: server.port, username: 'locks', password: 'secret' } })).toBe(3);

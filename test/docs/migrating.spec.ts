@@ -71,7 +71,7 @@ describeWithRedisServer('The migration guide', () => {
       }
     }
 
-    test('without the recipe, a new node runs beside an old one', async () => {
+    test('without the recipe, a new node and an old node run concurrently', async () => {
       expect(await runOn('old', () => runOn('new', done))).toBe('done');
     });
 

@@ -62,7 +62,7 @@ describeWithMariadb('POST /orders/:id/process', () => {
 
   const newOrder = async (): Promise<string> => String((await app.buy(await app.newVoucher(), '', 7)).body.orderId);
 
-  test('charges for an order once, however many requests reach whichever nodes', async () => {
+  test('charges for an order once, however many requests reach the nodes', async () => {
     const charge = jest.spyOn(Billing.prototype, 'charge');
     const id = await newOrder();
     const [first, ...others] = await Promise.all(

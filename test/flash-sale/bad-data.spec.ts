@@ -79,11 +79,11 @@ describeWithMariadb('Bad data', () => {
     ['256 letters', 400, 'a'.repeat(256)],
     ['128 emoji of two code points', 400, '\u2764\ufe0f'.repeat(128)],
     ['half an emoji', 400, '\ud83c'],
-  ])("is what a product's name column can't store: %s gets a %d", async (_, status, name) => {
+  ])("includes product names that the column can't store: %s gets a %d", async (_, status, name) => {
     expect((await node(0).put('/catalogue', { items: [{ id: 1, name, cents: 1 }] })).status).toBe(status);
   });
 
-  test('in DEMO_CONTROL_URL, such as the address of a demo that has ended, gives the buttons a 503', async () => {
+  test('in DEMO_CONTROL_URL, such as the address of a stopped demo, makes the buttons fail with 503', async () => {
     const demo = new Cleanup();
     const env = { DEMO_CONTROL_URL: await new Control().listen(demo) };
     const app = await TestApp.start(node(0).app.get(AppConfig).DATABASE_URL, undefined, env);

@@ -103,7 +103,7 @@ describeWithMariadb("A new app with the modules that the example's page says to 
 describeWithMariadb("The requests on the example's page", () => {
   const { node } = useNodes(1);
 
-  test('each get an order, when pasted together with the new voucher', async () => {
+  test("each create an order when run right after the page's SQL for a new voucher", async () => {
     const requests = fromPage(/^.*curl .*/gm).replace(/http:\/\/[^/]+/g, await node(0).app.getUrl());
     await node(0).vouchers.query(fromPage(/INSERT INTO seckill_voucher[^']+/g));
     expect((await shell(requests)).match(/"orderId"/g)).toHaveLength(2);

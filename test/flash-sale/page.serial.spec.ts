@@ -78,7 +78,7 @@ describeWithMariadb("The sale's page", () => {
       expect(await page.locator('#books path.sum').getAttribute('d')).toMatch(/^M[\d.]+,12L[^M]+$/);
     });
 
-    test("draws the books' line as broken only when the books don't balance", async () => {
+    test("marks the line in the books chart as broken only when the books don't balance", async () => {
       const voucherId = await newSale({ nodes, database }, 10);
       const page = await open();
       const broken = page.locator('#books path.broken');

@@ -11,7 +11,7 @@ describeWithMariadb('POST /payments/callback', () => {
     nodes.map(({ app }) => app.get<Repository<Payment>>(getRepositoryToken(Payment)));
   const callback = (id: string) => ({ id, orderId: '1-7-1765900000000000', cents: 990 });
 
-  test('books a payment once, however often the provider calls whichever node, and returns the same response each time', async () => {
+  test('books a payment once, however often the provider calls any node, and returns the same response each time', async () => {
     const inserts = payments().map((repository) => jest.spyOn(repository, 'insert'));
     const calls = [...nodes, ...nodes, ...nodes].map((node) => node.post('/payments/callback', callback('evt_1')));
     const [first, ...others] = await Promise.all(calls);

@@ -98,7 +98,7 @@ describeWithMariadb('the queued route', () => {
   });
 
   describe('after a fault', () => {
-    test("deducts an order from another route from the gate's stock", async () => {
+    test("reduces the gate's stock for an order placed through another route", async () => {
       const voucherId = await sale.newVoucher();
       expect((await sale.app.buy(voucherId, '', 7)).status).toBe(201);
       await waitFor(async () => (await sale.books(voucherId)).gateStock === 9);

@@ -41,7 +41,7 @@ describeWithMariadb('The report', () => {
     expect(firings()).toContainEqual(expect.objectContaining({ tick: retry.tick, attempt: 1, done: false }));
   });
 
-  test('runs on the node that receives POST /report, but never beside another run', async () => {
+  test('runs on the node that receives POST /report, but never concurrently with another run', async () => {
     const post = async () => node(0).post('/report', undefined, OWN_PAGE);
     expect(await node(1).app.get(LockService).run('scheduler:pending-orders', post)).toMatchObject({ status: 409 });
     const written = await waitFor(async () => {

@@ -88,7 +88,7 @@ describeWithMariadb('the flash sale', () => {
     }
   });
 
-  test('rejects a duplicate that gets past the lock with the unique index, and counts it', async () => {
+  test('relies on the unique index to reject a duplicate that gets past the lock, and counts it', async () => {
     const voucherId = await app.newVoucher();
     await app.buy(voucherId, '', 7);
     jest.spyOn(app.orders, 'existsBy').mockResolvedValueOnce(false);

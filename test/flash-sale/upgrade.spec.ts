@@ -180,7 +180,7 @@ describeWithMariadb('Upgrading the example app', () => {
       expect((await app.post(`/orders/${id}/process`)).body).toMatchObject({ id, status: 'completed' });
     });
 
-    test('let a lost race through only with FLASH_SALE_SAFETY_NETS=off', async () => {
+    test('accept an order that has lost a race only with FLASH_SALE_SAFETY_NETS=off', async () => {
       const id = await app.newVoucher({ stock: 2 });
       const stale = await app.vouchers.findOneBy({ id });
       const statuses: number[] = [];

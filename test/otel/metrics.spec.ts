@@ -49,7 +49,7 @@ describeWithRedisServer('The metrics of locks', () => {
     expect([await sdk.value('waiter.count'), await sdk.value('hold.count')]).toEqual([0, 0]);
   });
 
-  test('mark the standby time of a candidate, which is no wait in stats() or on the dashboard', async () => {
+  test("label a candidate's standby time, which stats() and the dashboard don't count as waiting", async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     const reporter = new Reporter(client as never);
     const leader = await fixture.client().acquire('poller');
@@ -152,7 +152,7 @@ describeWithRedisServer('The metrics of locks', () => {
   });
 
   test.each(['report', 'report:7'])(
-    'mark the task %s as removed, by any client, until it is due again',
+    'mark the task %s as removed until it is due again, whichever client removed it',
     async (name) => {
       const client = fixture.client({ telemetry: sdk.telemetry() });
       const operator = fixture.client({ telemetry: sdk.telemetry({ client: 'operator' }) });
@@ -171,7 +171,7 @@ describeWithRedisServer('The metrics of locks', () => {
     },
   );
 
-  test('tell a failed retry from a failed tick', async () => {
+  test('distinguish a failed retry from a failed tick', async () => {
     const client = fixture.client({ telemetry: sdk.telemetry() });
     const work = (): never => {
       void job.stop();
@@ -229,7 +229,7 @@ describe('The page on telemetry', () => {
   test.each([
     ['Lock metrics', ['template', 'mode', 'client']],
     ['Client metrics', ['client']],
-  ])('%s: has the metrics of the code', (heading, common) => {
+  ])('%s: lists the same metrics as the code', (heading, common) => {
     const metrics = Object.values<Metric>(METRICS).filter(
       ({ attributes }) => attributes.includes('template') === common.includes('template'),
     );

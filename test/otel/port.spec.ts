@@ -36,7 +36,7 @@ describe('openTelemetry', () => {
 describe('Metrics', () => {
   const sdk = OtelSdk.use();
 
-  test('count the problems of a task from 0', async () => {
+  test('start the problem counters of a task at 0', async () => {
     const client = sdk.telemetry().observe(healthy);
     const template = 'scheduler:report';
     const counts = async () =>
@@ -61,7 +61,7 @@ describe('Metrics', () => {
     expect(await sdk.value('task.paused', { template: 'failing' })).toBe(0);
   });
 
-  test('count the clients of one name together, and those that have closed too', async () => {
+  test('add up clients with the same name, including closed ones', async () => {
     const [one, other] = [sdk.telemetry().observe(healthy), sdk.telemetry().observe({ ...healthy })];
     for (const client of [one, other, other]) oneLock(client, order, { ...immediate, path: 'handed_over' });
     one.closed?.();
@@ -117,7 +117,7 @@ describe('Metrics', () => {
 describe('Spans', () => {
   const sdk = OtelSdk.use();
 
-  test("belong to the caller's span, and the work's spans to the hold", async () => {
+  test("are children of the caller's span, and the work's spans are children of the hold span", async () => {
     const client = sdk.telemetry().observe(healthy);
     await sdk.inSpan('request', async () => {
       const hold = acquire(client);
@@ -153,7 +153,7 @@ describe('Spans', () => {
     expect((await sdk.span('hold order:<>')).attributes).toMatchObject({ key: 'order:7' });
   });
 
-  test('link a waiter to its holder, and end when the waiting did', async () => {
+  test('link a waiter to its holder, and end at the time that the wait ended', async () => {
     const client = sdk.telemetry().observe(healthy);
     const holder = acquire(client);
     const behind = deferred<string | undefined>();
@@ -179,7 +179,7 @@ describe('Spans', () => {
   });
 
   test.each([undefined, '', 'nonsense', `00-${'0'.repeat(32)}-${'0'.repeat(16)}-01`])(
-    'end without a link if the holder left %j',
+    "end without a link if the holder's trace is %j",
     async (trace) => {
       const waiter = startAcquire(sdk.telemetry().observe(healthy));
       waiter.refused?.({ ...busy, isExpected: false, behind: Promise.resolve(trace) });

@@ -29,7 +29,7 @@ describeWithRedis('The metrics endpoint of the example app', () => {
   });
 
   describeWithPrometheus('read by Prometheus', () => {
-    test('has a result for every query of the dashboard, and everything that the alerts look at', async () => {
+    test('returns data for every dashboard query and every selector in the alerts', async () => {
       const { locks, url } = await start();
       const prometheus = await startPrometheus({ target: new URL(url).host, rules: ALERTS });
       fixture.closeLater(() => prometheus.stop());

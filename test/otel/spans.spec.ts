@@ -64,7 +64,7 @@ describeWithRedisServer('The spans of locks', () => {
     expect([status, attributes['error.type']]).toEqual([{ code: 2 }, 'LOCK_BUSY']);
   });
 
-  test('cover the largest number of keys', async () => {
+  test('cover a call with the maximum number of keys', async () => {
     const keys = Array.from({ length: 250 }, (_, n) => `item:${n}`);
     expect(await fixture.client({ telemetry: sdk.telemetry() }).run(keys, (lock) => lock.keys.length)).toBe(250);
     expect(sdk.spans.filter(({ name }) => name === 'hold item:<>')).toHaveLength(250);
@@ -127,7 +127,7 @@ describe('The span of a waiter for a shared lock', () => {
 describe('A span that is not recorded', () => {
   const fixture = VirtualFixture.use();
 
-  test("costs no read of the holder's trace", async () => {
+  test("does not read the holder's trace", async () => {
     await fixture.client().acquire('order');
     const log = await fixture.commandLog();
     await rejection(fixture.client({ telemetry: openTelemetry() }).acquire('order', { wait: 200 }));

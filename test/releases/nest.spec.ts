@@ -49,7 +49,7 @@ describeWithRedisServer('Nest apps:', () => {
       });
     });
 
-    test.each(['k', '"k"'])('a response under the key %s is replayed with one envelope', async (key) => {
+    test.each(['k', '"k"'])('a response under the key %s is replayed without being wrapped twice', async (key) => {
       for (const version of [first, second]) {
         const response = await (await startShop(version)).post('/idempotent-envelope', { 'idempotency-key': key });
         expect([response.status, await response.json()]).toEqual([201, { data: { by: first.checkout.name } }]);

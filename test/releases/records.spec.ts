@@ -52,7 +52,7 @@ describeWithRedisServer('Features built on locks:', () => {
       expect(await second.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
     });
 
-    test("today's node cuts the cooldown that a longer interval of the release has left", async () => {
+    test("today's node shortens a cooldown that the release set for a longer interval", async () => {
       const [now, old] = first.checkout === release ? [second, first] : [first, second];
       expect(await old.locks.guard('report', () => 'ran', { every: '24h' })()).toBe('ran');
       expect(await now.locks.guard('report', () => 'ran', { every: '1m' })()).toBeUndefined();
@@ -104,7 +104,7 @@ describeWithRedisServer('Features built on locks:', () => {
       expect(await first.locks.tryAcquire('key')).not.toBeNull();
     });
 
-    test('a joined lock is renewed, inspected and forced by the other version', async () => {
+    test('a joined lock is renewed, inspected and force-released by the other version', async () => {
       const lock = await first.locks.acquire('key');
       const joined = await second.locks.join(lock.serialize());
       await Promise.all([joined.extend('3m'), lock.extend('3m')]);
@@ -119,7 +119,7 @@ describeWithRedisServer('Features built on locks:', () => {
       expect(await servers[0]?.exists('lock:{key}')).toBe(0);
     });
 
-    test("today's keep ends with a job of either version, and a job's own keep waits for either", async () => {
+    test('a job of either version ends today\'s "keep" reservation, whether the holder or another job made it', async () => {
       const [now, old] = first.checkout === release ? [second, first] : [first, second];
       const request = await now.locks.acquire('key');
       await (await first.locks.join(request.serialize({ keep: '1m' }))).release();
@@ -145,7 +145,7 @@ describeWithRedisServer('Features built on locks:', () => {
     });
 
     if (isSince(release, 'abe6745')) {
-      test("each version retries the tick that the other's record has left open, and the list shows both runs", async () => {
+      test('each version retries a tick that failed on the other version, and the list shows both runs', async () => {
         const job = { cronTime: new CronTime(new Date()) };
         const failing = first.locks.guard('export', async () => Promise.reject(new Error('broke')), { attempts: 2 });
         await expect(failing.call(job)).rejects.toThrow('broke');

@@ -55,7 +55,7 @@ describeWithRedisServer("Today's scripts, beside the first ones of their protoco
     RELEASES.slice(0, 1),
   );
 
-  test('write no field of a semaphore that the first release takes for foreign data', async () => {
+  test('write no semaphore field that the first release mistakes for foreign data', async () => {
     const client = fixture.client();
     const uploads = client.semaphore('uploads', { permits: 1 });
     const lock = await uploads.acquire();

@@ -11,7 +11,7 @@ describeWithRedisServer("Where scripts can't publish, beside", () => {
   const fixture = LockFixture.use();
 
   describeReleases((release) => {
-    test('a lock passes to the release by a message, and back, with one counter', async () => {
+    test('a lock is granted to the earlier release by a message and passes back, with one token counter', async () => {
       const { network, connection } = await Service.before(fixture.server.port, PROFILES['ElastiCache Serverless']);
       fixture.closeLater(() => network.close());
       const { createLockClient }: typeof Library = await release.import(LIBRARY);

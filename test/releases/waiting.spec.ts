@@ -82,7 +82,7 @@ describeWithRedisServer('Waiting for the other version:', () => {
       expect(next.fencingToken - lock.fencingToken).toBeGreaterThanOrEqual(950_000);
     });
 
-    test("an unconfirmed grant expires after 3 s, with its process's other places", async () => {
+    test('an unconfirmed grant expires after 3 s, and the other waiters of its process are dropped from the queue', async () => {
       const network = await Network.to(Number(servers[0]!.options.port));
       const silent = first.client({ connection: network.url });
       try {

@@ -214,7 +214,7 @@ describeWithRedis('The network between clients and Redis', () => {
   });
 });
 
-test('freePort returns no port twice, although nobody listens on them', async () => {
+test('freePort never returns a port twice, even if the port is still unused', async () => {
   // As many random draws from its range almost always include a repeat.
   const ports: number[] = [];
   while (ports.length < 400) ports.push(await freePort());

@@ -27,7 +27,7 @@ describe('The summary of a test run', () => {
     ]);
   });
 
-  test('with noSkips, fails each test that did not run, but none that does not apply', () => {
+  test('with noSkips, fails tests marked "did not run", but not those marked "does not apply"', () => {
     const summary = (...tests: object[]): string[] => {
       const testResults = [{ testResults: tests }] as unknown as AggregatedResult['testResults'];
       return summaryOf({ ...good, testResults }, { noSkips: true }).text.split('\n');

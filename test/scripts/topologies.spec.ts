@@ -161,7 +161,7 @@ describeWithRedisServer('startCluster', () => {
 describeWithValkey('startCluster with Valkey', () => clusterTests(findValkeyServer()));
 
 describeWithValkey('startRedis with Valkey', () => {
-  test('starts the other server program', async () => {
+  test('starts Valkey instead of Redis', async () => {
     await using server = await startRedis({ program: findValkeyServer() });
     expect(await info(server, 'server')).toContain('server_name:valkey');
   });

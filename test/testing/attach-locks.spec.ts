@@ -52,7 +52,7 @@ describeWithRedis('An instance that Nest did not build', () => {
     }
   });
 
-  test('is assumed, with the same error, if a method is called without its `this`', async () => {
+  test('is also reported as the cause if a method is called without its `this`', async () => {
     const app = await fixture.module({ providers: [{ provide: String, useValue: 'x' }, Orders] });
     const buy = Reflect.get<Orders, 'buy'>(app.get(Orders), 'buy');
     const error = await rejection(Promise.resolve().then(async () => buy(7)));

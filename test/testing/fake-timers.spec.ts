@@ -47,7 +47,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     return outcome;
   }
 
-  test('closes without advancing the clock if it has no drain, and lets work end that needs no time', async () => {
+  test('closes without advancing the clock if drain is 0, and lets work finish that needs no timer', async () => {
     const hasty = createLockClient({ store: 'memory', shutdown: { drain: 0 }, logger: { warn: () => {} } });
     const [left, busy, ending] = [
       await hasty.acquire('left'),
@@ -115,7 +115,7 @@ describe("A client on the memory store, under Jest's fake timers", () => {
     ['this process', 5_000],
     ['another one', 5_000],
     ['another one', 300],
-  ])('times out a waiter exactly at its wait when %s holds the lock: %i ms', async (who, wait) => {
+  ])('times out a waiter exactly at its wait limit when %s holds the lock: %i ms', async (who, wait) => {
     const holder = who === 'this process' ? locks : client();
     const lock = await holder.acquire('order');
     const waiting = outcomeOf(locks.acquire('order', { wait }));

@@ -98,7 +98,7 @@ describeWithRedis('holdLocksUntilCommit with the Drizzle adapter of @nestjs-cls/
       expect(await database.payments()).toEqual(['third']);
     });
 
-    test('a new transaction keeps its result although the one around it rolls back', async () => {
+    test('a new transaction keeps its result although the outer transaction rolls back', async () => {
       const { billing, run } = await node();
       const failing = run(Propagation.Required)(async () => {
         await run(Propagation.RequiresNew)(async () => billing.pay('first'));
@@ -108,7 +108,7 @@ describeWithRedis('holdLocksUntilCommit with the Drizzle adapter of @nestjs-cls/
       expect(await billing.pay('later')).toBe('first');
     });
 
-    test('a result that is dropped although a new transaction inside the work has committed gets a warning', async () => {
+    test('warns if a result is dropped although a new transaction inside the work has committed', async () => {
       const { locks, run } = await node();
       await rolledBack(run(Propagation.Required), async () =>
         locks.idempotent('payment', async () => run(Propagation.RequiresNew)(async () => 'first')),

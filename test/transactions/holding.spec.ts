@@ -44,7 +44,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
         expect(await outcome()).toEqual({ numbers: upTo(48), warnings: notices });
       });
 
-      test('calls that start in the same step, outside the transaction, wait for the commit', async () => {
+      test('calls that start at the same time outside the transaction wait for the commit', async () => {
         const one = await node();
         await Promise.all(
           upTo(16).map(async (call) =>
@@ -86,7 +86,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
         expect(await outcome()).toEqual(invoices(1));
       });
 
-      test('a lock that is lost before the commit rolls it back', async () => {
+      test('a lock that is lost before the commit rolls the transaction back', async () => {
         const one = await node();
         const losing = open(one.source, async (manager) => {
           await add(one, manager);
@@ -109,17 +109,20 @@ describeWithRedis('holdLocksUntilCommit', () => {
       expect(await database.numbers()).toEqual([]);
     });
 
-    test.each(['the transaction', 'the pool'])('in save(), with a subscriber that reads from %s', async (from) => {
-      const { source, locks } = await node({ source: { poolSize: 20 } });
-      const beforeInsert = async ({ manager, entity }: InsertEvent<{ number: number }>) =>
-        locks.run(
-          'invoice',
-          async () => (entity.number = await nextNumber(from === 'the pool' ? source.manager : manager)),
-        );
-      source.subscribers.push({ beforeInsert });
-      await Promise.all(upTo(12).map(async () => source.getRepository(Invoice).save({})));
-      expect(await outcome()).toEqual(invoices(12));
-    });
+    test.each(['the transaction', 'the pool'])(
+      'a lock in save() lasts until the commit, with a subscriber that reads from %s',
+      async (from) => {
+        const { source, locks } = await node({ source: { poolSize: 20 } });
+        const beforeInsert = async ({ manager, entity }: InsertEvent<{ number: number }>) =>
+          locks.run(
+            'invoice',
+            async () => (entity.number = await nextNumber(from === 'the pool' ? source.manager : manager)),
+          );
+        source.subscribers.push({ beforeInsert });
+        await Promise.all(upTo(12).map(async () => source.getRepository(Invoice).save({})));
+        expect(await outcome()).toEqual(invoices(12));
+      },
+    );
 
     test('in save() of several entities, the calls of a subscriber re-enter', async () => {
       const { source, locks } = await node();
@@ -142,7 +145,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       expect(await outcome()).toEqual({ numbers: [1, 2], warnings: ['TRANSACTION_GUESSED'] });
     });
 
-    test('a transaction that begins under a lock and commits after it keeps the lock', async () => {
+    test('a transaction that begins inside a locked call and outlives it holds the lock until the commit', async () => {
       const one = await node({ lock: { warnings: 'throw' } });
       const runner = one.source.createQueryRunner();
       await one.locks.run('invoice', async () => {
@@ -155,7 +158,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       expect(await outcome()).toEqual(invoices(1));
     });
 
-    test('a job that is not awaited does not keep the later locks of its caller', async () => {
+    test('the transaction of an unawaited job does not hold locks that its caller acquires later', async () => {
       const one = await node();
       const [started, finished] = [deferred(), deferred()];
       const job = OPENERS['a query runner without connect()'](one.source, async () => {
@@ -169,7 +172,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       await job;
     });
 
-    test("the next request on a socket is not taken for part of the previous one's transaction", async () => {
+    test("the next request on a socket is not treated as part of the previous request's transaction", async () => {
       const one = await node();
       const [first, second] = [deferred<QueryRunner>(), deferred<unknown>()];
       const begin = async () => {
@@ -196,7 +199,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       expect(result).toEqual({ ran: false, reason: 'busy' });
     });
 
-    test('a transaction that another subscriber keeps from starting holds nothing', async () => {
+    test('a transaction holds no locks if another subscriber prevents it from starting', async () => {
       const one = await node();
       one.source.subscribers.push({ beforeTransactionStart: async () => Promise.reject(new Error('read-only')) });
       const runner = one.source.createQueryRunner();
@@ -266,7 +269,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
       expect([got, fixture.logs.of('warn')]).toEqual([result, notices]);
     });
 
-    test('a timeout names a transaction that was started elsewhere, and that the call may be part of', async () => {
+    test('a timeout error mentions a transaction that was started elsewhere and may include the call', async () => {
       const one = await node({ lock: { wait: 100 } });
       const runner = await Promise.resolve().then(async () => {
         const started = one.source.createQueryRunner();
@@ -324,7 +327,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
         expect(database.warned()).toEqual(['POOL_EXHAUSTED']);
       });
 
-      test('are only a possible cause while the pool has room', async () => {
+      test('are reported only as a possible cause while the pool has free connections', async () => {
         const { source, locks } = await node({ holdsLocks: false, lock: { wait: 1_000 } });
         await fixture.lockElsewhere('invoice');
         const waiting = source.transaction(async () => locks.run(['invoice', 'other'], () => 1));
@@ -332,7 +335,7 @@ describeWithRedis('holdLocksUntilCommit', () => {
         expect(database.warned()).toEqual([]);
       });
 
-      test('are gone once every caller takes the lock before its transaction', async () => {
+      test('do not occur if every caller acquires the lock before its transaction', async () => {
         const one = await node();
         const take = async () => one.locks.run('invoice', async () => one.source.transaction(addInvoice));
         const checkout = async () =>

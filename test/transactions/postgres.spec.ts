@@ -35,7 +35,7 @@ describeWithRedis('Locks and transactions', () => {
       },
     );
 
-    test("uses the connection's default level, even if the transaction is only watched", async () => {
+    test("uses the connection's default isolation level, even if the transaction is only watched", async () => {
       const extra = { options: '-c default_transaction_isolation=repeatable\\ read' };
       const node = await database.node({ source: { extra } });
       await node.source.transaction(readThenAdd(node));

@@ -77,7 +77,7 @@ describeWithRedis('What is recorded as done', () => {
         expect(await one.locks.idempotent('other', () => 'later')).toBe('declined');
       });
 
-      test('of an independent transaction is kept although the one around it rolls back', async () => {
+      test('of an independent transaction is kept although the outer transaction rolls back', async () => {
         const one = await node();
         await rolledBack(
           async (work) => one.source.transaction(work),
@@ -162,7 +162,7 @@ describeWithRedis('What is recorded as done', () => {
         expect(await database.payments()).toEqual(['second']);
       });
 
-      test.each(EACH_RETRIER)('under %s is that of the attempt that commits', async (_, retry) => {
+      test.each(EACH_RETRIER)('under %s comes from the attempt that commits', async (_, retry) => {
         const source = await database.source();
         const { locks } = await node({ holdsLocks: false });
         const lockedAtStart: boolean[] = [];
@@ -275,7 +275,7 @@ describeWithRedis('What is recorded as done', () => {
         },
       );
 
-      test('warns if the transaction is only watched, and is not stored after a rollback that is known', async () => {
+      test('warns if the transaction is only watched, and is not stored after a detected rollback', async () => {
         const send = await shop({ holdsLocks: false });
         expect([await send(), await send()]).toEqual([500, [SECOND, null]]);
         expect(fixture.logs.of('warn')).toEqual([

@@ -73,7 +73,7 @@ describeWithRedis('A data source without any set-up', () => {
         ]);
       });
 
-      test('as a handle from before transaction(): warns', async () => {
+      test('as a handle acquired before transaction(): warns', async () => {
         const { source, locks } = await node();
         const lock = await locks.acquire('invoice');
         await source.transaction(async (manager) => [await addInvoice(manager), await lock.release()]);
@@ -199,7 +199,7 @@ describeWithRedis('A data source without any set-up', () => {
         expect(database.warned()).toEqual([]);
       });
 
-      test('a handle from before transaction(), around an atomic update', async () => {
+      test('a handle acquired before transaction(), around an atomic update', async () => {
         const { source, locks } = await node();
         const lock = await locks.acquire('invoice');
         await source.transaction(async (manager) => [await manager.query(WRITE), await lock.release()]);
@@ -262,7 +262,7 @@ describeWithRedis('A data source without any set-up', () => {
         [EARLIER_READ, 'SELECT * FROM invoice FOR UPDATE'],
         [EARLIER_READ, 'SELECT * FROM invoice LOCK IN SHARE MODE'],
         [EARLIER_READ, 'UPDATE invoice SET number = number + 1'],
-      ])('causes no warning after %s, or for %s', async (before, under) => {
+      ])('causes no warning with %s before the lock and %s under it', async (before, under) => {
         expect(await readThenLock(before, under)).toEqual([]);
       });
 
@@ -283,13 +283,13 @@ describeWithRedis('A data source without any set-up', () => {
         expect(database.warned()).toEqual(expected);
       });
 
-      test("uses the server's default level", async () => {
+      test("uses the server's default isolation level", async () => {
         await database.admin.query('SET GLOBAL TRANSACTION ISOLATION LEVEL READ COMMITTED');
         fixture.closeLater(async () => database.admin.query('SET GLOBAL TRANSACTION ISOLATION LEVEL REPEATABLE READ'));
         expect(await readThenLock(EARLIER_READ)).toEqual([]);
       });
 
-      test("uses the level of the session, which it queries without TypeORM's hooks", async () => {
+      test("uses the session's isolation level, and queries it without TypeORM's hooks", async () => {
         const { app, source } = await node({ holdsLocks: true, source: { poolSize: 1 } });
         const queries: string[] = [];
         source.subscribers.push({ beforeQuery: ({ query }) => void queries.push(query) });
@@ -313,7 +313,7 @@ describeWithRedis('A data source without any set-up', () => {
         ]);
       });
 
-      test('keeps the order of parallel statements while it queries the level', async () => {
+      test('keeps the order of parallel statements while it queries the isolation level', async () => {
         const { source, locks } = await node({ holdsLocks: true });
         const [seen] = await source.transaction(async (manager) => {
           await manager.query(EARLIER_READ);
@@ -333,7 +333,7 @@ describeWithRedis('A data source without any set-up', () => {
       });
     });
 
-    test('a read under the lock, and a write by the transaction after it: warns', async () => {
+    test('a read under the lock, then a write in the same transaction after the release: warns', async () => {
       const { app, source } = await node();
       await source.transaction(async (manager) => {
         await manager.query(EARLIER_READ);
@@ -389,7 +389,7 @@ describeWithRedis('A data source without any set-up', () => {
         expect(database.warned()).toEqual(['RELEASED_BEFORE_COMMIT']);
       });
 
-      test('logs a fault of its own once, and lets the query run', async () => {
+      test('logs an internal error once, and lets the query run', async () => {
         const { app, source } = await node();
         const broken = [{ tableName: undefined }];
         Object.assign(source, { entityMetadatas: broken });
@@ -445,7 +445,7 @@ describeWithRedis('A data source without any set-up', () => {
         expect(await misuse(source, app.get(LockService))).toEqual(['RELEASED_BEFORE_COMMIT']);
       });
 
-      test('and leaves the mocks and spies of a test alone', async () => {
+      test('without changing the mocks and spies of a test', async () => {
         const [partial, mocked, spied] = [database.create(), database.create(), await database.source()];
         Object.assign(partial, { manager: {} });
         const mock = jest.spyOn(mocked.manager, 'transaction');

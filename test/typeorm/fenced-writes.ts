@@ -74,7 +74,7 @@ export function describeFencedWrites(type: 'mariadb' | 'postgres'): void {
       return { id, stock, token: token === null ? null : Number(token) };
     };
 
-    test('asks the master why nothing was written, and returns its connection', async () => {
+    test('queries the master to find out why nothing was written, and releases the connection', async () => {
       // Another database stands for a replica that lags.
       await source().query('CREATE DATABASE lagging');
       const replica = { url: new URL('/lagging', database.url).href };
@@ -198,7 +198,7 @@ export function describeFencedWrites(type: 'mariadb' | 'postgres'): void {
       expect([(await row(1)).stock, (await row(2)).stock]).toEqual([0, 10]);
     });
 
-    test("shows no failure to a tracer of TypeORM's update", async () => {
+    test("causes no rejection of TypeORM's update that a tracer could record", async () => {
       const update = jest.spyOn(EntityManager.prototype, 'update');
       await fencedUpdate(source().manager, Item, { id: 1 }, { stock: 0 }, 60, column);
       const calls = update.mock.results.map(({ value }) => value);

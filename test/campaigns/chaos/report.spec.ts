@@ -46,7 +46,7 @@ describe('The report of a chaos run', () => {
     expect(isGood(figures)).toBe(true);
   });
 
-  test('requires fewer contended acquisitions of a short run', () => {
+  test('requires fewer contended acquisitions in a short run', () => {
     const short = { ...good, ms: 6_000, asked: 6_000 };
     expect(isGood(figuresOf({ ...short, holds: holds(201) }))).toBe(true);
     expect(figure({ ...short, holds: holds(200) }, 'contended acquisitions')?.good).toBe(false);

@@ -25,7 +25,7 @@ describe('The plan of a campaign', () => {
     expect(new Set(rounds.map((round) => round.join())).size).toBeGreaterThan(10);
   });
 
-  test('has numbers from 0 to 1, and pauses short enough for several faults in five seconds', () => {
+  test('has random numbers from 0 to 1, and pauses that are short enough for several faults in five seconds', () => {
     const steps = first(2_000, 42);
     for (const { pick, share, pauseMs } of steps) {
       expect(pick >= 0 && pick < 1 && share >= 0 && share < 1).toBe(true);

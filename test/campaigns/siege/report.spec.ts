@@ -114,7 +114,7 @@ describe('The report of a siege', () => {
     expect(isGood(figuresOf({ ...good, rollout, serverErrors }))).toBe(true);
   });
 
-  test('counts separately only the orders that Redis lost with its data', () => {
+  test('counts a missing order separately only if Redis lost it in a data loss', () => {
     const siege = { ...good, orders: good.orders.slice(2), losses: [{ at: 6_000, orders: ['1-1'] }] };
     expect(figure(siege, 'orders that Redis forgot with its data')).toMatchObject({ value: 1, good: true });
     expect(figure(siege, 'accepted orders lost')?.details).toEqual(['1-2, by the queued route after 4.0 s']);

@@ -49,7 +49,7 @@ describe('The simulated Redis refuses', () => {
     expect(() => simulated()('eval', lua, '0')).toThrow(expect.objectContaining({ name: 'TypeError' }));
   });
 
-  test('an option of every command that can have one', () => {
+  test('an unknown option for every command that takes options', () => {
     const commands = Object.getOwnPropertyNames(RedisData.prototype).filter((name) => /^[A-Z]+$/.test(name));
     const tried = UNKNOWN_OPTIONS.map((command) => command.split(' ')[0]);
     expect(new Set([...tried, ...WITHOUT_OPTIONS])).toEqual(new Set(commands));

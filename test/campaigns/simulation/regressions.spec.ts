@@ -86,7 +86,7 @@ describe('Bugs that random runs found', () => {
     }));
 });
 
-describeWithRedisServer('Expiring a grant by hand costs no other waiter its place', () => {
+describeWithRedisServer('Expiring a grant manually keeps the other waiters in the queue', () => {
   const fixture = StoreFixture.use();
 
   test.each([1, 3])('in Redis, with %d permits', async (limit) => {

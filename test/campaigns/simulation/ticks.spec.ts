@@ -58,16 +58,27 @@ describe('The simulation of a scheduled task', () => {
       'return { ...settings, pauses: [], declared',
       /despite a pause|although it was paused/,
     ],
-    ['a plain task hides its misses', 'cursor !== undefined && schedule.next(cursor) > until', 'true', /: silent: /],
-    ['a shutdown gives a claimed tick back', '!due.claimedAt ||', 'true ||', /: dropped: /],
     [
-      'a report stops a late call',
+      'a plain task hides its missed ticks',
+      'cursor !== undefined && schedule.next(cursor) > until',
+      'true',
+      /: silent: /,
+    ],
+    ['a node that shuts down drops a tick that it has claimed', '!due.claimedAt ||', 'true ||', /: dropped: /],
+    [
+      'a late call is skipped because its tick was reported as missed',
       'storeKeepsRecords && hasStarted(record, tick)',
       'storeKeepsRecords && (record.missed?.tick === tick || hasStarted(record, tick))',
       /: vetoed: /,
     ],
-    ['an old cooldown stays', '!found || !isTooLong(found)', 'true', /: cooldown: /],
-    ['an old cooldown is ended outright', 'token: 0, minHoldMs }', 'token: 0, minHoldMs: 0 }', /: twice: /, 2037],
+    ['an old cooldown that is too long is not shortened', '!found || !isTooLong(found)', 'true', /: cooldown: /],
+    [
+      'an old cooldown is ended instead of shortened',
+      'token: 0, minHoldMs }',
+      'token: 0, minHoldMs: 0 }',
+      /: twice: /,
+      2037,
+    ],
     ['nodes ignore other schedules', 'Math.min(...this.expected.values())', 'Infinity', /: false alarm: /],
     ['nothing is ever overdue', 'due && !isTaken ? due : undefined', 'undefined', /: no alarm: /],
     ['attempts are not counted', '{ tick, attempt: attempt + 1 }', '{ tick, attempt: 2 }', /: attempts: /],
@@ -83,7 +94,7 @@ describe('The simulation of a scheduled task', () => {
 describe('The simulation of a scheduled task on Redlock', () => {
   const redlock = ['--topology', 'redlock'];
 
-  test('runs each of 3,000 ticks once, unless a run is in the way', async () => {
+  test('runs each of 3,000 ticks once, unless another run blocks it', async () => {
     const { code, err, figures } = await simulateTicks(CAMPAIGN_SEED, ...redlock);
     expect({ code, err, broken: figures['broken rules']?.details }).toEqual({ code: 0, err: '', broken: [] });
     expect(figures['ticks']?.value).toBe(3_000);
@@ -91,7 +102,7 @@ describe('The simulation of a scheduled task on Redlock', () => {
     expect(figures['completed, interval']?.value).toBeGreaterThan(0);
   }, 600_000);
 
-  test('fails if a server that is down counts for the holder after a split vote', async () => {
+  test('fails if a server that is down counts as a vote for the holder after a split vote', async () => {
     const patch = { find: '!state.isPresumed', put: 'true' };
     expect(await simulateWith(patch, 1, ...redlock)).toEqual([1, [expect.stringMatching(/: dropped: /)]]);
   }, 600_000);

@@ -51,7 +51,7 @@ describe('Virtual time', () => {
     expect(await run(8)).not.toEqual(first);
   });
 
-  test('blocks only one client, whichever the test has called last', async () => {
+  test('blocks only the given client, regardless of which client was called last', async () => {
     const [blocked, other] = [fixture.client(), fixture.client()];
     const [lost, kept] = await Promise.all([blocked.acquire('a', { ttl: '3s' }), other.acquire('b', { ttl: '3s' })]);
     await Promise.all([kept.extend('4s'), lost.extend('4s')]);

@@ -82,14 +82,14 @@ export function describeRefusedCommits(fixture: NestFixture, database: DatabaseF
       return written;
     };
 
-    test('is found by asking Redis, also when a runner is disposed in a savepoint', async () => {
+    test('results from checking the lock in Redis, even when a runner is disposed in a savepoint', async () => {
       const { runner, expectStored } = await write(startWithSavepoint);
       await fixture.redis.del(fixture.redisKey('invoice'));
       expect(await rejection(dispose(runner))).toMatchObject({ code: 'LOCK_LOST' });
       await expectStored([]);
     });
 
-    test("leaves the runner to the application's own rollback, and to its next transaction", async () => {
+    test('lets the application roll back the runner and reuse it for another transaction', async () => {
       const { runner, expectStored } = await refused(start, async (each) => each.commitTransaction());
       await runner.rollbackTransaction();
       await runner.startTransaction();
@@ -105,14 +105,14 @@ export function describeRefusedCommits(fixture: NestFixture, database: DatabaseF
       await expectStored([]);
     });
 
-    test('also refuses a retry without a rollback, which is only a savepoint in it', async () => {
+    test('also fails a retry without a rollback, because the retry is only a savepoint in the same transaction', async () => {
       const { runner, expectStored } = await refused(start, async (each) => each.commitTransaction());
       expect(await rejection(runner.manager.transaction(addInvoice))).toMatchObject({ code: 'LOCK_LOST' });
       await runner.release();
       await expectStored([]);
     });
 
-    test('is rolled back even if a subscriber fails the rollback', async () => {
+    test('is rolled back even if a subscriber throws during the rollback', async () => {
       const { runner, expectStored } = await refused(start, async (each) => each.commitTransaction());
       runner.dataSource.subscribers.push({ beforeTransactionRollback: async () => Promise.reject(new Error('no')) });
       await runner.release();
