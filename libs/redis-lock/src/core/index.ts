@@ -1,5 +1,6 @@
 // Everything that needs no Nest. The main entry exports all of it too.
-export { createLockClient, type LockClientConfig, type LockClientOptions } from '../create-lock-client.js';
+export { createLockClient } from '../create-lock-client.js';
+export type { LockClientConfig, LockClientOptions } from '../client-options.js';
 export type { Fence } from '../shared/fence.js';
 export type { FenceOptions } from '../client/options/fence-options.js';
 export {

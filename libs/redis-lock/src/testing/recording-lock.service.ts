@@ -1,4 +1,4 @@
-import type { LockClientOptions } from '../create-lock-client.js';
+import type { LockClientOptions } from '../client-options.js';
 import type { IdempotentOptions } from '../client/options/idempotent-options.js';
 import type { LockedWork } from '../client/running/lock-runner.js';
 import type { LockHandle } from '../engine/model/lock-handle.js';

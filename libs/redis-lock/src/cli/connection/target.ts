@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { LockClientOptions } from '../../create-lock-client.js';
+import type { LockClientOptions } from '../../client-options.js';
 import { prefix as parsePrefix } from '../../client/options/parsers.js';
 import { DEFAULTS } from '../../client/options/option-table.js';
 import { parseDuration } from '../../shared/duration.js';

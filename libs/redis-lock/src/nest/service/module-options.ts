@@ -1,4 +1,4 @@
-import type { LockClientConfig, LockClientOptions } from '../../create-lock-client.js';
+import type { LockClientConfig, LockClientOptions } from '../../client-options.js';
 import type { HttpAnswers } from '../http/error-responses.js';
 
 /** Options of `RedisLockModule.forRoot`: those of a lock client, plus what Nest adds. */
