@@ -89,3 +89,8 @@ export function clientOf(member: string): string {
   const end = member.lastIndexOf(BEFORE_NUMBER);
   return end < 0 ? member : member.slice(0, end);
 }
+
+/** When a token was issued, in ms since 1970. Tokens follow the store's clock in µs. */
+export function timeOfToken(token: number): number {
+  return Math.floor(token / 1000);
+}

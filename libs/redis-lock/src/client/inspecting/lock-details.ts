@@ -2,6 +2,7 @@ import { processOf } from '../../shared/process-name.js';
 import { modeOf } from '../../engine/model/shares.js';
 import type { LockMode, LockHolding, LockWaiter } from '../../shared/lock-members.js';
 import type { DescribedHolder, DescribedWaiter, LockDescription } from '../../store/lock-store.js';
+import { timeOfToken } from '../../store/layout.js';
 
 /** The holders and waiters of a key. This snapshot may be stale by the time you get it. */
 export interface LockDetails {
@@ -41,7 +42,7 @@ export function toLockDetails({ queued, ...lock }: LockDescription): LockDetails
 export function toLockHolding({ nodes, ...holder }: DescribedHolder, limit: number | undefined): LockHolding {
   const { member, token, remainingMs, confirmed, permits } = holder;
   const mode = modeOf(permits === undefined ? undefined : { permits, limit: limit ?? permits });
-  const since = Math.floor(token / 1000);
+  const since = timeOfToken(token);
   const common = { member, ...processOf(member), since, mode, token, remainingMs, permits: permits ?? 1, confirmed };
   return nodes === undefined ? common : { ...common, nodes };
 }

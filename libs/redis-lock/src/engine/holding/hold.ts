@@ -13,6 +13,7 @@ import type { HeapEntry } from '../../shared/min-heap.js';
 import type { StandbyLease } from './standby.js';
 import type { AcquiredReply, ReplicaDemand, Share } from '../../store/lock-store.js';
 import { reservedAfter } from '../../store/token-rationing.js';
+import { timeOfToken } from '../../store/layout.js';
 
 // `Hold` and `Lease` share this file because they refer to each other.
 
@@ -135,7 +136,7 @@ export class Lease {
 
   /** The holder, as errors describe it. */
   get holder(): LockHolder {
-    return { holder: this.member, heldSince: Math.floor(this.token / 1000), remainingMs: this.remainingMs };
+    return { holder: this.member, heldSince: timeOfToken(this.token), remainingMs: this.remainingMs };
   }
 
   /** How long the lease is certain to last, in ms. */

@@ -15,7 +15,7 @@ import {
   type ReleaseReply,
   type Share,
 } from '../lock-store.js';
-import { COOLDOWN_HOLDER } from '../layout.js';
+import { COOLDOWN_HOLDER, timeOfToken } from '../layout.js';
 import type { MemoryInboxes } from './memory-inboxes.js';
 import { MemoryQueues } from './memory-queue.js';
 import type { MemoryTokens } from './memory-tokens.js';
@@ -112,7 +112,7 @@ export class MemoryShares {
     return {
       holders: this.holdersOf(key).flatMap(({ member, token, permits, expiresAt }) => {
         if (member === undefined) return [];
-        const heldSince = Math.floor(token / 1000);
+        const heldSince = timeOfToken(token);
         return [{ holder: member, token, permits, heldSince, remainingMs: expiresAt - leaseNow() }];
       }),
       permits: this.locks.get(key)?.used ?? 0,
@@ -151,7 +151,7 @@ export class MemoryShares {
       status: 'held',
       holder: first.member ?? COOLDOWN_HOLDER,
       token: this.tokens.highest,
-      heldSince: first.member === undefined ? undefined : Math.floor(first.token / 1000),
+      heldSince: first.member === undefined ? undefined : timeOfToken(first.token),
       remainingMs: first.expiresAt - leaseNow(),
       queued: this.queues.size(key),
     };
@@ -184,7 +184,7 @@ export class MemoryShares {
   }
 
   private end(key: string, holder: Holder, minHoldMs: number): 'released' | 'kept' {
-    const sinceMs = Math.max(0, time.wallNow() - Math.floor(holder.token / 1000));
+    const sinceMs = Math.max(0, time.wallNow() - timeOfToken(holder.token));
     const expiresAt = Math.min(holder.expiresAt, leaseNow() + minHoldMs - sinceMs);
     this.remove(key, holder);
     if (expiresAt <= leaseNow()) return 'released';

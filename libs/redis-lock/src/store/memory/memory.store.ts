@@ -27,7 +27,7 @@ import {
   type RenewCommand,
   type RenewReply,
 } from '../lock-store.js';
-import { COOLDOWN_HOLDER, HANDED_OFF_HOLDER } from '../layout.js';
+import { COOLDOWN_HOLDER, HANDED_OFF_HOLDER, timeOfToken } from '../layout.js';
 import { ExpiringValues } from './expiring-values.js';
 import { endOf, MemoryHolds, ownersOf, withOwners, type StoredHold } from './memory-holds.js';
 import { MemoryAdmin } from './memory-admin.js';
@@ -99,7 +99,7 @@ export class MemoryLockStore implements LockStore {
       return { status: 'lost' };
     }
     if (hold.others) return this.releaseJoined(key, hold, command);
-    const sinceMs = Math.max(0, time.wallNow() - Math.floor(hold.token / 1000));
+    const sinceMs = Math.max(0, time.wallNow() - timeOfToken(hold.token));
     const cooldownMs = Math.min(endOf(hold) - leaseNow(), minHoldMs - sinceMs);
     if (cooldownMs > 0)
       this.holds.put(key, { member: undefined, token: hold.token, expiresAt: leaseNow() + cooldownMs });
@@ -251,7 +251,7 @@ export class MemoryLockStore implements LockStore {
       status: 'held',
       holder: ownersOf(hold).keys().next().value ?? COOLDOWN_HOLDER,
       ...(hold.member === undefined ? { token: 0, lastToken: hold.token } : { token: hold.token }),
-      heldSince: Math.floor(hold.token / 1000),
+      heldSince: timeOfToken(hold.token),
       remainingMs: endOf(hold) - leaseNow(),
       queued: this.queues.size(key),
     };

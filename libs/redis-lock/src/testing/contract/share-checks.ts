@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { LockUnavailableError } from '../../shared/lock.errors.js';
 import { RESERVED_SHARE_TOKENS } from '../../store/lock-store.js';
+import { timeOfToken } from '../../store/layout.js';
 import { expectAcquired, expectFullLease, expectHeld, LEASE, SHORT, SHORT_US, type Checks } from './store-harness.js';
 import { holdersOf, namesOf, ONE, TWO } from './share-helpers.js';
 import { until } from './polling.js';
@@ -22,7 +23,7 @@ export const shareChecks: Checks = {
     assert.equal(queued, 0, 'one attempt leaves nothing behind');
     for (const { remainingMs, heldSince, token } of holders) {
       assert.ok(remainingMs > LEASE - 5_000 && remainingMs <= LEASE);
-      assert.equal(heldSince, Math.floor(token / 1000));
+      assert.equal(heldSince, timeOfToken(token));
     }
     assert.equal((await harness.store.inspect(harness.key)).status, 'held');
     assert.deepEqual(await harness.release('a#1', { token: first.token, share: ONE }), { status: 'released' });

@@ -15,6 +15,7 @@ import {
   COOLDOWN_HOLDER,
   UNSEEN,
   HANDED_OFF_HOLDER,
+  timeOfToken,
 } from '../../layout.js';
 
 /** The raw reply if the member owns the lock. */
@@ -95,7 +96,7 @@ function parseHolderField(field: string): Pick<HeldReply, 'holder' | 'token' | '
   // A lock with shares that has no holders now, but has another member first in its queue.
   if (!member) return { holder: field, token: 0, heldSince: undefined };
   const token = Number(digits);
-  return { holder: member === HANDED_OFF ? HANDED_OFF_HOLDER : member, token, heldSince: Math.floor(token / 1000) };
+  return { holder: member === HANDED_OFF ? HANDED_OFF_HOLDER : member, token, heldSince: timeOfToken(token) };
 }
 
 /** A holder, as the scripts return it. The permits are missing for a plain lock. */

@@ -1,5 +1,5 @@
 import type { Holders } from '../../../lock-store.js';
-import { COOLDOWN_FIELD } from '../../../layout.js';
+import { COOLDOWN_FIELD, timeOfToken } from '../../../layout.js';
 import { CLOCK } from '../fragments/clock.js';
 import { SHARE_NAMES } from '../fragments/shares.js';
 import { defineScript, lua } from '../script.js';
@@ -33,7 +33,7 @@ return answer
         holder,
         token: Number(token),
         permits,
-        heldSince: Math.floor(Number(token) / 1000),
+        heldSince: timeOfToken(Number(token)),
         remainingMs,
       })),
   }),
