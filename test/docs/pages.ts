@@ -21,7 +21,7 @@ export const pages: readonly string[] = [
     .sort(),
 ];
 
-/** The pages whose code is tried; that of the others is the same (`test/docs-zh.spec.ts`). */
+/** The pages whose code is tried; that of the others is the same (`test/docs/chinese.spec.ts`). */
 export const originals: readonly string[] = pages.filter((page) => !page.includes('zh'));
 
 export function readPage(page: string): string {

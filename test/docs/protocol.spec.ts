@@ -1,25 +1,25 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, test } from '@jest/globals';
-import { FEATURES } from '../libs/redis-lock/src/cli/conformance/features/index.js';
-import { WRITER } from '../libs/redis-lock/src/engine/model/shares.js';
-import { PROTOCOL_VERSION } from '../libs/redis-lock/src/store/layout.js';
+import { FEATURES } from '../../libs/redis-lock/src/cli/conformance/features/index.js';
+import { WRITER } from '../../libs/redis-lock/src/engine/model/shares.js';
+import { PROTOCOL_VERSION } from '../../libs/redis-lock/src/store/layout.js';
 import {
   GRANT_CONFIRM_MS,
   GRANT_LEASE_MS,
   POLL_CAP_MS,
   RESERVED_SHARE_TOKENS,
   RESERVED_TOKENS,
-} from '../libs/redis-lock/src/store/lock-store.js';
-import { slotOf, tagOf } from '../libs/redis-lock/src/store/redis/connection/hash-slots.js';
-import { partOf, physicalKey } from '../libs/redis-lock/src/store/redis/physical-key.js';
-import { QUEUE_MS } from '../libs/redis-lock/src/store/redis/scripts/fragments/queue.js';
-import { codeBlocks, sections, tableRows } from './docs/markdown.js';
-import { readPage } from './docs/pages.js';
-import { LockFixture } from './support/lock-fixture.js';
-import { publishedScripts } from './support/published-scripts.js';
-import { describeWithRedisServer } from './support/redis.js';
-import { waitFor } from './support/wait-for.js';
+} from '../../libs/redis-lock/src/store/lock-store.js';
+import { slotOf, tagOf } from '../../libs/redis-lock/src/store/redis/connection/hash-slots.js';
+import { partOf, physicalKey } from '../../libs/redis-lock/src/store/redis/physical-key.js';
+import { QUEUE_MS } from '../../libs/redis-lock/src/store/redis/scripts/fragments/queue.js';
+import { codeBlocks, sections, tableRows } from './markdown.js';
+import { readPage } from './pages.js';
+import { LockFixture } from '../support/lock-fixture.js';
+import { publishedScripts } from '../support/published-scripts.js';
+import { describeWithRedisServer } from '../support/redis.js';
+import { waitFor } from '../support/wait-for.js';
 
 const { scripts } = publishedScripts();
 const reference = sections(readPage('docs/protocol.md'));

@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
-import { LAYERS } from '../.dependency-cruiser.mjs';
-import { tableRows } from './docs/markdown.js';
-import { readPage } from './docs/pages.js';
+import { LAYERS } from '../../.dependency-cruiser.mjs';
+import { tableRows } from './markdown.js';
+import { readPage } from './pages.js';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 const source = (path: string): string => join(root, 'libs/redis-lock/src', path);
 
 describe('The layer rules that lint checks', () => {

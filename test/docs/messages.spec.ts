@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { WARNING_CODES } from '../libs/redis-lock/src/shared/warning-codes.js';
-import { sections, table } from './docs/markdown.js';
-import { readPage } from './docs/pages.js';
+import { WARNING_CODES } from '../../libs/redis-lock/src/shared/warning-codes.js';
+import { sections, table } from './markdown.js';
+import { readPage } from './pages.js';
 
 /** The source of the library, with its long texts in one piece. */
-const source = readdirSync(join(import.meta.dirname, '../libs/redis-lock/src'), {
+const source = readdirSync(join(import.meta.dirname, '../../libs/redis-lock/src'), {
   recursive: true,
   withFileTypes: true,
 })

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { describe, expect, it } from '@jest/globals';
-import { codeBlocks, links } from './docs/markdown.js';
-import { originals, pages, readPage, translationOf, untranslated } from './docs/pages.js';
+import { codeBlocks, links } from './markdown.js';
+import { originals, pages, readPage, translationOf, untranslated } from './pages.js';
 
 /** The pages that have a counterpart in Chinese. The page on npm has none. */
 const translated = originals.filter((page) => !untranslated.includes(page) && !page.startsWith('libs/'));

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from '@jest/globals';
-import { readPage } from './docs/pages.js';
+import { readPage } from './pages.js';
 
-const root = join(import.meta.dirname, '..');
+const root = join(import.meta.dirname, '../..');
 
 /** The numbers in the titles of all tests: `case 9: …`, or `case 37, 38: …`. */
 function tested(): number[] {

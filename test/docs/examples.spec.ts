@@ -1,9 +1,9 @@
 import { expect, it } from '@jest/globals';
-import { startRedis } from '../scripts/lib/servers.mjs';
-import { codeBlocks, type CodeBlock } from './docs/markdown.js';
-import { originals, readPage } from './docs/pages.js';
-import { runBlocks } from './docs/run.js';
-import { describeWithRedisServer } from './support/redis.js';
+import { startRedis } from '../../scripts/lib/servers.mjs';
+import { codeBlocks, type CodeBlock } from './markdown.js';
+import { originals, readPage } from './pages.js';
+import { runBlocks } from './run.js';
+import { describeWithRedisServer } from '../support/redis.js';
 
 const failing = 'test/docs/failing.md';
 
