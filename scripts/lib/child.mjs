@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Janitor } from './janitor.mjs';
 
-/** A program that runs beside us. It ends with us, however we end, and does not keep us alive. */
+/** A child process that is killed however this process exits, and that doesn't keep this process alive. */
 export class Child {
   #process;
   #closed;
   #name;
-  /** The last 20,000 characters that it printed. */
+  /** The last 20,000 characters of the child's output. */
   output = '';
-  /** Why it ended; undefined while it runs. @type {string | undefined} */
+  /** Why the child exited; undefined while it runs. @type {string | undefined} */
   ending;
 
   /**
@@ -21,7 +21,7 @@ export class Child {
    */
   constructor(program, args, options, janitor = new Janitor()) {
     this.#name = program;
-    // Detached: Ctrl-C in a terminal goes to us alone, so that we can finish our work before it ends.
+    // Detached, so that Ctrl-C reaches only this process, which can then finish its work before the child exits.
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], ...options, detached: true });
     this.#process = child;
     child.unref();
@@ -46,11 +46,11 @@ export class Child {
   }
 
   /**
-   * Waits until it has printed something.
+   * Waits until the child's output matches `pattern`.
    *
    * @param {RegExp} pattern
    * @param {number} [withinMs]
-   * @throws when it ends before, or the time is over.
+   * @throws if the child exits first, or the wait times out.
    */
   async printed(pattern, withinMs = 60_000) {
     for (const deadline = performance.now() + withinMs; ; await sleep(10)) {
@@ -68,9 +68,9 @@ export class Child {
   }
 
   /**
-   * Lets it finish what it does, and returns when it has ended. May be called any number of times.
+   * Stops the child gracefully and waits for it to exit. Safe to call repeatedly.
    *
-   * @param {number} [withinMs] then it is killed
+   * @param {number} [withinMs] the grace period before SIGKILL
    */
   async stop(withinMs = 15_000) {
     if (this.ending) return;

@@ -1,4 +1,4 @@
-/** What has to end or to be deleted when a program is over, the newest first. */
+/** Cleanup tasks that run in reverse order when the program ends. */
 export class Cleanup {
   /** @type {(() => unknown)[]} */
   #tasks = [];
@@ -15,7 +15,7 @@ export class Cleanup {
     return this.#running !== undefined;
   }
 
-  /** May be called at any time and any number of times. A task that fails does not keep the others from being done. */
+  /** Safe to call at any time, and repeatedly. If a task fails, the others still run. */
   run() {
     this.#running ??= this.#run();
     return this.#running;
@@ -34,7 +34,7 @@ export class Cleanup {
 }
 
 /**
- * Cleans up when somebody ends the program. SIGKILL leaves no process either: see janitor.mjs.
+ * Runs the cleanup when a signal terminates the program. After SIGKILL, janitor.mjs kills the child processes.
  *
  * @param {Cleanup} cleanup
  */
@@ -45,7 +45,7 @@ export function cleanUpOnSignals(cleanup) {
     .on('SIGINT', () => end(130))
     .on('SIGTERM', () => end(143));
   if (process.env.npm_lifecycle_event === undefined) return;
-  // npm passes a signal on to the shell that it started us with, and that shell dies without telling us.
+  // npm forwards signals to our parent shell, which exits without forwarding them. So watch for that exit.
   const shell = process.ppid;
   setInterval(() => process.ppid === shell || end(143), 500).unref();
 }

@@ -2,8 +2,8 @@ import { rmSync } from 'node:fs';
 import { findFaketime } from './find-binary.mjs';
 
 /**
- * The environment in which a server's wall clock is off. Not through the program `faketime`: the process that we start
- * is to be the server itself.
+ * Returns the environment variables that offset a server's wall clock. The `faketime` wrapper isn't used, because the
+ * spawned process must be the server itself.
  *
  * @param {string} offset such as `+30s`
  */
@@ -11,7 +11,7 @@ export function clockOffsetEnv(offset) {
   const library = findFaketime();
   if (!library) throw new Error('There is no libfaketime here: run npm run setup -- --test-servers');
   return {
-    // libc's malloc is to win over jemalloc's, which asks for the time before libfaketime can tell it, for ever.
+    // Preload libc's malloc to override jemalloc, which reads the time before libfaketime is ready and hangs.
     LD_PRELOAD: `${library}:libc.so.6`,
     FAKETIME: offset,
     FAKETIME_DONT_FAKE_MONOTONIC: '1',
@@ -19,10 +19,10 @@ export function clockOffsetEnv(offset) {
 }
 
 /**
- * libfaketime shares memory with programs that the server might start. It starts none, and would leave the names
- * behind when it is killed.
+ * Deletes the shared memory and semaphore that libfaketime creates for programs that the server might start. The server
+ * starts none, and would leak both files if killed.
  *
- * @param {number | undefined} pid of a server that runs
+ * @param {number | undefined} pid of a running server
  */
 export function forgetSharedClock(pid) {
   for (const name of [`faketime_shm_${pid}`, `sem.faketime_sem_${pid}`]) rmSync(`/dev/shm/${name}`, { force: true });

@@ -1,4 +1,4 @@
-// Where the programs are that tests and scripts start. Debian keeps daemons in /usr/sbin, which is not on every user's PATH.
+// Finds the programs that tests and scripts start. Debian keeps daemons in /usr/sbin, which isn't on every user's PATH.
 import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { findServerVersion, KVROCKS } from './server-versions.mjs';
@@ -18,7 +18,8 @@ const macBrowsers = ['Chromium', 'Google Chrome'].map((name) => `/Applications/$
 /**
  * @typedef {object} MariadbBinaries
  * @property {string} server `mariadbd` or `mysqld`
- * @property {string | undefined} installDb fills a data folder; undefined for MySQL, whose server does that itself
+ * @property {string | undefined} installDb initializes a data folder; undefined for MySQL, whose server does that
+ *   itself
  */
 
 /** @param {string} file */
@@ -32,7 +33,7 @@ function isProgram(file) {
 }
 
 /**
- * The first of these programs that exists; an earlier name wins over an earlier folder.
+ * Finds the first of these programs that exists. Searches all folders for one name before trying the next.
  *
  * @param {...string} names
  * @returns {string | undefined} its absolute path
@@ -42,7 +43,7 @@ export function findBinary(...names) {
   return names.flatMap((name) => folders.map((folder) => join(folder, name))).find(isProgram);
 }
 
-/** This machine's own, unless `TEST_SERVER` names one of `SERVER_VERSIONS`. */
+/** Finds the installed server, or the one of `SERVER_VERSIONS` that `TEST_SERVER` names. */
 export function findRedisServer() {
   if (process.env.TEST_SERVER) return findServerVersion(process.env.TEST_SERVER);
   return findBinary('redis-server', 'valkey-server');
@@ -77,7 +78,7 @@ export function findPrometheus() {
   return findBinary('prometheus');
 }
 
-/** What checks rules for Prometheus; it comes with it. */
+/** Finds the rule checker that ships with Prometheus. */
 export function findPromtool() {
   return findBinary('promtool');
 }
@@ -89,7 +90,7 @@ export function findChromium() {
   return process.env.CHROMIUM || installed();
 }
 
-/** libfaketime for programs with threads, to be preloaded; on Linux only. */
+/** Finds the multithreaded libfaketime, for preloading. Linux only. */
 export function findFaketime() {
   if (process.platform !== 'linux') return undefined;
   const folders = ['/usr/lib', '/usr/lib64', '/usr/local/lib'].filter(existsSync);

@@ -8,14 +8,14 @@ import { setTimeout } from 'node:timers';
 const RESERVED_MS = 10 * 60_000;
 
 /**
- * A port of 127.0.0.1 at which nobody listens just now. No other call returns it for a while, in any process, so a
- * server can go down and come back on it. An unrelated program may still take it.
+ * Returns a free port on 127.0.0.1. No other call returns it for a while, in any process, so a server can go down and
+ * come back on it. An unrelated program may still take it.
  *
- * It lies below the ports that systems give to outgoing connections (Linux 32768, macOS 49152): a client that dials
- * a dead server of that range again and again ends up connected to itself, and then the server cannot come back. And it
- * is drawn by lot: processes that all look for the first free one find the same.
+ * The port is below the ephemeral range (from 32768 on Linux, 49152 on macOS). In that range, a client that keeps
+ * reconnecting to a dead server eventually connects to itself, which stops the server from restarting. The port is
+ * random, because processes that scan for the first free port would all find the same one.
  *
- * @param {number} [busOffset] the port so much higher is free as well
+ * @param {number} [busOffset] also requires `port + busOffset` to be free
  */
 export async function freePort(busOffset = 0) {
   for (;;) {

@@ -1,24 +1,24 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-// A group of processes, or one that leads none.
+// Kills the process group, or only the process if it isn't a group leader.
 const script = `
 while read -r line; do pid=$line; done
 [ -z "$pid" ] || kill -s KILL -- "-$pid" || kill -s KILL "$pid"
 [ -z "$1" ] || rm -rf "$1" || { sleep 1; rm -rf "$1"; }`;
 
 /**
- * Sees to it that nothing is left of a program that we started, however this process ends: a handler in here would not
- * run after SIGKILL. So a shell waits at the end of a pipe. When the pipe closes it kills the program that it was told
- * of last, with all that this has started, and deletes the folder.
+ * Cleans up after a child process, however this process exits. An exit handler wouldn't run after SIGKILL, so a
+ * separate shell reads from a pipe. When the pipe closes, the shell kills the process last passed to `watch`, along
+ * with its children, and deletes the folder.
  */
 export class Janitor {
   #shell;
   #exited;
 
-  /** @param {string} [folder] deleted at the end, with all that is in it */
+  /** @param {string} [folder] deleted recursively during cleanup */
   constructor(folder = '') {
-    // Detached: a Ctrl-C in the terminal must not reach the one who cleans up after it.
+    // Detached, so that Ctrl-C doesn't kill the shell before it can clean up.
     this.#shell = spawn('/bin/sh', ['-c', script, 'janitor', folder], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
@@ -27,8 +27,8 @@ export class Janitor {
     this.#shell.unref();
     const pipe = /** @type {import('node:net').Socket} */ (this.#shell.stdin);
     pipe.unref();
-    pipe.on('error', () => {}); // somebody killed the shell: nothing to tell it any more
-    // Windows has no such shell, and there a program outlives who started it and was killed.
+    pipe.on('error', () => {}); // writes fail if the shell was killed
+    // Windows has no /bin/sh, so there a child process outlives a killed parent.
     this.#exited = once(this.#shell, 'exit').catch(() => {});
   }
 
@@ -37,7 +37,7 @@ export class Janitor {
     this.#shell.stdin?.write(`${pid ?? ''}\n`);
   }
 
-  /** Does now what it does at the end, and returns when it is done. */
+  /** Runs the cleanup now and waits for it to finish. */
   async finish() {
     this.#shell.ref();
     this.#shell.stdin?.end();

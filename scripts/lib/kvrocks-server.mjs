@@ -1,7 +1,7 @@
 import { findKvrocks } from './find-binary.mjs';
 import { ServerProcess, startServer } from './server-process.mjs';
 
-/** An Apache Kvrocks of our own. */
+/** A private Apache Kvrocks. */
 export class KvrocksServer extends ServerProcess {
   get url() {
     return `redis://127.0.0.1:${this.port}`;

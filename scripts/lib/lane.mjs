@@ -1,4 +1,4 @@
-/** One direction of one connection: what comes in goes out in its order, now or later. */
+/** One direction of a connection. Forwards chunks in order, immediately or after a delay. */
 export class Lane {
   /** @type {{ chunk: Buffer, dueAt: number }[]} */
   #pieces = [];

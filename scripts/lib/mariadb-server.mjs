@@ -7,7 +7,7 @@ import { ServerProcess, startServer, userArgs } from './server-process.mjs';
 
 const database = 'flash_sale';
 
-/** A MariaDB (or MySQL) of our own with an empty database; `root` needs no password. */
+/** A private MariaDB (or MySQL) with an empty database; `root` needs no password. */
 export class MariadbServer extends ServerProcess {
   #binaries;
   #durable;
@@ -29,7 +29,7 @@ export class MariadbServer extends ServerProcess {
     return `mysql://root@127.0.0.1:${this.port}/${database}`;
   }
 
-  /** Where it keeps what; temporary files too, which servers that share a folder take from each other. */
+  /** The folder arguments. Each server needs its own tmpdir, or servers interfere with each other's files. */
   get #common() {
     const folders = [`--datadir=${join(this.directory, 'data')}`, `--tmpdir=${this.directory}`];
     return ['--no-defaults', ...folders, ...userArgs];
@@ -81,8 +81,8 @@ export class MariadbServer extends ServerProcess {
 /**
  * Starts a private MariaDB with the empty database `flash_sale`, and returns when it accepts connections.
  *
- * @param {{ durable?: boolean, args?: string[] }} [options] `durable`: what is committed is there after a crash; it makes writes
- *   slower. `args`: more of the server's arguments; they win over ours
+ * @param {{ durable?: boolean, args?: string[] }} [options] `durable`: commits survive a crash, but writes are slower.
+ *   `args`: extra server arguments, which override the defaults
  */
 export function startMariadb(options) {
   const binaries = findMariadb();

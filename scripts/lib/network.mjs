@@ -6,19 +6,19 @@ import { Lane } from './lane.mjs';
 
 /**
  * @typedef {import('node:net').Socket} Socket
- * @typedef {'answers' | 'messages'} Replies What Redis says: answers to commands, and messages to a subscriber.
+ * @typedef {'answers' | 'messages'} Replies What Redis sends: replies to commands, and messages to a subscriber.
  * @typedef {'commands' | Replies} Traffic
  *
  * @typedef {object} Link A client's connection to the server.
  * @property {Socket} client
  * @property {Socket} upstream
- * @property {Replies | undefined} replies Undefined during the greeting, which is neither held nor lost.
+ * @property {Replies | undefined} replies Undefined during the handshake, which is never held or dropped.
  * @property {boolean} frozen Half open: nothing gets through any more, and neither side notices.
  */
 
 /**
- * A proxy for a server of this machine, which breaks what a network breaks. Clients connect to `port`.
- * It works with any server, but tells kinds of traffic apart only for Redis.
+ * A proxy that injects network faults in front of a local server. Clients connect to `port`. It works with any server,
+ * but distinguishes kinds of traffic only for Redis.
  */
 export class Network {
   /** @type {import('node:net').Server | undefined} */
@@ -45,7 +45,7 @@ export class Network {
   isPrecise = false;
 
   /**
-   * Called for each new connection. What it returns rewrites that connection's commands; see `service-profiles.mjs`.
+   * Called for each new connection. Returns a function that rewrites its commands; see `service-profiles.mjs`.
    *
    * @type {() => (chunk: Buffer) => Buffer}
    */
@@ -60,7 +60,7 @@ export class Network {
 
   /**
    * @param {number} targetPort
-   * @param {number} [laterPort] where connections go that are made while there are others
+   * @param {number} [laterPort] the target for a new connection while another one is open
    */
   static async to(targetPort, laterPort) {
     const network = new Network(targetPort, await freePort(), laterPort);
@@ -73,7 +73,7 @@ export class Network {
   }
 
   /**
-   * How many clients are connected, or how many of them are sent this.
+   * Counts all open connections, or only those that receive the given kind of `replies`.
    *
    * @param {Replies} [replies]
    */
@@ -82,14 +82,14 @@ export class Network {
   }
 
   /**
-   * Breaks all connections, and every new one, for a while.
+   * Drops all connections, and keeps dropping new ones for `ms`.
    *
    * @overload
    * @param {number} ms
    * @returns {Promise<void>}
    */
   /**
-   * Breaks all connections, or those that are sent this; new ones are welcome.
+   * Drops all connections, or only those that receive the given kind of `replies`. New connections are still accepted.
    *
    * @overload
    * @param {Replies} [replies]
@@ -104,7 +104,7 @@ export class Network {
   }
 
   /**
-   * Passes nothing on for a while, and everything afterwards: neither side learns of it.
+   * Buffers all traffic for `ms`, then forwards it. Neither side gets an error.
    *
    * @param {number} ms
    */
@@ -116,7 +116,7 @@ export class Network {
   }
 
   /**
-   * Makes each piece `delayMs` late for a while.
+   * Delays each chunk by `delayMs` for the next `ms`.
    *
    * @param {number} delayMs
    * @param {number} ms
@@ -128,7 +128,7 @@ export class Network {
   }
 
   /**
-   * The connections that are there, or those that are sent this, stay open and pass nothing on any more.
+   * Stops forwarding on existing connections but leaves them open. `replies` limits this to connections of that kind.
    *
    * @param {Replies} [replies]
    */
@@ -141,13 +141,13 @@ export class Network {
     this.#targetPort = this.#laterPort = port;
   }
 
-  /** From now on nobody can connect (ECONNREFUSED); connections that are there stay. */
+  /** Refuses new connections (ECONNREFUSED). Existing connections stay open. */
   refuse() {
     this.#server?.close();
     this.#server = undefined;
   }
 
-  /** Takes connections again after `refuse`. */
+  /** Accepts connections again after `refuse`. */
   async accept() {
     if (this.#server) return;
     this.#server = createServer({ noDelay: true }, (client) => this.#join(client)).listen(this.port, '127.0.0.1');
@@ -155,7 +155,7 @@ export class Network {
   }
 
   /**
-   * Keeps some traffic here until `release`.
+   * Buffers the given kinds of traffic until `release`.
    *
    * @param {Traffic[]} traffic
    */
@@ -164,7 +164,7 @@ export class Network {
   }
 
   /**
-   * Sends on what was held, each connection's in its order.
+   * Forwards the buffered traffic, preserving the order within each connection.
    *
    * @param {Traffic[]} traffic
    */
@@ -174,8 +174,8 @@ export class Network {
   }
 
   /**
-   * Makes one kind of traffic late from now on, by as many ms as it is told for each piece. A connection keeps its order,
-   * so a piece also waits for those before it.
+   * Delays each chunk of one kind of traffic by `ms()` from now on. Order is preserved within a connection, so a chunk
+   * also waits for earlier chunks.
    *
    * @param {Traffic} traffic
    * @param {() => number} ms
@@ -185,15 +185,15 @@ export class Network {
   }
 
   /**
-   * Loses the next answer, as when a connection breaks between a command and its answer: it takes its connection with it.
-   * What the server sends at once (the answers of a pipeline, most likely) counts as one.
+   * Drops the next reply and closes its connection, as if the connection broke between a command and its reply. Replies
+   * that arrive in one chunk, as a pipeline's usually do, count as one.
    */
   dropAnswer() {
     this.#answersToDrop = 1;
   }
 
   /**
-   * Puts one text for another in what the server says; both are of the same length.
+   * Replaces `from` with `to()` in everything that the server sends. Both strings must have the same length.
    *
    * @param {string} from
    * @param {() => string} to
@@ -203,7 +203,7 @@ export class Network {
   }
 
   /**
-   * How many pieces of one kind were sent on.
+   * How many chunks of one kind have been forwarded.
    *
    * @param {Traffic} traffic
    */
@@ -263,7 +263,7 @@ export class Network {
   }
 
   /**
-   * While everything hangs or is slow, so does a goodbye: what was sent before it still arrives.
+   * During `hang` or `slowDown`, a graceful close is delayed too, so that data sent before it still arrives.
    *
    * @param {Socket} from
    * @param {Lane} lane
@@ -302,7 +302,8 @@ export class Network {
 }
 
 /**
- * What Redis says from now on to whom this has told it; undefined for a greeting, which changes nothing.
+ * Returns the kind of replies that a connection receives after it sends `chunk`. Returns undefined for a handshake
+ * command, which doesn't change the kind.
  *
  * @param {Buffer} chunk
  * @returns {Replies | undefined}

@@ -1,6 +1,6 @@
 import { Presets, SingleBar } from 'cli-progress';
 
-/** A bar on a terminal, plain lines elsewhere; on stderr, since stdout is for the results. */
+/** Shows a progress bar on a terminal, and plain lines elsewhere. Writes to stderr, since stdout is for results. */
 export class Progress {
   #label = '';
   #total;
@@ -16,7 +16,7 @@ export class Progress {
     this.#bar.start(total, 0, { label: '' });
   }
 
-  /** @param {string} label what happens now */
+  /** @param {string} label describes the current step */
   begin(label) {
     if (label !== this.#label && !process.stderr.isTTY) process.stderr.write(`${label} …\n`);
     this.#label = label;
@@ -30,13 +30,13 @@ export class Progress {
     this.#bar.start(this.#total, this.#done, { label: this.#label });
   }
 
-  /** The step that has begun is done. */
+  /** Marks the current step as done. */
   step() {
     this.#done++;
     this.#bar.increment();
   }
 
-  /** Leaves a clean line. */
+  /** Clears the bar. */
   end() {
     this.#bar.stop();
   }

@@ -5,11 +5,11 @@ import { ServerProcess, startServer } from './server-process.mjs';
 
 /**
  * @typedef {object} PrometheusOptions
- * @property {string} target the host and port of the app, whose `/metrics` it reads five times a second
- * @property {string} rules the file with its alerts
+ * @property {string} target the host and port of the app, whose `/metrics` is scraped five times a second
+ * @property {string} rules the file of alerting rules
  */
 
-/** A Prometheus of our own that watches one app. */
+/** A private Prometheus that scrapes one app. */
 export class PrometheusServer extends ServerProcess {
   #program;
   #options;
@@ -37,7 +37,7 @@ export class PrometheusServer extends ServerProcess {
       rule_files: [rules],
       scrape_configs: [{ job_name: 'app', static_configs: [{ targets: [target] }] }],
     };
-    await writeFile(this.#config, JSON.stringify(config)); // which is YAML too
+    await writeFile(this.#config, JSON.stringify(config)); // JSON is valid YAML
     await super.start();
   }
 

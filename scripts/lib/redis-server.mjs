@@ -2,7 +2,7 @@ import { clockOffsetEnv, forgetSharedClock } from './clock-offset.mjs';
 import { findRedisServer } from './find-binary.mjs';
 import { ServerProcess, startServer } from './server-process.mjs';
 
-/** A Redis (or Valkey) of our own, that keeps nothing on disk. */
+/** A private Redis (or Valkey) without persistence. */
 export class RedisServer extends ServerProcess {
   #program;
   #args;
@@ -45,13 +45,13 @@ export class RedisServer extends ServerProcess {
 
 /**
  * @typedef {object} StartRedisOptions
- * @property {string[]} [args] more of `redis-server`'s arguments; they win over ours. Leave its log as it is: it says
- *   when the server is ready
+ * @property {string[]} [args] extra `redis-server` arguments, which override the defaults. Don't change the logging:
+ *   readiness is detected from the log
  * @property {number} [port] default: a free one
- * @property {number} [busOffset] of a node of a Cluster: its second port is so much higher
- * @property {string} [program] another server's program, such as `findValkeyServer()`
- * @property {string} [clockOffset] how far its wall clock is off, such as `+30s`; its monotonic clock is
- *   not. For `redis-server` only: Valkey mixes two allocators' memory then
+ * @property {number} [busOffset] for a Cluster node, the offset of the bus port from `port`
+ * @property {string} [program] another server binary, such as `findValkeyServer()`
+ * @property {string} [clockOffset] shifts the wall clock, such as `+30s`, but not the monotonic clock. For
+ *   `redis-server` only: Valkey would mix memory from two allocators
  */
 
 /**

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { Janitor } from './janitor.mjs';
 
-/** The repository's folder: the scripts work from wherever they are called. */
+/** The repository's root folder, so that scripts work from any working directory. */
 export const root = fileURLToPath(new URL('../../', import.meta.url));
 
 const isWindows = process.platform === 'win32';
@@ -14,9 +14,9 @@ const isWindows = process.platform === 'win32';
  * @param {string} program
  * @param {string[]} args
  * @param {import('node:child_process').SpawnOptions & { attempts?: number, janitor?: Janitor }} [options] `janitor`:
- *   ends it with us. None for what must not be broken off, such as apt-get
- * @returns {Promise<string>} what it printed
- * @throws with all that it printed.
+ *   kills the program when this process exits. Omit it for programs that must not be interrupted, such as apt-get
+ * @returns {Promise<string>} the program's output
+ * @throws if the program fails. The error includes its output.
  */
 export async function run(program, args, { attempts = 1, janitor, ...options } = {}) {
   const detached = janitor !== undefined;
@@ -40,13 +40,14 @@ export async function run(program, args, { attempts = 1, janitor, ...options } =
 }
 
 /**
- * npm, and the same npm that runs this script if one does.
+ * Runs npm. If npm started this script, uses that same npm.
  *
  * @param {string[]} args
  * @param {number} [attempts]
  */
 export async function npm(args, attempts) {
-  // `npm run … -w some-workspace` hands its choice down, and the set-up is always about the whole repository.
+  // `npm run … -w some-workspace` passes the workspace on in the environment, but the set-up covers the whole
+  // repository.
   const { npm_config_workspace, npm_config_workspaces, ...env } = process.env;
   const janitor = isWindows ? undefined : new Janitor();
   const cli = env.npm_execpath?.endsWith('npm-cli.js') ? env.npm_execpath : undefined;

@@ -9,12 +9,12 @@ const readyWithinMs = 30_000;
 const endsWithinMs = 5_000;
 const attempts = 5;
 
-/** Servers refuse to run as root unless told so. */
+/** Servers refuse to run as root unless given this flag. */
 export const userArgs = process.getuid?.() === 0 ? ['--user=root'] : [];
 
 /**
- * A private server: a process with a port and a temporary folder of its own, of which nothing is left behind, not
- * even when our own process is killed. A server that nobody stopped does not keep our process alive.
+ * A private server: a process with its own port and temporary folder. The process and the folder are cleaned up even if
+ * this process is killed. A running server doesn't keep this process alive.
  */
 export class ServerProcess {
   /** @type {Child | undefined} */
@@ -26,37 +26,38 @@ export class ServerProcess {
   /** @param {number} port */
   constructor(port) {
     this.port = port;
-    // A short path: a socket's path has room for about 100 characters, and macOS' own folder takes half of them.
+    // Keep the path short: socket paths are limited to about 100 characters, and macOS's temp folder uses half.
     this.directory = mkdtempSync(join(tmpdir().length < 60 ? tmpdir() : '/tmp', 'redis-lock-'));
     this.#janitor = new Janitor(this.directory);
   }
 
-  /** Undefined while it does not run. */
+  /** Undefined while the server isn't running. */
   get pid() {
     return this.#child?.ending === undefined ? this.#child?.pid : undefined;
   }
 
-  /** How it ended, such as `SIGTERM` or `code 1`. Undefined while it runs. */
+  /** How the server exited, such as `SIGTERM` or `code 1`. Undefined while it runs. */
   get ending() {
     return this.#child?.ending;
   }
 
-  /** What it printed since it was started last: the last 20,000 characters. */
+  /** The last 20,000 characters of output since the latest start. */
   get output() {
     return this.#child?.output ?? '';
   }
 
   /**
-   * How it is started, and what it prints once it accepts commands.
+   * Returns the command that starts the server, and the output that signals readiness.
    *
    * @protected
-   * @returns {{ program: string, args: string[], ready: RegExp, env?: NodeJS.ProcessEnv, uid?: number }} `env`: beside our own
+   * @returns {{ program: string, args: string[], ready: RegExp, env?: NodeJS.ProcessEnv, uid?: number }} `env` is added
+   *   to `process.env`
    */
   command() {
     throw new Error('Not implemented');
   }
 
-  /** Starts it, and returns when it accepts commands. */
+  /** Starts the server, and returns when it accepts commands. */
   async start() {
     if (this.#stopping || this.pid) throw new Error(`The server at port ${this.port} runs, or was stopped for good`);
     const { program, args, ready, env, uid } = this.command();
@@ -70,7 +71,7 @@ export class ServerProcess {
     }
   }
 
-  /** Stops its clock, so to say: it answers nothing until `resume`. Connections stay open. */
+  /** Suspends the server, which doesn't reply until `resume`. Connections stay open. */
   pause() {
     this.#child?.kill('SIGSTOP');
   }
@@ -79,28 +80,28 @@ export class ServerProcess {
     this.#child?.kill('SIGCONT');
   }
 
-  /** Kills it without any warning, and returns when it is gone. Its port and its folder stay: see `restart`. */
+  /** Sends SIGKILL and waits for the server to exit. Keeps the port and the folder: see `restart`. */
   async kill() {
     this.#child?.kill('SIGKILL');
     await this.#child?.stop();
   }
 
   /**
-   * Lets it finish what it does, and returns when it has ended. Its port and its folder stay: see `start`.
+   * Stops the server gracefully and waits for it to exit. Keeps the port and the folder: see `start`.
    *
-   * @param {number} [withinMs] after that it is killed
+   * @param {number} [withinMs] the grace period before SIGKILL
    */
   async end(withinMs = endsWithinMs) {
     await this.#child?.stop(withinMs);
   }
 
-  /** Starts it again in the same folder, at the same port; what it kept in memory is lost. */
+  /** Kills and restarts the server with the same folder and port. Data in memory is lost. */
   async restart() {
     await this.kill();
     await this.start();
   }
 
-  /** Ends it for good, and deletes its folder. May be called at any time and any number of times. */
+  /** Stops the server permanently and deletes its folder. Safe to call at any time, and repeatedly. */
   stop() {
     this.#stopping ??= this.#finish();
     return this.#stopping;
@@ -117,11 +118,12 @@ export class ServerProcess {
 }
 
 /**
- * Starts a server at a free port; takes another one when somebody was faster.
+ * Starts a server on a free port. Retries on a new port if another process binds it first.
  *
  * @template {ServerProcess} T
  * @param {(port: number) => T} create
- * @param {{ port?: number, busOffset?: number }} [options] `port`: this one and no other; `busOffset`: see {@link freePort}
+ * @param {{ port?: number, busOffset?: number }} [options] `port`: use only this port; `busOffset`: see
+ *   {@link freePort}
  * @returns {Promise<T>}
  */
 export async function startServer(create, { port, busOffset } = {}) {

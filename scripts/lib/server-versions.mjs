@@ -9,7 +9,7 @@ export const SERVER_VERSIONS = ['redis-server=6.2', 'redis-server=7', 'redis-ser
 export const KVROCKS = 'kvrocks=2.14';
 
 /**
- * Where the set-up installs one of them.
+ * The folder in which the set-up installs a server version.
  *
  * @param {string} version
  */
@@ -18,7 +18,7 @@ export function folderOfVersion(version) {
 }
 
 /**
- * The program of one of them, if it's installed.
+ * The binary of a server version, if it's installed.
  *
  * @param {string} version
  */

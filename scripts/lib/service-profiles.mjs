@@ -8,11 +8,11 @@ import { Network } from './network.mjs';
  * @typedef {object} Profile
  * @property {(key: string) => number} [slotOf] the keys of a script must share this slot
  * @property {string} [crossSlot] the error if they don't
- * @property {boolean} [clusterApi] it presents itself as a Cluster with one node
+ * @property {boolean} [clusterApi] the service presents itself as a Cluster with one node
  * @property {boolean} [shardsChannels] channels have slots too, and scripts can't publish outside their own
  * @property {Record<string, string>} [notInScripts] commands that scripts may not call, with their errors
- * @property {string} [info] its whole answer to INFO
- * @property {(command: string[]) => string | undefined} [refuses] its error for a command that it doesn't pass on
+ * @property {string} [info] the service's full reply to INFO
+ * @property {(command: string[]) => string | undefined} [refuses] returns the error if the service rejects the command
  */
 
 const CROSSSLOT = "CROSSSLOT Keys in request don't hash to the same slot";
@@ -24,13 +24,13 @@ const standardSlotOf = (key) => slotOf(/.*\{(.*)\}.*/s.exec(key)?.[1] ?? key);
 /** INFO is "not supported for scripts" in the command tables of Redis Cloud and Redis Software. */
 export const ENTERPRISE = { notInScripts: { INFO: 'ERR This Redis command is not allowed from script' } };
 
-/** It doesn't know `SET … GET`. */
+/** Redis 6.0 doesn't support `SET … GET`. */
 export const REDIS_6_0 = {
   info: 'redis_version:6.0.16\r\nrole:master\r\nmaxmemory_policy:noeviction\r\n',
   notInScripts: { SET: 'ERR syntax error' },
 };
 
-/** Envoy's Redis proxy before it knew HELLO and TIME, with the commands that locks use. @type {Profile} */
+/** Envoy's Redis proxy before it supported HELLO and TIME, with the commands that locks use. @type {Profile} */
 export const ENVOY = {
   refuses: ([name = '', ...args]) => {
     if (/^(auth|ping|eval|evalsha|exists|get|set|del|h(?!ello)\w+|z\w+|pexpire|pttl)$/i.test(name)) return undefined;
@@ -61,7 +61,7 @@ export const PROFILES = {
 
 /** A single Redis behind a proxy that applies a service's rules. All data stays on that one server. */
 export class Service {
-  /** The digests of the scripts as the server got them, by those that clients know. @type {Map<string, string>} */
+  /** Maps the digest of each original script to that of the rewritten script. @type {Map<string, string>} */
   #digests = new Map();
 
   /** @param {Network} network @param {Profile} profile may be replaced while clients are connected */
@@ -76,14 +76,15 @@ export class Service {
     return new Service(await Network.to(port), profile);
   }
 
-  /** The option `connection` that the manual gives for it. */
+  /** The `connection` option that the manual gives for this service. */
   get connection() {
     const { url } = this.network;
     return this.profile.clusterApi ? { cluster: [url] } : url;
   }
 
   /**
-   * What the server gets in place of a command. It gives the service's own answers too, which keeps them in order.
+   * Returns the command to send to the server instead. The service's own replies are also produced by the server, which
+   * keeps all replies in order.
    *
    * @param {string[]} command
    * @returns {string[]}
@@ -120,7 +121,7 @@ export class Service {
     return slots.size > 1 ? failure(this.profile.crossSlot ?? CROSSSLOT) : undefined;
   }
 
-  /** Puts the service's rules in front of a script. No inbox is taken to share a lock's slot. @param {string} lua */
+  /** Prepends the service's rules to a script. Assumes that no inbox shares a lock's slot. @param {string} lua */
   #restrict(lua) {
     const { notInScripts, shardsChannels } = this.profile;
     const refused = Object.entries({ ...notInScripts, ...(shardsChannels && { PUBLISH: OTHER_SLOT }) });

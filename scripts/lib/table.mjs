@@ -1,10 +1,10 @@
 import Table from 'cli-table3';
 
 /**
- * The look of tables in the terminal: words to the left, numbers to the right.
+ * Formats a table for the terminal, with text aligned left and numbers aligned right.
  *
- * @param {(string | number)[][]} rows the head first
- * @param {number[]} words the columns that have words
+ * @param {(string | number)[][]} rows starting with the header
+ * @param {number[]} words the indexes of the text columns
  */
 export function textTable([head = [], ...body], words) {
   const table = new Table({

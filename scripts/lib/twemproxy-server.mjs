@@ -8,7 +8,7 @@ import { until } from './until.mjs';
 
 /** @typedef {{ redisPort: number, password?: string }} TwemproxyOptions */
 
-/** A twemproxy of our own in front of one Redis. */
+/** A private twemproxy in front of one Redis. */
 export class TwemproxyServer extends ServerProcess {
   #options;
   #statsPort = 0;
@@ -36,7 +36,7 @@ export class TwemproxyServer extends ServerProcess {
     await writeFile(this.#config, `locks:\n${pool.map((line) => `  ${line}\n`).join('')}`);
     this.#statsPort = await freePort();
     await super.start();
-    // It prints nothing once it listens.
+    // twemproxy logs nothing when it starts listening, so poll the port.
     await until('twemproxy listens', async () => accepts(this.port));
   }
 

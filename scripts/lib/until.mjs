@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
- * Asks again and again until the answer is true; an error is as good as no.
+ * Polls until `condition` returns true. An error counts as false.
  *
- * @param {string} what is waited for
+ * @param {string} what describes the condition in the timeout error
  * @param {() => Promise<boolean>} condition
  * @param {number} [timeoutMs]
  */

@@ -3,10 +3,10 @@ import { findBinary } from '../lib/find-binary.mjs';
 import { run } from '../lib/run.mjs';
 import { whileThere } from './while-there.mjs';
 
-// Debian asks this file before it starts the service of a package that it installs: 101 is "don't".
+// Debian runs this script before it starts a newly installed service. Exit code 101 prevents the start.
 const policy = '/usr/sbin/policy-rc.d';
 const backportsList = '/etc/apt/sources.list.d/redis-lock-backports.list';
-// A mirror that cannot be reached must not hold up a set-up, and somebody else's apt-get ends some time.
+// Time out if a mirror is unreachable, but wait for another apt-get to release its lock.
 const patience = ['Acquire::http::Timeout=20', 'Acquire::https::Timeout=20', 'DPkg::Lock::Timeout=60'];
 const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
 
@@ -25,7 +25,7 @@ export async function update(attempts) {
 }
 
 /**
- * Installs packages, whose services are not started.
+ * Installs packages without starting their services.
  *
  * @param {string[]} packages
  * @param {{ attempts?: number, options?: string[] }} [how]
@@ -40,7 +40,7 @@ export async function install(packages, { attempts, options = [] } = {}) {
 }
 
 /**
- * Installs a package of Debian's backports, from where this machine has its other packages.
+ * Installs a package from Debian's backports, using this machine's usual mirror.
  *
  * @param {string} name
  */
@@ -52,7 +52,7 @@ export async function installFromBackports(name) {
   const suite = `${codename}-backports`;
   writeFileSync(backportsList, `deb ${uri} ${suite} main\n`);
   await whileThere(backportsList, async () => {
-    // Of this list alone; apt forgets it again at the next update.
+    // Update only this source list. apt drops its index at the next update.
     const only = [`Dir::Etc::sourcelist=${backportsList}`, 'Dir::Etc::sourceparts=-', 'APT::Get::List-Cleanup=0'];
     await aptGet(['update', ...only.flatMap((option) => ['-o', option])]);
     await install([name], { options: ['-t', suite] });

@@ -36,7 +36,7 @@ async function build(part, inputs, outputs) {
   const sources = fingerprint(inputs);
   const isBuilt = outputs.every((folder) => existsSync(join(root, folder)));
   if (isBuilt && existsSync(stamp) && readFileSync(stamp, 'utf8') === sources) return;
-  // The standard output of `npm pack` is the name of the tarball.
+  // Log to stderr, because `npm pack` prints the tarball's name on stdout.
   console.error(`Building the ${part === 'lib' ? 'library' : 'example app'} …`);
   rmSync(stamp, { force: true });
   await npm(['run', `build:${part}`]);

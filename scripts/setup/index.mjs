@@ -1,8 +1,8 @@
 #!/usr/bin/env node
-// Makes a fresh clone ready to run: npm packages, the programs of Redis and MariaDB, with --test-servers those that only
-// some tests need and, with --build, the build. --no-servers leaves out Redis and MariaDB.
-// It does only what is missing, so it stands in front of `npm run demo`, `npm test` and `npm start`. No imports from
-// npm: they may not be there yet.
+// Prepares a fresh clone: installs the npm packages, Redis and MariaDB. --test-servers adds the programs that only some
+// tests need, --build also builds, and --no-servers skips Redis and MariaDB. Completed steps are skipped, so the script
+// can run before every `npm run demo`, `npm test` and `npm start`. Don't import npm packages here: they may not be
+// installed yet.
 import { setUpBuild } from './build.mjs';
 import { oneAtATime } from './one-at-a-time.mjs';
 import { setUpPackages } from './packages.mjs';
@@ -27,7 +27,7 @@ try {
 }
 
 /**
- * Nothing goes on behind an error: the next set-up would meet it.
+ * Waits for all steps before it throws, so that none is still running when the next set-up starts.
  *
  * @param {Promise<void>[]} works
  */

@@ -4,14 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { root } from '../lib/run.mjs';
 import { whileThere } from './while-there.mjs';
 
-/** No set-up takes longer; the id of a process that ended then may belong to another one by now. */
+/** The longest a set-up can take. An older PID file is stale, and its PID may have been reused. */
 const LONGEST_MS = 15 * 60_000;
 
 /**
- * Does something to this clone while no other process does, such as a demo that was started beside the tests.
+ * Runs `work` in one process at a time per clone, for example when the demo and the tests start together.
  *
  * @param {() => Promise<void>} work
- * @param {string} [file] says who does it. Not in node_modules: they may not be there yet, and the set-up may replace them.
+ * @param {string} [file] the PID file. Not in node_modules, which may not exist yet or may be replaced
  */
 export async function oneAtATime(work, file = join(root, '.setup.pid')) {
   for (let waited = false; !take(file); waited = true) {
@@ -34,7 +34,7 @@ function take(file) {
 }
 
 /**
- * Whether the process that set this clone up has ended without saying so.
+ * Whether the PID file is stale: its process exited without deleting it.
  *
  * @param {string} file
  */
@@ -42,11 +42,11 @@ function isOver(file) {
   try {
     const ageMs = Date.now() - statSync(file).mtimeMs;
     const owner = Number(readFileSync(file, 'utf8'));
-    // It is empty for a moment while it is written.
+    // The file is briefly empty while it is being written.
     if (owner === 0) return ageMs > 5_000;
     return owner === process.pid || ageMs > LONGEST_MS || !isAlive(owner);
   } catch {
-    return false; // it has just ended
+    return false; // the owner has just deleted the file
   }
 }
 
@@ -56,7 +56,7 @@ function isAlive(pid) {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // It belongs to somebody else, then.
+    // EPERM means that the process exists but belongs to another user.
     return /** @type {NodeJS.ErrnoException} */ (error).code === 'EPERM';
   }
 }

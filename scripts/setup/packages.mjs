@@ -11,14 +11,14 @@ function packagesOf(lockfile) {
   return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')).packages : {};
 }
 
-/** Whether what npm says it has installed is what the lockfile asks for. File times would not survive a checkout. */
+/** Whether the installed versions match the lockfile. File times can't be used, because a checkout changes them. */
 function isInstalled() {
   const installed = packagesOf('node_modules/.package-lock.json');
   return Object.entries(packagesOf('package-lock.json'))
     .filter(([folder]) => folder.includes('node_modules/')) // not the root and the workspaces themselves
     .every(([folder, wanted]) => {
       const found = installed[folder];
-      // What is optional may be for another platform.
+      // An optional package may be missing because it's for another platform.
       return found ? found.version === wanted?.version : wanted?.optional;
     });
 }

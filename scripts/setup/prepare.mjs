@@ -1,4 +1,4 @@
-// npm runs this to install the package from git, and to pack it. It does so several times, and only the first one builds.
+// npm runs this script several times when it installs the package from git or packs it. Only the first run builds.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { npm, root } from '../lib/run.mjs';

@@ -3,7 +3,10 @@ import { findBinary } from '../lib/find-binary.mjs';
 import { run } from '../lib/run.mjs';
 import { findServerVersion, folderOfVersion, KVROCKS, SERVER_VERSIONS } from '../lib/server-versions.mjs';
 
-/** Installs other versions of Redis and Valkey, and Kvrocks, into this clone. One that can't be had is no error: its tests say so. */
+/**
+ * Installs Kvrocks and other versions of Redis and Valkey into this clone. A failed install doesn't throw: the affected
+ * tests report that they did not run.
+ */
 export async function setUpServerVersions() {
   const missing = [...SERVER_VERSIONS, KVROCKS].filter((version) => !findServerVersion(version));
   if (missing.length === 0) return;

@@ -16,7 +16,7 @@ import {
 import { root } from '../lib/run.mjs';
 import { install, installFromBackports, mayUseApt, update } from './apt.mjs';
 
-/** @typedef {Record<string, () => unknown>} Programs what finds them, by the package that brings them */
+/** @typedef {Record<string, () => unknown>} Programs a function that finds each program, by package name */
 
 /** @type {Programs} */
 const needed = {
@@ -30,19 +30,19 @@ const forTests = {
   postgresql: findPostgres,
   prometheus: findPrometheus,
   'valkey-server': findValkeyServer,
-  // They check the command line's completion scripts.
+  // The tests of the CLI's completion scripts need these shells.
   fish: () => findBinary('fish'),
   zsh: () => findBinary('zsh'),
-  // Nothing else has a libfaketime that works, and macOS and Windows come with Chinese fonts.
+  // libfaketime only works on Linux, and macOS and Windows come with Chinese fonts.
   ...(process.platform === 'linux' && { faketime: findFaketime, 'fonts-wqy-zenhei': hasChineseFont }),
   // Debian's name for twemproxy.
   ...(process.platform === 'linux' && { nutcracker: findTwemproxy }),
 };
 
-/** The packages of `forTests` that this clone has tried to install, or has asked for. */
+/** Records the packages of `forTests` that the set-up has already tried to install, or asked the user to install. */
 const triedForTests = join(root, 'node_modules/.cache/redis-lock/test-servers');
 
-/** Without one, pages in Chinese show boxes. */
+/** Without a Chinese font, pages in Chinese render as boxes. */
 function hasChineseFont() {
   const list = findBinary('fc-list');
   return list !== undefined && spawnSync(list, [':lang=zh'], { encoding: 'utf8' }).stdout !== '';
@@ -54,7 +54,7 @@ function missing(programs) {
 }
 
 /**
- * The one command for this machine, if it has a package manager that we know.
+ * Returns the command that installs the packages, if this machine has apt-get or Homebrew.
  *
  * @param {string[]} packages
  */
@@ -71,8 +71,8 @@ const withDocker =
   'docker compose up -d --wait';
 
 /**
- * The programs of Redis and MariaDB: those that are here, those behind REDIS_URL and DATABASE_URL, or, where this
- * script may, freshly installed ones. Tests and demo start private servers with them; no service is started or used.
+ * Installs Redis and MariaDB if permitted, unless they are already installed or REDIS_URL and DATABASE_URL point to
+ * them. The tests and the demo start private servers from these binaries; no system service is started or used.
  */
 export async function setUpServers() {
   const packages = missing(needed);
@@ -91,8 +91,8 @@ export async function setUpServers() {
 }
 
 /**
- * What some tests need beside Redis and MariaDB, and skip when it is not there: installed where this script may, or else
- * asked for; once for each clone, and never an error.
+ * Installs the optional programs without which some tests are skipped, or prints the install command if it lacks
+ * permission. Tries each package once per clone, and doesn't throw if an install fails.
  */
 export async function setUpTestServers() {
   const tried = existsSync(triedForTests) ? readFileSync(triedForTests, 'utf8').split('\n') : [];

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 
 /**
- * Does some work, and then deletes a file that is there for its sake alone; also when a signal ends the work.
+ * Runs `work` and then deletes the temporary `file`, even if a signal interrupts the work.
  *
  * @param {string} file
  * @param {() => Promise<void>} work

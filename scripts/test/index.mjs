@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-// Runs the quick suite, or with `--long` the long one. Specs and tests that you name are found in both.
-// `--phase=parallel|serial` runs one project of jest.config.mjs, `--counts=<file>` writes how many passed, failed and
-// were skipped, `--no-skips` fails each test that did not run, and all the rest goes to Jest.
+// Runs the quick suite, or the long suite with `--long`. If you name specs or tests, both suites are searched.
+// `--phase=parallel|serial` runs one project of jest.config.mjs, `--counts=<file>` writes how many tests passed, failed
+// and were skipped, and `--no-skips` fails each test that did not run. All other arguments go to Jest.
 import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { buildArgv, runCLI } from 'jest';
@@ -15,7 +15,7 @@ const own = Object.fromEntries(given.flatMap((arg) => [OWN.exec(arg)?.slice(1) ?
 const args = given.filter((arg) => !OWN.test(arg) && arg !== '--long' && arg !== '--no-skips');
 
 process.env.NODE_ENV ??= 'test';
-// Whoever names specs wants to see them all; a whole run says how far it is.
+// A full run shows a progress bar. With arguments, Jest's default reporter lists each spec.
 if (args.length === 0) args.push(`--reporters=${fileURLToPath(new URL('progress-reporter.mjs', import.meta.url))}`);
 if (own.phase) args.push(`--selectProjects=${own.phase}`);
 const argv = await buildArgv(args);

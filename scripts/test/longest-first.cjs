@@ -1,9 +1,9 @@
 const { default: Sequencer } = require('@jest/test-sequencer');
 
-/** What runs whole programs takes longest. A fresh clone has no times of earlier runs, by which Jest would know. */
+/** Specs that run whole programs are the slowest. In a fresh clone, Jest has no cached timings to sort by. */
 const LONG = /\/test\/(campaigns|cli|flash-sale|package|releases)\//;
 
-/** Jest's own order, but what takes long begins early, so that no core is idle at the end. */
+/** Keeps Jest's order, but starts slow specs first, so that no core is idle at the end. */
 module.exports = class LongestFirst extends Sequencer {
   /** @override @param {import('@jest/test-result').Test[]} tests */
   async sort(tests) {

@@ -1,9 +1,9 @@
 import { Presets, SingleBar } from 'cli-progress';
 
-/** How often a log that is no terminal hears how far it is, in ms. */
+/** How often progress is logged when the output isn't a terminal, in ms. */
 const LOG_EVERY_MS = 15_000;
 
-/** A line that says how far a run is, and what failed as soon as it did: a whole run has too many specs to name them all. */
+/** Shows a progress bar and prints failures as they happen. A full run has too many specs to list. */
 export default class ProgressReporter {
   #failed = 0;
   #bar = new SingleBar(

@@ -1,6 +1,6 @@
 const { default: TestRunner } = require('jest-runner');
 
-/** Jest's own runner, one spec after another: for what keeps several processes busy or measures time. */
+/** Runs one spec at a time, for specs that keep several processes busy or measure time. */
 module.exports = class SerialRunner extends TestRunner {
   /** @override */
   isSerial = true;

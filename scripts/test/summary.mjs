@@ -1,28 +1,28 @@
 import { lineOf } from '../lib/counts.mjs';
 
 /**
- * What a run of Jest has come to: the counts, and a few lines that end with them, and say which tests failed and why some did
- * not run.
+ * Summarizes a Jest run. Returns the counts, and a text that lists the failed tests, the skip reasons and the counts.
  *
  * @param {Pick<
  *   import('@jest/test-result').AggregatedResult,
  *   'success' | 'numPassedTests' | 'numFailedTests' | 'numRuntimeErrorTestSuites' | 'testResults'
  * >} results
- * @param {{ noSkips?: boolean }} [options] `noSkips`: a skipped test counts as failed, unless it says that it doesn't apply
+ * @param {{ noSkips?: boolean }} [options] `noSkips`: a skipped test counts as failed, unless its title says that it
+ *   doesn't apply
  */
 export function summaryOf(results, { noSkips = false } = {}) {
   const { success, numPassedTests, numFailedTests, numRuntimeErrorTestSuites, testResults } = results;
-  // A spec that could not be loaded has failed, and a run may fail for another reason than a test.
+  // A spec that can't be loaded counts as a failure. So does a run that fails without a failed test.
   const failed = numFailedTests + numRuntimeErrorTestSuites || Number(!success);
   const counts = { passed: numPassedTests, failed, skipped: 0 };
-  // A spec that fails as a whole, such as one that leaves something open, has no test that tells.
+  // A spec that fails as a whole, for example by leaking a handle, has no failed test to list.
   const names = testResults.flatMap((file) => (file.testExecError ? [`FAILED ${file.testFilePath}`] : []));
   /** @type {Map<string, number>} */
   const reasons = new Map();
   for (const { status, fullName } of testResults.flatMap((file) => file.testResults)) {
     if (status === 'failed') names.push(`FAILED ${fullName}`);
     if (status !== 'pending' && status !== 'todo') continue;
-    // It says why in its name, or in that of a group around it.
+    // The skip reason is in the title of the test or of an enclosing `describe`.
     const reason = /\(((?:did not run|does not apply): .+?)\)/.exec(fullName)?.[1] ?? 'did not run: not asked for';
     const fails = noSkips && reason.startsWith('did not run');
     counts[fails ? 'failed' : 'skipped']++;

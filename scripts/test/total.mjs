@@ -1,11 +1,11 @@
-// The counts of several commands in one line: node scripts/test/total.mjs <exit code> <file …>
+// Sums the counts of several commands and prints one line: node scripts/test/total.mjs <exit code> <file …>
 import { existsSync, readFileSync } from 'node:fs';
 import { lineOf } from '../lib/counts.mjs';
 
 const [status, ...files] = process.argv.slice(2);
 const total = { passed: 0, failed: 0, skipped: 0 };
 for (const file of files) {
-  // A command that was ended has written nothing.
+  // A killed command writes no file, and counts as one failure.
   const {
     passed = 0,
     failed = 0,

@@ -3,8 +3,8 @@ import { isGood, textOf } from './figures.mjs';
 import { UsageError } from './options.mjs';
 
 /**
- * Runs a campaign as a command: it prints what happens and ends with the figures. The exit code is 0 if all of them are good, 1 if
- * one is bad, and 2 if it could not run.
+ * Runs a campaign as a command, printing its progress and then its figures. The exit code is 0 if all figures are good,
+ * 1 if any is bad, and 2 if the campaign could not run.
  *
  * @template {import('./options.mjs').CampaignOptions} Options
  * @param {object} campaign

@@ -1,11 +1,11 @@
 /**
- * What a campaign has found out.
+ * One finding of a campaign.
  *
  * @typedef {object} Figure
  * @property {string} name
  * @property {string | number} value
  * @property {boolean} good
- * @property {readonly string[]} details what is wrong, for somebody who looks into it
+ * @property {readonly string[]} details what went wrong, for debugging
  */
 
 /** @param {readonly Figure[]} figures */
@@ -14,7 +14,7 @@ export function isGood(figures) {
 }
 
 /**
- * The figures as text, one a line; what is wrong comes before them.
+ * Formats the figures, one per line, preceded by the details of any failures.
  *
  * @param {readonly Figure[]} figures
  */
@@ -26,10 +26,10 @@ export function textOf(figures) {
 }
 
 /**
- * Something that must not be.
+ * Creates a figure whose count must be zero.
  *
  * @param {string} name
- * @param {readonly string[]} details one each time it was
+ * @param {readonly string[]} details one entry per occurrence
  * @returns {Figure}
  */
 export function zero(name, details) {
@@ -38,7 +38,7 @@ export function zero(name, details) {
 
 /**
  * @param {Record<string, number>} faults how many were injected, by their kind
- * @param {number} least with fewer a run says too little
+ * @param {number} least the minimum number of faults for a meaningful run
  * @returns {Figure}
  */
 export function faultsInjected(faults, least) {

@@ -2,22 +2,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { planOf } from './plan.mjs';
 
 /**
- * Something that goes wrong. The next fault comes once the promise is settled; `pick` and `share` are from 0 to 1, see plan.mjs.
+ * Injects one fault. The next fault waits for the returned promise. `pick` and `share` range from 0 to 1; see plan.mjs.
  *
  * @typedef {(pick: number, share: number) => Promise<void>} Fault
  */
 
 /**
- * Injects one fault after another, as the seed has it.
+ * Injects faults one at a time, in an order determined by the seed.
  *
  * @param {Record<string, Fault>} faults
  * @param {object} how
  * @param {number} how.seed
  * @param {import('./plan.mjs').Pauses} [how.pauses]
- * @param {() => Promise<void>} [how.ready] what each fault waits for
+ * @param {() => Promise<void>} [how.ready] awaited before each fault
  * @param {(elapsedMs: number, count: number) => boolean} how.isOver
  * @param {(line: string) => void} how.said
- * @returns {Promise<{ faults: Record<string, number>, ms: number }>} how many, by their kind, and how long it took
+ * @returns {Promise<{ faults: Record<string, number>, ms: number }>} the fault counts by kind, and the elapsed time
  */
 export async function inject(faults, { seed, pauses, ready = async () => undefined, isOver, said }) {
   /** @type {Record<string, number>} */

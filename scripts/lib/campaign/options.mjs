@@ -4,13 +4,13 @@ import { parseArgs } from 'node:util';
 export class UsageError extends Error {}
 
 /**
- * What every campaign can be told: for how long, by which seed, and how to print it.
+ * The options common to all campaigns: duration, seed and output format.
  *
  * @typedef {{ ms: number, seed: number, json: boolean }} CampaignOptions
  */
 
 /**
- * Reads a command line that has these options and some more, which take a word each.
+ * Parses the common options and those in `more`, which each take a string value.
  *
  * @template {string} Name
  * @param {string[]} args
@@ -36,7 +36,7 @@ export function readCampaign(args, more) {
  * @param {string} name of the option
  * @param {string | undefined} value
  * @param {readonly T[]} known
- * @throws UsageError unless the value is one of those
+ * @throws UsageError unless the value is in `known`
  */
 export function oneOf(name, value, known) {
   const found = known.find((each) => each === value);

@@ -1,12 +1,12 @@
 /**
- * One fault: how long to wait before it, what it is, whom it hits (each fault reads its own number out of `pick`, from 0
- * to 1), and for how long.
+ * One planned fault: the pause before it, its kind, its target and its duration. Each fault derives its target from
+ * `pick`, a number from 0 to 1.
  *
  * @typedef {object} Step
  * @property {number} pauseMs
  * @property {string} kind
  * @property {number} pick
- * @property {number} share from 0 to 1, of the longest time that this kind of fault may take
+ * @property {number} share the fraction (0 to 1) of the maximum duration for this kind of fault
  */
 
 /** @typedef {{ min: number, max: number }} Pauses in ms */
@@ -15,8 +15,8 @@
 const PAUSES = { min: 200, max: 900 };
 
 /**
- * The faults of a run, one after another without end: the same ones for the same seed and the same kinds. Every kind
- * comes once before any comes again.
+ * Generates an endless sequence of faults, which is the same for the same seed and kinds. Every kind occurs once before
+ * any repeats.
  *
  * @param {number} seed
  * @param {readonly string[]} kinds
@@ -34,7 +34,7 @@ export function* planOf(seed, kinds, { min, max } = PAUSES) {
 }
 
 /**
- * Numbers from 0 to 1 that look random and are the same for the same seed: mulberry32.
+ * Returns a seeded generator of pseudorandom numbers from 0 to 1 (mulberry32).
  *
  * @param {number} seed
  * @see https://gist.github.com/tommyettinger/46a874533244883189143505d203312c

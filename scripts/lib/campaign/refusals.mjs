@@ -2,7 +2,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { until } from '../until.mjs';
 
-/** What a Redis that is up may reply to a write. */
+/** The errors with which a running Redis may reject a write. */
 export const REFUSALS = /** @type {const} */ (['OOM', 'MISCONF', 'NOREPLICAS', 'READONLY']);
 
 /** @typedef {(typeof REFUSALS)[number]} Refusal */
@@ -12,7 +12,7 @@ export const REFUSALS = /** @type {const} */ (['OOM', 'MISCONF', 'NOREPLICAS', '
  *
  * @param {import('ioredis').Redis} redis
  * @param {Refusal} refusal
- * @returns {Promise<() => Promise<unknown>>} ends the refusal
+ * @returns {Promise<() => Promise<unknown>>} a function that allows writes again
  */
 export async function refuseWrites(redis, refusal) {
   const get = async (/** @type {string} */ name) =>
@@ -25,7 +25,7 @@ export async function refuseWrites(redis, refusal) {
   if (refusal === 'OOM') return set('maxmemory', '1');
   if (refusal === 'NOREPLICAS') return set('min-replicas-to-write', '9');
   if (refusal === 'READONLY') {
-    // As its own replica it never synchronizes, so it keeps its data.
+    // A server that replicates itself never synchronizes, so it keeps its data.
     await redis.call('REPLICAOF', '127.0.0.1', await get('port'));
     return async () => redis.call('REPLICAOF', 'NO', 'ONE');
   }

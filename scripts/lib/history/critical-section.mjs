@@ -1,5 +1,5 @@
 /**
- * One stay of a caller in its critical section.
+ * The record of one caller's critical section.
  *
  * @typedef {object} HoldRecord
  * @property {string} key
@@ -7,21 +7,21 @@
  * @property {string} who which process, and which caller in it
  * @property {number} [asked] when the caller asked for the lock
  * @property {number} from when the section began, in ms of a clock that all processes of this machine share
- * @property {number} until the earlier of the end of the section and the moment from which the handle did not call the
- *   lock held any more
- * @property {number} [permits] how many permits it had, of a lock with shares
- * @property {number} [limit] how many there were; absent: the lock is held as a whole
- * @property {number} [read] the value of the counter that it read
- * @property {'accepted' | 'rejected' | 'unknown'} [write] what became of its write of the next value
+ * @property {number} until when the section ended or the handle stopped reporting the lock as held, whichever came
+ *   first
+ * @property {number} [permits] how many permits the caller held, for a lock with shares
+ * @property {number} [limit] the total number of permits; absent for a plain lock
+ * @property {number} [read] the counter value that the caller read
+ * @property {'accepted' | 'rejected' | 'unknown'} [write] the outcome of writing the incremented value
  */
 
-/** The clock of all processes of this machine, in ms. */
+/** A clock shared by all processes on this machine, in ms. */
 export const clock = () => Number(process.hrtime.bigint()) / 1e6;
 
 /**
- * Writes down for how long a holder could be certain of its lock. It knows only what the handle says, so that it judges
- * the handle as well. Where a clock and the handle are read one after the other, the clock is first: a process that is
- * stopped in between then claims less than it could, never more.
+ * Records how long a holder could be certain of its lock. It relies only on the handle, so the record tests the handle
+ * too. The clock is always read before the handle: a process that is paused between the two reads then understates its
+ * hold, and never overstates it.
  */
 export class CriticalSection {
   /** @type {number | undefined} */
@@ -40,12 +40,12 @@ export class CriticalSection {
     lock.signal.addEventListener('abort', () => (this.#lostAt ??= clock()));
   }
 
-  /** Until when the lock is certain to be held, as far as the holder has looked. */
+  /** The time until which the lock is certain to be held, as of the last `look()`. */
   get deadline() {
     return this.#deadline;
   }
 
-  /** Looks again how long the lock is certain to be held. */
+  /** Updates `deadline` from the handle. */
   look() {
     const at = clock();
     const { remaining } = this.lock;

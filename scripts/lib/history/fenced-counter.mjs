@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 
 /**
- * A counter a key, which only the holder of the highest token that was ever seen there may use. To read leaves the token
- * behind as well: else the late write of an earlier holder would come between the read and the write of a later one.
+ * One counter per key, which rejects any token lower than the highest it has seen. Reads record the token too.
+ * Otherwise a former holder's late write could land between the next holder's read and write.
  */
 const SCRIPT = /* lua */ `
 local counter, fence, value = KEYS[1], tonumber(ARGV[1]), ARGV[2]
@@ -12,7 +12,7 @@ if value then redis.call('HSET', counter, 'value', value) end
 return tonumber(redis.call('HGET', counter, 'value') or 0)
 `;
 
-/** The name that its connection has in Redis. */
+/** The name of the counter's Redis connection. */
 export const COUNTER_CLIENT = 'counter';
 
 export class FencedCounter {
@@ -24,7 +24,7 @@ export class FencedCounter {
   /**
    * @param {string} key
    * @param {number} token
-   * @returns {Promise<number | undefined>} undefined: a higher token was there
+   * @returns {Promise<number | undefined>} undefined if the counter has seen a higher token
    */
   async read(key, token) {
     return this.#run(key, token);
@@ -41,7 +41,7 @@ export class FencedCounter {
   }
 
   /**
-   * The value, whoever holds the lock.
+   * Reads the value without a fencing check.
    *
    * @param {string} key
    */

@@ -7,10 +7,10 @@
  */
 
 /**
- * The holds of a process, of which it said when each began and ended; of one that was killed in its section, until then
- * at the longest.
+ * Builds the holds of a process from its events. If the process was killed in a critical section, that hold ends at
+ * `killedAt` at the latest.
  *
- * @param {readonly { readonly event: string }[]} said what `worker.mjs` said
+ * @param {readonly { readonly event: string }[]} said the events that `worker.mjs` printed
  * @param {number} [killedAt]
  * @returns {HoldRecord[]}
  */
@@ -24,11 +24,11 @@ export function holdsOf(said, killedAt = Infinity) {
 }
 
 /**
- * Finds what no history of a lock may have: more valid holds of one key at a time than it lets in, tokens that do not grow from hold to
- * hold, and lost updates of the counter that the tokens guard.
+ * Finds violations in a lock history: more concurrent valid holds than a key allows, tokens that don't increase from
+ * hold to hold, and lost updates of the fenced counter.
  *
  * @param {readonly HoldRecord[]} records
- * @param {Record<string, number>} [counters] the value of the counter of each key at the end; it began at 0
+ * @param {Record<string, number>} [counters] the final value of each key's counter, which starts at 0
  * @returns {Violation[]}
  */
 export function checkHistory(records, counters = {}) {
@@ -47,8 +47,8 @@ export function checkHistory(records, counters = {}) {
 }
 
 /**
- * Overlaps and the order of tokens. Who had lost the lock before it began has no valid hold. Holds that share a lock may
- * overlap as long as there are permits for all, and of two that cannot be together the later one has the higher token.
+ * Checks overlaps and token order, ignoring holds that were lost before their section began. Holds may overlap while
+ * there are enough permits for all. Of two holds that exclude each other, the later one must have the higher token.
  *
  * @param {readonly HoldRecord[]} records
  */
@@ -58,7 +58,7 @@ function checkHolds(records) {
   const violations = [];
   /** @type {HoldRecord[]} */
   let together = [];
-  /** The highest token of each number of permits. @type {Map<number, HoldRecord>} */
+  /** The hold with the highest token, by number of permits. @type {Map<number, HoldRecord>} */
   const highest = new Map();
   for (const hold of valid) {
     const { permits = 1, limit = 1 } = hold;
@@ -79,7 +79,7 @@ function checkHolds(records) {
 }
 
 /**
- * Each accepted write must have begun from a value of its own.
+ * Checks that no two accepted writes were based on the same read value.
  *
  * @param {readonly HoldRecord[]} records
  */
@@ -101,7 +101,7 @@ function checkReads(records) {
 }
 
 /**
- * Where a process was killed, nobody knows whether its last write was accepted.
+ * Checks the counter against the accepted writes. A killed process's last write may or may not have been accepted.
  *
  * @param {string} key
  * @param {readonly HoldRecord[]} records

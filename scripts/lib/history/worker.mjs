@@ -1,8 +1,7 @@
-// A process with many callers that take locks, stay in their critical section for a moment, and say for how long they
-// held what. It goes on until the line `finish` comes in, or its input is closed; `block <ms>` keeps its event loop
-// busy. `servers` are the options of its client that say
-// where the locks are; `library` is the path of another copy of the library, `kinds` says which keys
-// are 'semaphore' or 'read/write', and `together` the part of the calls that take all plain keys at once.
+// A process with many callers that acquire locks, hold them briefly, and print each hold. It runs until it reads the
+// line `finish` or stdin closes. The line `block <ms>` blocks its event loop. `servers` holds the client's connection
+// options, `library` is the path of another copy of the library, `kinds` says which keys are 'semaphore' or
+// 'read/write', and `together` is the fraction of calls that acquire all plain keys at once.
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
@@ -37,7 +36,7 @@ const random = randomOf(seed);
 /** @param {number} most */
 const upTo = (most) => random() * most;
 
-/** They expire so soon that open connections log in again between two faults. */
+/** The credentials expire quickly, so that open connections reauthenticate between two faults. */
 const credentials = async () => ({
   ...JSON.parse(await readFile(credentialsFile, 'utf8')),
   expiresAt: Date.now() + 3_000,
@@ -53,19 +52,19 @@ const locks = createLockClient({
 });
 const counter = new FencedCounter(counterUrl);
 let finished = false;
-/** What each caller waits for, for whoever wants to know why the process does not end. @type {Map<string, string>} */
+/** What each caller is waiting for, to debug a process that doesn't exit. @type {Map<string, string>} */
 const waitsFor = new Map();
 process.on('SIGUSR2', () =>
   say('asked', { waitsFor: Object.fromEntries(waitsFor), open: process.getActiveResourcesInfo().join(', ') }),
 );
 
-/** As many as can read together. */
+/** The maximum number of concurrent readers. */
 const READERS = 1_000;
 
 /** @typedef {{ permits?: number, limit?: number }} Permits */
 
 /**
- * What a caller asks for, and what that is in the history.
+ * Picks a random share. Returns its lock options (`asks`) and the permits to record in the history (`is`).
  *
  * @param {'plain' | 'semaphore' | 'read/write'} [of]
  * @returns {{ asks: import('nestjs-redis-lock').LockOptions, is: Permits }}
@@ -112,16 +111,16 @@ async function call(who) {
 }
 
 /**
- * One stay under the lock of one key.
+ * Runs one critical section for one key.
  *
  * @param {import('nestjs-redis-lock').LockHandle} lock
  * @param {string} who
- * @param {number} asked when the caller asked for it
+ * @param {number} asked when the caller asked for the lock
  * @param {Permits} is
  */
 async function stay(lock, who, asked, is) {
   const { key } = lock;
-  // The counter is no help where others may be inside as well.
+  // The counter can only check exclusive holds.
   const isAlone = is.permits === is.limit;
   const section = new CriticalSection(lock, who);
   const read = isAlone ? await counter.read(key, lock.fencingToken) : undefined;
@@ -161,7 +160,7 @@ const told = new Promise((resolve) => {
   input.on('line', (line) => {
     const [what, ms] = line.split(' ');
     if (what === 'finish') resolve(undefined);
-    // A loop would keep a whole core busy, which others need meanwhile.
+    // A busy loop would take up a core that other processes need.
     if (what === 'block') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(ms));
   });
 });

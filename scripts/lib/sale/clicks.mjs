@@ -3,7 +3,7 @@ import { Agent, request } from 'node:http';
 
 /** @typedef {'in-process' | 'simple' | 'locked' | 'queued'} Route */
 
-/** @type {Record<Route, string>} what follows the path of the voucher */
+/** @type {Record<Route, string>} appended to the voucher's path */
 const suffixes = { 'in-process': '/in-process', simple: '/simple', locked: '', queued: '/queued' };
 
 /** @type {Route[]} */
@@ -16,12 +16,12 @@ export function pathOf(route, voucherId) {
 
 /** @typedef {{ status: number, text: string, ms: number }} Answer */
 
-/** Users who click to buy, over connections that stay open. */
+/** Simulates users who click to buy, over keep-alive connections. */
 export class Clicks {
   #agent;
   #patienceMs;
 
-  /** @param {number} connections to each node @param {number} [patienceMs] after that a user gives up */
+  /** @param {number} connections to each node @param {number} [patienceMs] the request timeout */
   constructor(connections, patienceMs) {
     this.#patienceMs = patienceMs;
     this.#agent = new Agent({ keepAlive: true, maxSockets: connections });
@@ -31,7 +31,7 @@ export class Clicks {
    * @param {string} url of the node and the route
    * @param {number} user
    * @returns {Promise<Answer>}
-   * @throws when no answer comes, or only a part of one.
+   * @throws if the response is missing or incomplete.
    */
   async click(url, user) {
     const started = performance.now();

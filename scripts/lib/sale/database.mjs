@@ -3,7 +3,7 @@ import { createConnection, createPool } from 'mysql2/promise';
 /** @typedef {Awaited<ReturnType<typeof createDatabase>>} Database */
 
 /**
- * A database of its own for a sale, in the given server.
+ * Creates a separate database for a sale on the given server.
  *
  * @param {string} serverUrl
  * @param {string} name
@@ -14,7 +14,7 @@ export async function createDatabase(serverUrl, name, cleanup) {
   await server.query(`CREATE DATABASE ${name}`);
   await server.end();
   const url = new URL(`/${name}`, serverUrl).href;
-  // A single connection would end with its server, which may be restarted.
+  // Use a pool, because a single connection wouldn't survive a server restart.
   const connections = createPool({ uri: url, connectionLimit: 2 });
   cleanup.add(async () => {
     await connections.query(`DROP DATABASE IF EXISTS ${name}`);
@@ -30,12 +30,12 @@ export async function createDatabase(serverUrl, name, cleanup) {
       return /** @type {any[]} */ (rows);
     },
 
-    /** Takes the last line of defence away: the unique index on user and voucher. Call it once a node has made the tables. */
+    /** Drops the last safeguard, the unique index on user and voucher. Call it after a node has created the tables. */
     async dropIndex() {
       await connections.query('ALTER TABLE voucher_order DROP INDEX one_order_a_user');
     },
 
-    /** @param {number} stock of a voucher whose sale is on @returns its id */
+    /** @param {number} stock of the new voucher, which is on sale immediately @returns the voucher's ID */
     async newVoucher(stock) {
       const [result] = await connections.query(
         'INSERT INTO seckill_voucher (total, stock, begin, end) VALUES (?, ?, UTC_TIMESTAMP() - INTERVAL 1 DAY, UTC_TIMESTAMP() + INTERVAL 1 DAY)',

@@ -7,26 +7,26 @@ const app = fileURLToPath(new URL('../../../apps/flash-sale/dist/main.js', impor
 /** @typedef {{ indexHits: number, firings: Firing[] }} NodeStats see StatsService of the app */
 
 /**
- * @typedef {object} Books what the app says about a voucher; see its BooksService
+ * @typedef {object} Books what the app reports about a voucher; see its BooksService
  * @property {number} total
  * @property {number} stock
  * @property {number} orders
- * @property {number} reserved accepted, and not decided yet
+ * @property {number} reserved orders that are accepted but still pending
  * @property {'open' | 'closed'} gate
- * @property {number} gateStock what the gate still gives out
+ * @property {number} gateStock the stock that remains at the gate
  */
 
-/** A process of the built app, as on a machine of its own. It keeps its port when it is killed and started again. */
+/** One process of the built app, standing in for a separate machine. It keeps its port across restarts. */
 export class SaleNode extends ServerProcess {
   /**
    * @param {number} port
    * @param {string} name as the app's page shows it
-   * @param {NodeJS.ProcessEnv} env beside our own
+   * @param {NodeJS.ProcessEnv} env added to `process.env`
    */
   constructor(port, name, env) {
     super(port);
     this.name = name;
-    /** Counts from the next start on. */
+    /** Changes take effect at the next start. */
     this.env = env;
   }
 
@@ -53,10 +53,10 @@ export class SaleNode extends ServerProcess {
 }
 
 /**
- * Starts a node at a free port, and returns when it listens.
+ * Starts a node on a free port, and returns when it listens.
  *
  * @param {string} name
- * @param {NodeJS.ProcessEnv} env beside our own
+ * @param {NodeJS.ProcessEnv} env added to `process.env`
  */
 export function startNode(name, env) {
   return startServer((port) => new SaleNode(port, name, env));

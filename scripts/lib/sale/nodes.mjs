@@ -1,6 +1,6 @@
 import { startNode } from './node.mjs';
 
-/** Several nodes of the app, behind no load balancer: who clicks chooses one. */
+/** Several nodes of the app. There is no load balancer: the caller picks a node. */
 export class Nodes {
   /** @param {import('./node.mjs').SaleNode[]} all each of them may be killed, paused, and started again */
   constructor(all) {
@@ -8,10 +8,10 @@ export class Nodes {
   }
 
   /**
-   * Starts them all at once, and returns when they listen.
+   * Starts the nodes in parallel, and returns when all are listening.
    *
    * @param {number} count
-   * @param {NodeJS.ProcessEnv} env beside our own
+   * @param {NodeJS.ProcessEnv} env added to `process.env`
    * @param {import('../cleanup.mjs').Cleanup} cleanup
    */
   static async start(count, env, cleanup) {
@@ -27,7 +27,7 @@ export class Nodes {
     return this.all.map(({ url }) => url);
   }
 
-  /** Of each node. */
+  /** Fetches the stats of each node. */
   stats() {
     return Promise.all(this.all.map((node) => node.stats()));
   }

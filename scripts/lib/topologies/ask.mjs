@@ -3,19 +3,20 @@ import { Redis } from 'ioredis';
 /** @typedef {import('../server-process.mjs').ServerProcess} ServerProcess */
 
 /**
- * One command over a connection of its own: servers come and go here, and a client that waits for one to come back
- * would be in the way.
+ * Sends one command over a new connection. Tests stop and restart servers, and a reconnecting client would block until
+ * its server is back.
  *
  * @param {ServerProcess} server
  * @param {...(string | number)} command
- * @returns {Promise<unknown>} rejects when it does not answer within a second, or answers with an error
+ * @returns {Promise<unknown>} rejects on an error reply, or if the server doesn't reply within a second
  */
 export function ask(server, ...command) {
   return send(server, command, 1000);
 }
 
 /**
- * Like `ask`, for a server that is up, and a command that isn't repeated. A busy machine can take over a second.
+ * Like `ask` with a longer timeout, for a command to a running server that isn't retried. A busy machine can take over
+ * a second.
  *
  * @type {typeof ask}
  */
@@ -45,7 +46,7 @@ async function send(server, [name = '', ...args], timeoutMs) {
 
 /**
  * @param {ServerProcess} server
- * @returns {Promise<boolean>} whether it is a replica that has all that its master has
+ * @returns {Promise<boolean>} whether the server is a replica that is in sync with its master
  */
 export async function isInSync(server) {
   const info = String(await ask(server, 'INFO', 'replication'));

@@ -3,11 +3,11 @@ import { ask } from './ask.mjs';
 /** @typedef {import('../server-process.mjs').ServerProcess} ServerProcess */
 
 /**
- * @typedef {object} Member a node, as another one or itself sees it
+ * @typedef {object} Member a node, as listed by CLUSTER NODES
  * @property {string} id
  * @property {number} port
  * @property {string[]} flags such as `myself` and `master`
- * @property {string} masterId of a replica; `-` of a master
+ * @property {string} masterId the ID of a replica's master, or `-` for a master
  * @property {number} epoch
  * @property {boolean} connected
  * @property {[first: number, last: number][]} slots
@@ -27,7 +27,7 @@ function parse(line) {
     epoch: Number(epoch),
     connected: link === 'connected',
     slots: slots
-      .filter((range) => !range.startsWith('[')) // a slot on its way
+      .filter((range) => !range.startsWith('[')) // a migrating slot
       .map((range) => {
         const [first, last = first] = range.split('-').map(Number);
         return [first ?? NaN, last ?? NaN];
@@ -47,7 +47,7 @@ export async function viewOf(node) {
 /**
  * @template {ServerProcess} T
  * @param {T[]} nodes
- * @returns {Promise<{ node: T, self: Member }[]>} those that answer, each as it sees itself
+ * @returns {Promise<{ node: T, self: Member }[]>} the nodes that reply, each with its view of itself
  */
 export async function selfViews(nodes) {
   const views = await Promise.allSettled(

@@ -7,12 +7,12 @@ import { diskless, stopAll, together } from './nodes.mjs';
 
 /** @typedef {import('../redis-server.mjs').RedisServer} RedisServer */
 
-/** A Redis Cluster of our own. Its methods ask the nodes that answer, so they also work while others are down. */
+/** A private Redis Cluster. Its methods query the reachable nodes, so they work while other nodes are down. */
 export class Cluster {
   /** @param {RedisServer[]} nodes the masters as started, then the replicas in the same order */
   constructor(nodes) {
     this.nodes = nodes;
-    /** What a user gives as the connection. */
+    /** The addresses that a user passes in the connection options. */
     this.seeds = nodes.map(({ port }) => ({ host: '127.0.0.1', port }));
   }
 
@@ -23,13 +23,13 @@ export class Cluster {
   /** @param {number} slot */
   async masterOf(slot) {
     const owners = (await selfViews(this.#running)).filter(({ self }) => owns(self, slot));
-    // One that was replaced may not know it yet.
+    // A replaced master may still claim the slot, so take the highest epoch.
     const [newest] = owners.sort((a, b) => b.self.epoch - a.self.epoch);
     if (!newest) throw new Error(`No node has slot ${slot}`);
     return newest.node;
   }
 
-  /** @param {RedisServer} server a master, also one that is down */
+  /** @param {RedisServer} server a master, which may be down */
   async replicaOf(server) {
     const views = await selfViews(this.#running);
     for (const { node, self } of views) {
@@ -39,7 +39,7 @@ export class Cluster {
   }
 
   /**
-   * Moves a slot and its keys, and returns when all nodes know it.
+   * Moves a slot and its keys, and returns when all nodes know the new owner.
    *
    * @param {number} slot
    * @param {RedisServer} to a master
@@ -50,7 +50,7 @@ export class Cluster {
   }
 
   /**
-   * From now on the slot's old master answers ASK for every key that it does not have. The others are still there.
+   * Starts migrating a slot. The old master keeps its keys for now, and replies ASK for any key that it doesn't have.
    *
    * @param {number} slot
    * @param {RedisServer} to
@@ -74,7 +74,7 @@ export class Cluster {
     }
     const id = await idOf(to);
     const masters = (await selfViews(this.#running)).filter(({ self }) => self.flags.includes('master'));
-    // The new owner first: were it last, nobody would have the slot in between.
+    // Tell the new owner first, or the slot would briefly have no owner.
     await ask(to, 'CLUSTER', 'SETSLOT', slot, 'NODE', id);
     await ask(from, 'CLUSTER', 'SETSLOT', slot, 'NODE', id);
     for (const { node } of masters) {
@@ -86,8 +86,8 @@ export class Cluster {
   }
 
   /**
-   * Makes a replica the master in place of a master that is up, and returns when all nodes know it and the old master
-   * is in sync as its replica.
+   * Promotes a replica while its master is up. Returns when all nodes see the new master and the old master is in sync
+   * as its replica.
    *
    * @param {RedisServer} replica
    */
@@ -117,7 +117,7 @@ export class Cluster {
   }
 
   /**
-   * @param {RedisServer} node who is asked
+   * @param {RedisServer} node the node to query
    * @param {string} id
    */
   async #portOf(node, id) {
@@ -126,12 +126,12 @@ export class Cluster {
 }
 
 /**
- * A server that is ready to become a node of a cluster, and knows no other yet.
+ * Starts a server in cluster mode, without joining it to a cluster.
  *
  * @param {Omit<import('../redis-server.mjs').StartRedisOptions, 'port'>} [options]
  */
 export function startClusterNode({ args = [], ...options } = {}) {
-  // A master that loses its last slot stays one.
+  // A master that loses its last slot remains a master.
   const roles = '--cluster-allow-replica-migration no';
   const own = `--cluster-enabled yes --cluster-node-timeout 1500 --cluster-require-full-coverage yes ${roles}`;
   return startRedis({ ...options, busOffset: 10_000, args: [...own.split(' '), ...diskless, ...args] });

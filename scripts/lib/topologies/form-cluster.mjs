@@ -23,7 +23,7 @@ async function isOk(node) {
  * Makes a cluster of servers that do not know each other yet.
  *
  * @param {ServerProcess[]} masters
- * @param {ServerProcess[]} replicas the first one follows the first master, and so on, over and over
+ * @param {ServerProcess[]} replicas assigned to the masters round-robin
  */
 export async function formCluster(masters, replicas) {
   const nodes = [...masters, ...replicas];
@@ -32,7 +32,7 @@ export async function formCluster(masters, replicas) {
   // Redis 6.2 has no ADDSLOTSRANGE.
   const slots = (/** @type {number} */ i) => [...Array(start(i + 1)).keys()].slice(start(i));
   await Promise.all(masters.map((master, i) => askPatiently(master, 'CLUSTER', 'ADDSLOTS', ...slots(i))));
-  // Gossip alone would tell everybody of everybody some time: this is faster.
+  // Introduce every pair of nodes, which is faster than waiting for gossip.
   await Promise.all(
     nodes.flatMap((node, i) =>
       nodes.slice(i + 1).map(({ port }) => askPatiently(node, 'CLUSTER', 'MEET', '127.0.0.1', port)),

@@ -2,13 +2,13 @@ import { startRedis } from '../redis-server.mjs';
 
 /** @typedef {import('../server-process.mjs').ServerProcess} ServerProcess */
 
-/** Replicas that begin to copy their master at once. */
+/** Arguments that make replicas start syncing without a delay. */
 export const diskless = ['--repl-diskless-sync', 'yes', '--repl-diskless-sync-delay', '0'];
 
 /**
  * @template {ServerProcess} T
  * @param {Promise<T>[]} starting
- * @returns {Promise<T[]>} all of them or, when one does not come up, none
+ * @returns {Promise<T[]>} all servers. If one fails to start, stops the others and rejects
  */
 export async function together(starting) {
   const results = await Promise.allSettled(starting);
@@ -25,7 +25,7 @@ export async function stopAll(servers) {
 }
 
 /**
- * Starts servers that know nothing of each other.
+ * Starts independent servers.
  *
  * @param {number} count
  * @param {Omit<import('../redis-server.mjs').StartRedisOptions, 'port'>} [options]

@@ -11,7 +11,7 @@ import { diskless, stopAll, together } from './nodes.mjs';
 
 const name = 'locks';
 
-/** A Redis Sentinel of our own. What it learns it writes to its file, so it still knows it after `restart`. */
+/** A private Redis Sentinel. It saves its state in its config file, so the state survives `restart`. */
 class SentinelServer extends ServerProcess {
   #program;
   #file;
@@ -19,7 +19,7 @@ class SentinelServer extends ServerProcess {
   /**
    * @param {string} program
    * @param {number} port
-   * @param {string[]} watches lines of its file
+   * @param {string[]} watches lines for the config file
    */
   constructor(program, port, watches) {
     super(port);
@@ -34,7 +34,7 @@ class SentinelServer extends ServerProcess {
     return { program: this.#program, args: [this.#file, '--sentinel'], ready: /Sentinel ID is/ };
   }
 
-  /** The port of the master that it names. */
+  /** The port of the master that this Sentinel reports. */
   async masterPort() {
     const [, port] = /** @type {string[]} */ (await ask(this, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', name));
     return Number(port);
@@ -62,7 +62,7 @@ function fields(reply) {
 /** A master with replicas, and sentinels that watch them. */
 export class SentinelGroup {
   /**
-   * @param {RedisServer[]} nodes all that hold data: the master as started, then the replicas
+   * @param {RedisServer[]} nodes the data servers: the initial master, then the replicas
    * @param {SentinelServer[]} sentinels
    */
   constructor(nodes, sentinels) {
@@ -76,7 +76,7 @@ export class SentinelGroup {
     return this.sentinels.filter(({ pid }) => pid !== undefined).map((sentinel) => sentinel.masterPort());
   }
 
-  /** The one that a sentinel names. */
+  /** The master, according to the first Sentinel that replies. */
   async currentMaster() {
     const port = await Promise.any(this.#ports());
     const master = this.nodes.find((node) => node.port === port);
@@ -84,7 +84,7 @@ export class SentinelGroup {
     return master;
   }
 
-  /** The ports of those that any sentinel names. */
+  /** The ports of all servers that any Sentinel reports as master. */
   async namedMasters() {
     return new Set(await Promise.all(this.#ports()));
   }
@@ -103,7 +103,7 @@ export class SentinelGroup {
  * @param {object} [options]
  * @param {number} [options.replicas]
  * @param {number} [options.sentinels]
- * @param {number} [options.downAfterMs] how long the master has to be silent until it is replaced
+ * @param {number} [options.downAfterMs] how long the master must be unreachable before it is replaced
  * @param {string[]} [options.args] of the data servers
  * @param {string} [options.program] of all servers, such as `findValkeyServer()`
  */
