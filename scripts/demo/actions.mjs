@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { burst } from './burst.mjs';
 
-/** The node that passes an action on may be the one to kill: first it gets its answer. */
+/** Actions wait this long, so that the node that forwarded one gets its response before it may be killed. */
 const answerMs = 200;
 
 /**
- * What the buttons of the sale's page can do.
+ * The actions behind the buttons on the sale's page.
  *
  * @param {import('./sale.mjs').Where} where
  * @param {import('./servers.mjs').Server} redis
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
- * @param {number} [awayMs] how long a node that was killed is gone
+ * @param {number} [awayMs] how long a killed node stays down
  * @returns {Record<string, import('./control.mjs').Action>}
  */
 export function actions(where, redis, cleanup, awayMs = 5_000) {

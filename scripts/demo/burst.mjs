@@ -4,13 +4,13 @@ import { newSale } from './sale.mjs';
 
 const stock = 2_000;
 const seconds = 15;
-/** New users, every tenth of a second. Each clicks on all nodes. */
+/** How many new users arrive every 100 ms. Each clicks on all nodes. */
 const usersAtOnce = 25;
-/** Others don't even try while so many clicks have no answer. */
+/** No new users arrive while this many requests are pending. */
 const patience = 1_000;
 
 /**
- * A sale that is long enough to watch, and to kill something meanwhile.
+ * Runs a sale that lasts long enough to watch it and to kill a node or Redis.
  *
  * @param {import('../lib/sale/clicks.mjs').Route} route
  * @param {import('./sale.mjs').Where} where

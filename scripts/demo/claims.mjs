@@ -17,7 +17,7 @@ const expectedAnswers = ['201', '202', '400', '429'];
  */
 
 /**
- * What the demo claims and these results do not show.
+ * Returns the demo's claims that the results don't support.
  *
  * @param {Results} results
  * @param {number} wrongTicks

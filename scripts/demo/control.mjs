@@ -3,19 +3,22 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 
-/** @typedef {(detail: string) => string | Promise<string>} Action does it, or begins to, and returns what to tell the user */
+/**
+ * @typedef {(detail: string) => string | Promise<string>} Action performs or starts an action, and returns a message
+ *   for the user
+ */
 
 /**
- * Where the nodes pass on what the buttons of the sale's page ask for. Nobody else knows the path, so pages of other
- * sites can't ask for it.
+ * The HTTP server to which the nodes forward button clicks from the sale's page. Only the nodes know its random path,
+ * so pages on other sites can't trigger actions.
  */
 export class Control {
   #server = createServer((request, response) => void this.#answer(request, response));
   #path = `/${randomUUID()}`;
-  /** By the names that the page uses. @type {Record<string, Action>} */
+  /** The actions, keyed by the names that the page uses. @type {Record<string, Action>} */
   actions = {};
 
-  /** @param {import('../lib/cleanup.mjs').Cleanup} cleanup @returns {Promise<string>} its address */
+  /** @param {import('../lib/cleanup.mjs').Cleanup} cleanup @returns {Promise<string>} the server's URL */
   async listen(cleanup) {
     this.#server.listen(0, '127.0.0.1');
     await once(this.#server, 'listening');

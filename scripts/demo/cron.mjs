@@ -28,9 +28,9 @@ export async function watchCron(nodes, tell) {
 
 /**
  * @param {import('../lib/sale/node.mjs').NodeStats[]} stats of each node
- * @param {number} first second of the epoch, and the last one
- * @param {number} last
- * @returns {{ result: CronResult, wrongTicks: number }} `wrongTicks` are those without exactly one run
+ * @param {number} first the first second to count, in Unix time
+ * @param {number} last the last second to count
+ * @returns {{ result: CronResult, wrongTicks: number }} `wrongTicks` counts the ticks without exactly one run
  */
 export function countTicks(stats, first, last) {
   /** @type {CronResult} */

@@ -2,13 +2,13 @@ export const connectionsPerNode = 32;
 
 /**
  * @typedef {object} Rush
- * @property {Record<string, number>} answers how many, by status
- * @property {number[]} waits from the moment in which all clicked to each answer, in ms, the shortest first
- * @property {number} ms until the last answer
+ * @property {Record<string, number>} answers response counts by status
+ * @property {number[]} waits the time from the start of the rush to each response, in ms, ascending
+ * @property {number} ms until the last response
  */
 
 /**
- * All users click at the same moment, each on all nodes. Who finds no free connection waits in line.
+ * All users click at the same moment, each on all nodes. Clicks queue when no connection is free.
  *
  * @param {import('../lib/sale/clicks.mjs').Clicks} clicks
  * @param {string[]} urls of the route on each node

@@ -3,7 +3,7 @@ import { textTable } from '../lib/table.mjs';
 import { sale } from './sale.mjs';
 import { rounds, speedSale } from './speed.mjs';
 
-/** What the demo calls the routes. @type {Record<import('../lib/sale/clicks.mjs').Route, string>} */
+/** The routes' display names. @type {Record<import('../lib/sale/clicks.mjs').Route, string>} */
 export const ways = {
   'in-process': 'a mutex in each node',
   simple: 'a lock in Redis for 10 s',
@@ -12,7 +12,7 @@ export const ways = {
 };
 
 /**
- * What the demo has shown, for somebody who has typed one command.
+ * Formats the closing summary, for a reader who has only run the demo.
  *
  * @param {import('./claims.mjs').Results} results
  */

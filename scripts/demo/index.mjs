@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// A flash sale on three nodes, a scheduled job and a crash, and what they have shown. `--json`: the figures as the last
-// line. `--open`: the pages, the nodes and the servers stay up until Ctrl-C, and the buttons of the sale's page work.
+// Runs a flash sale on three nodes, a scheduled job and a crash, then prints a summary. `--json` prints the figures as
+// the last line. `--open` keeps the pages, nodes and servers up until Ctrl-C, and enables the sale page's buttons.
 import open from 'open';
 import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
 import { Progress } from '../lib/progress.mjs';
@@ -37,7 +37,7 @@ async function step(label, work) {
 }
 
 /**
- * The same by each way to buy.
+ * Runs `work` once for each purchase route.
  *
  * @template T
  * @param {string} label
@@ -50,7 +50,7 @@ async function byEachRoute(label, work) {
 }
 
 /**
- * Starts three nodes with a database and keys of their own, and sells by each route.
+ * Starts three nodes with their own database and key prefix, and runs a sale on each route.
  *
  * @param {import('./servers.mjs').Servers} servers
  * @param {'on' | 'off'} safetyNets
@@ -97,7 +97,7 @@ async function watchJobAndCrashes({ redis, name }, where) {
 async function run() {
   const servers = await step('Redis and MariaDB', () => startServers(cleanup));
   const bare = await startAndSell(servers, 'off');
-  // Ticks and leases take time but little work, so the first nodes wait for them while new nodes sell.
+  // Waiting for ticks and leases needs little CPU, so the first nodes do that while new nodes run the next sales.
   const [{ where, sales, speed }, { wrongTicks, ...watched }] = await Promise.all([
     sellWithSafetyNets(servers),
     watchJobAndCrashes(servers, bare.where),
@@ -119,12 +119,12 @@ try {
   if (staysOpen) {
     console.error(`The sale is at ${url} and the locks at ${url}/locks, until you press Ctrl-C.`);
     await open(url).catch(() => {}); // there may be no browser here
-    setInterval(() => {}, 60_000); // nothing else has to keep us alive
+    setInterval(() => {}, 60_000); // keeps the process alive
   } else if (!json) {
     console.log('To see it live, and to break things yourself: npm run demo -- --open');
   }
 } catch (error) {
-  // What fails after a signal fails because everything is being stopped.
+  // Ignore errors after a signal: the shutdown causes them.
   if (!cleanup.started) {
     progress.end();
     console.error(error instanceof UnreachableError ? error.message : error);

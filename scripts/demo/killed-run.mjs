@@ -8,7 +8,7 @@ const ttl = 10_000;
  * @typedef {object} KilledRun
  * @property {string} killed the node that was running the report
  * @property {string} finishedBy the node that completed the same tick
- * @property {number} attempt that did so
+ * @property {number} attempt the number of the attempt that completed the tick
  * @property {number} ms from the kill until that attempt began
  * @property {number} ttl
  */
@@ -28,7 +28,7 @@ export async function killRun({ nodes, database }) {
 }
 
 /**
- * A run takes a few ms, so a table lock holds it up until its node is dead.
+ * Kills a node in mid-run. A run takes only a few ms, so a table lock blocks it until the node is dead.
  *
  * @param {import('../lib/sale/node.mjs').SaleNode[]} nodes
  * @param {string} databaseUrl
@@ -38,7 +38,7 @@ async function killInMidRun(nodes, databaseUrl) {
   try {
     await connection.query('LOCK TABLES voucher_order WRITE');
     const lockedAt = Date.now();
-    // One that began just before the table lock is stuck too, unless it's about to end.
+    // A run that began just before the table lock is stuck too, unless it's about to end.
     const isStuck = (/** @type {number} */ at) => at > lockedAt || (at > lockedAt - 2_000 && Date.now() > at + 5_000);
     const run = await findRun(nodes, 'began the report', ({ at, done }) => done === false && isStuck(at));
     await run.node.kill();

@@ -1,4 +1,4 @@
-// A process of its own that takes a lock, keeps it by renewal, and never gives it back.
+// A separate process that acquires a lock, keeps renewing it, and never releases it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLockClient } from 'nestjs-redis-lock';
 
@@ -6,7 +6,7 @@ const { REDIS_URL = '', LOCK_PREFIX = '', LOCK_KEY = '', LOCK_TTL = '' } = proce
 const locks = createLockClient({ connection: REDIS_URL, prefix: LOCK_PREFIX });
 const lock = await locks.acquire(LOCK_KEY, { ttl: Number(LOCK_TTL) });
 process.stdout.write('held\n');
-// Each renewal is told: that is when the remaining lease goes up.
+// Print each renewal, which shows as an increase in the remaining lease.
 for (let before = lock.remaining; ; await sleep(5)) {
   if (lock.remaining > before) process.stdout.write('renewed\n');
   before = lock.remaining;

@@ -16,7 +16,7 @@ export const sale = { stock: 100, users: 300, clicks: 3 };
 /**
  * @typedef {object} SaleResult
  * @property {number} requests
- * @property {Record<string, number>} answers how many, by status
+ * @property {Record<string, number>} answers response counts by status
  * @property {number} orders
  * @property {number} duplicates orders of users who had one already
  * @property {number} oversold orders beyond the stock

@@ -5,18 +5,18 @@ import { Redis } from 'ioredis';
 import { startMariadb, startRedis } from '../lib/servers.mjs';
 
 /** @typedef {Awaited<ReturnType<typeof startServers>>} Servers */
-/** @typedef {{ url: string, restart?: () => Promise<void> }} Server only a private one may be restarted */
+/** @typedef {{ url: string, restart?: () => Promise<void> }} Server only a private server may be restarted */
 
-/** An order that was accepted is on the disk: it's still there after a restart. */
+/** Writes each accepted order to disk, so that it survives a restart. */
 const durable = ['--appendonly', 'yes', '--appendfsync', 'always'];
 
 /**
- * Private servers, or those of REDIS_URL and DATABASE_URL.
+ * Starts private servers, or uses those at REDIS_URL and DATABASE_URL.
  *
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
  */
 export async function startServers(cleanup) {
-  /** Of our own: in front of every Redis key and every database. */
+  /** A unique prefix for every Redis key and database name of this run. */
   const name = `flash_sale_demo_${randomBytes(6).toString('hex')}`;
   const [redis, database] = await Promise.all([
     givenServer('REDIS_URL', 6379) ?? privateServer(startRedis({ args: durable }), cleanup),
@@ -26,7 +26,7 @@ export async function startServers(cleanup) {
   return { redis, database, name };
 }
 
-/** A server that was named in the environment is not there: a message for a person, not a fault of the demo. */
+/** A server named in the environment is unreachable. This isn't a bug in the demo, so only the message is printed. */
 export class UnreachableError extends Error {}
 
 /** @param {string} variable @param {number} defaultPort @returns {Promise<Server> | undefined} */

@@ -8,21 +8,21 @@ import { sell } from './sale.mjs';
 /**
  * @typedef {object} Speed over all rounds
  * @property {number} requests
- * @property {number} perSecond how many were answered
- * @property {number} p50 how long half of the users waited for an answer at most, in ms
+ * @property {number} perSecond responses per second
+ * @property {number} p50 the median wait for a response, in ms
  * @property {number} p99
- * @property {number} written after how many ms all orders of a round were in the database, on average
+ * @property {number} written the mean time until all orders of a round were in the database, in ms
  */
 
-/** There's a voucher for each user: what counts is how fast a route takes orders. */
+/** There's a voucher for each user, because this sale measures how fast a route accepts orders. */
 export const speedSale = { stock: 64, users: 64 };
 export const rounds = 4;
 
-/** Every other round runs backwards, so that nodes that keep getting faster favour no route. */
+/** Every other round runs in reverse order, so that the nodes' warm-up favours no route. */
 export const turns = Array.from({ length: rounds }, (_, round) => (round % 2 ? routes.toReversed() : routes)).flat();
 
 /**
- * @param {import('./sale.mjs').Where} where nodes that have sold by every route already
+ * @param {import('./sale.mjs').Where} where nodes that have already run a sale on every route
  * @param {() => void} onTurn called after each turn
  */
 export async function measureSpeed(where, onTurn) {

@@ -7,11 +7,11 @@ const key = 'takeover';
 const ttl = 3_000;
 
 /**
- * A process that holds a lock is killed right after a renewal, so that its whole lease lies ahead: the longest time
- * that a crash can cost. Somebody else waits for the lock already.
+ * Kills a lock's holder while another client waits. The kill comes right after a renewal, which is the worst case: the
+ * whole lease has yet to expire.
  *
  * @param {{ redisUrl: string, prefix: string, cleanup: import('../lib/cleanup.mjs').Cleanup }} where
- * @returns {Promise<{ ms: number, ttl: number }>} how long the next one waited after the kill
+ * @returns {Promise<{ ms: number, ttl: number }>} how long the next holder waited after the kill
  */
 export async function measureTakeover({ redisUrl, prefix, cleanup }) {
   const env = { ...process.env, REDIS_URL: redisUrl, LOCK_PREFIX: prefix, LOCK_KEY: key, LOCK_TTL: String(ttl) };

@@ -8,7 +8,7 @@ import { withRedis, withTwoNodes } from './running-app.mjs';
 
 const template = fileURLToPath(new URL('app', import.meta.url));
 
-/** It's not among the template's files, because this repository doesn't install the package. */
+/** This spec isn't among the template's files, because this repository doesn't install @nestjs/config. */
 const CONFIG_SPEC = `import { expect, it } from '@jest/globals';
 import { ConfigService } from '@nestjs/config';
 
@@ -16,13 +16,13 @@ it('loads @nestjs/config', () => expect(new ConfigService({ TTL: '5s' }).get('TT
 `;
 
 /**
- * Builds the app as `nest new` makes it, runs its test, starts it twice, and locks over HTTP.
+ * Builds an app like the one from `nest new`, runs its tests, starts two nodes, and checks locking over HTTP.
  *
  * @param {import('./rows.mjs').AppRow} row
  * @param {import('./project.mjs').Project} project
  * @param {import('./sources.mjs').Sources} sources
- * @param {boolean} [withCli] whether to build with `nest build`, or with the compiler that it calls: the packages of
- *   Nest's CLI take longer to install than all others together
+ * @param {boolean} [withCli] whether to build with `nest build` instead of `tsc`. The Nest CLI takes longer to install
+ *   than all other packages together
  */
 export async function tryApp(row, project, { tarball }, withCli = true) {
   await writeSources(row, project);
@@ -112,7 +112,7 @@ async function test({ esm, runner, packages }, project, url) {
     await project.bin('vitest', ['run'], env);
     return;
   }
-  // Nest 10 and 11 generate `jest`. Nest 12 is made of ES modules, which Jest loads with this flag alone.
+  // Apps from Nest 10 and 11 run plain `jest`. Nest 12 ships ES modules, which Jest only loads with this flag.
   const plain = !esm && Number.parseInt(packages['@nestjs/core'], 10) < 12;
   const flags = plain ? [] : ['--experimental-vm-modules'];
   await project.run('node', [...flags, 'node_modules/jest/bin/jest.js'], env);
@@ -134,7 +134,10 @@ async function checkHealth(nodes) {
   }
 }
 
-/** @param {import('./project.mjs').Project} project @param {boolean} [isBare] nothing but us calls its job */
+/**
+ * @param {import('./project.mjs').Project} project
+ * @param {boolean} [isBare] the app has no scheduler, so its job is triggered over HTTP
+ */
 async function lockOverHttp(project, isBare) {
   await withTwoNodes(project, async (nodes, redisUrl) => {
     const answers = await Promise.all([...nodes, ...nodes, ...nodes].map((node) => node.ask('stock/42', 'POST')));

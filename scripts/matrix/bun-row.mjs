@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { withRedis } from './running-app.mjs';
 
 /**
- * Runs a Nest application with Bun, whose binary the package `bun` brings.
+ * Runs a Nest application on Bun, installed from the npm package `bun`.
  *
  * @param {import('./rows.mjs').PlainRow} row
  * @param {import('./project.mjs').Project} project

@@ -6,7 +6,7 @@ import { root } from '../lib/run.mjs';
 import { withRedis } from './running-app.mjs';
 
 /**
- * Runs the uploads of the gRPC spec on another Nest.
+ * Runs the uploads of the gRPC spec on another Nest version.
  *
  * @param {import('./rows.mjs').PlainRow & { hasBuffer: boolean }} row
  * @param {import('./project.mjs').Project} project

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-// Installs the package into fresh projects, and uses it there. `--only <row,…>` tries some of the rows, `--reduced`
-// those that stand for all, built without Nest's CLI; `--counts <file>` or `--json <file>` writes how many passed and failed.
-// `--latest` takes the newest version that is compatible with each pinned one, except in the row `oldest`.
+// Installs the package into fresh projects and tests it there. `--only <row,…>` runs the named rows. `--reduced` runs a
+// representative subset, built without the Nest CLI. `--counts <file>` or `--json <file>` writes how many rows passed
+// and failed. `--latest` installs the newest version compatible with each pinned one, except in the row `oldest`.
 import { writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
 import { Cleanup, cleanUpOnSignals } from '../lib/cleanup.mjs';
@@ -68,7 +68,7 @@ try {
   const tryRows = async () => {
     for (const [index, row] of left) results[index] = await tryRow(row, sources);
   };
-  // One installs while the other one works.
+  // Run two rows at a time, so that one can install while the other tests.
   await Promise.all([tryRows(), tryRows()]);
   await report(results);
 } finally {

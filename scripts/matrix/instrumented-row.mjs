@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { root } from '../lib/run.mjs';
 
 /**
- * Runs the specs of Nest applications with `test/support/jest/instrument.ts`. That doesn't reach the processes which
- * the serial specs start.
+ * Runs the specs of Nest applications with `test/support/jest/instrument.ts`. Processes that the serial specs start
+ * wouldn't be instrumented, so only the parallel specs run.
  *
  * @param {import('./project.mjs').Project} project
  */

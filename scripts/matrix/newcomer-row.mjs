@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { addLine, inStyleOf, readPageApp } from './page-app.mjs';
 import { withTwoNodes } from './running-app.mjs';
 
-/** Where a newcomer begins. */
+/** The pages that a newcomer follows first. */
 const FIRST = ['README.md'];
 
-/** What goes on from there: another file in the place of the first, and a spec for it. */
+/** The follow-up pages, which replace the first page's file and add a spec for it. */
 const NEXT = ['docs/getting-started.md', 'docs/testing.md'];
 
 /**
- * Does what the pages say in an app that Nest's command line has just made: builds it, lints it, runs its tests, and pays one
+ * Follows the docs in an app fresh from `nest new`. Then builds, lints and tests the app, and tries to pay the same
  * order on two nodes.
  *
  * @param {import('./rows.mjs').NewcomerRow} row
@@ -49,7 +49,7 @@ async function closeAppInTest(shop) {
     shop.write(path, text.replace('  it(', '  afterEach(() => app.close());\n\n  it('));
 }
 
-/** @param {string[]} pages @throws where two of them say different things. */
+/** @param {string[]} pages @throws if two pages contradict each other. */
 async function appOf(pages) {
   const apps = await Promise.all(pages.map(readPageApp));
   const files = new Map(apps.flatMap((app) => app.files));

@@ -1,15 +1,15 @@
 import { join } from 'node:path';
 import { root } from '../lib/run.mjs';
 
-/** The library's own parts, and what applications see of it. */
+/** The reduced set: the library's unit specs and the specs of Nest applications. */
 const SOME = ['libs/redis-lock/src', 'test/nest'];
 
 /**
- * Runs the quick tests that run in parallel with another version of Node, whose binary the package `node` brings.
+ * Runs the quick suite's parallel tests on another Node version, installed from the npm package `node`.
  *
  * @param {import('./rows.mjs').NodeRow} row
  * @param {import('./project.mjs').Project} project
- * @param {boolean} all or only those of {@link SOME}
+ * @param {boolean} all if false, runs only {@link SOME}
  */
 export async function tryNode({ node }, project, all) {
   project.write('package.json', { private: true, allowScripts: { node: true } });

@@ -6,10 +6,11 @@ const FILE = /^<!-- file: \w+\/(\S+) -->\n(?:<!-- [^\n]+ -->\n)*\n```ts\n(.*?)^`
 const LINES = /^```text\n(import .*?)^```$/gms;
 const LINE = /^(\S.*?)\s+\/\/ (src\/\S+), (.+)$/gm;
 
-/** @typedef {{ code: string, path: string, where: string }} Line a line that goes into a file that is there */
+/** @typedef {{ code: string, path: string, where: string }} Line a line to add to an existing file */
 
 /**
- * The code as Nest's command line writes it for this kind of app: CommonJS imports its own files without an extension.
+ * Adapts code to the style that the Nest CLI generates for this kind of app. In CommonJS, relative imports have no
+ * extension.
  *
  * @param {{ esm: boolean, runner: string }} app
  * @param {string} code
@@ -19,16 +20,16 @@ export function inStyleOf({ esm, runner }, code) {
   return esm ? style : style.replace(/(from '\.[^']*)\.js'/g, "$1'");
 }
 
-/** A spec for Vitest, changed as the testing guide says for Jest. @param {string} code */
+/** Converts a Vitest spec to Jest, as the testing guide describes. @param {string} code */
 export function forJest(code) {
   return code.replace(" vi } from 'vitest'", " jest as vi } from 'vitest'").replace("'vitest'", "'@jest/globals'");
 }
 
 /**
- * What a page tells whoever follows it to write into an app of `nest new`.
+ * Extracts the code that a docs page tells the reader to add to an app from `nest new`.
  *
  * @param {string} page
- * @returns {Promise<{ files: [path: string, code: string][], lines: Line[] }>} `files` are whole ones
+ * @returns {Promise<{ files: [path: string, code: string][], lines: Line[] }>} `files` holds complete files
  */
 export async function readPageApp(page) {
   const text = await readFile(join(root, page), 'utf8');
@@ -43,9 +44,9 @@ export async function readPageApp(page) {
 /**
  * Adds a line where the page says.
  *
- * @param {string} text of a file as `nest new` makes it
+ * @param {string} text of a file as `nest new` generates it
  * @param {Pick<Line, 'code' | 'where'>} line
- * @throws where the file has no such place.
+ * @throws if the file has no such place.
  */
 export function addLine(text, { code, where }) {
   const changed = insert(text, code, where);

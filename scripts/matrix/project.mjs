@@ -6,20 +6,20 @@ import { run } from '../lib/run.mjs';
 
 const commandWithinMs = 10 * 60_000;
 
-/** A project of somebody who uses the package: outside of the repository, with packages of its own. */
+/** A temporary project that uses the package. It's outside the repository and has its own dependencies. */
 export class Project {
   #janitor;
   #latest;
 
-  /** @param {string} name @param {boolean} [latest] whether it takes newer versions than the pinned ones */
+  /** @param {string} name @param {boolean} [latest] whether to install newer versions than the pinned ones */
   constructor(name, latest = false) {
     this.#latest = latest;
-    /** Where its package.json is. */
+    /** The folder that contains the project's package.json. */
     this.folder = mkdtempSync(join(tmpdir(), `redis-lock-matrix-${name}-`));
     this.#janitor = new Janitor(this.folder);
   }
 
-  /** Ends what runs in it, and deletes it. */
+  /** Kills the project's running command and deletes its folder. */
   remove() {
     return this.#janitor.finish();
   }
@@ -37,7 +37,7 @@ export class Project {
   /**
    * @param {Record<string, string>} packages
    * @param {string} tarball
-   * @param {object} [manifest] more of its package.json
+   * @param {object} [manifest] extra fields for package.json
    */
   async install(packages, tarball, manifest = {}) {
     const dependencies = { ...this.versionsOf(packages), 'nestjs-redis-lock': `file:${tarball}` };
@@ -51,7 +51,7 @@ export class Project {
     await this.run('npm', ['install', cache, '--no-audit', '--no-fund', '--loglevel=error', ...added]);
   }
 
-  /** What its package.json asks for. @param {Record<string, string>} packages */
+  /** Returns the versions or ranges to put in package.json. @param {Record<string, string>} packages */
   versionsOf(packages) {
     const widen = (/** @type {string} */ version) =>
       this.#latest ? version.replace(/^\d+\.\d+\.\d+$/, '^$&') : version;
@@ -59,12 +59,12 @@ export class Project {
   }
 
   /**
-   * Runs a program in its folder.
+   * Runs a program in the project's folder.
    *
    * @param {string} program
    * @param {string[]} args
    * @param {NodeJS.ProcessEnv} [env]
-   * @throws with all that it printed, when it fails.
+   * @throws if the program fails. The error includes its output.
    */
   async run(program, args, env) {
     const options = { cwd: this.folder, env: { ...outsideOfNpm(), ...env }, timeout: commandWithinMs };
@@ -72,7 +72,7 @@ export class Project {
   }
 
   /**
-   * @param {string} name a program of a package
+   * @param {string} name a binary from an installed package
    * @param {string[]} args
    * @param {NodeJS.ProcessEnv} [env]
    */
@@ -81,7 +81,7 @@ export class Project {
   }
 }
 
-/** Our own environment, without what `npm run` says about the repository. */
+/** Returns `process.env` without the variables that `npm run` sets for this repository. */
 export function outsideOfNpm() {
   const own = Object.entries(process.env).filter(
     ([name]) => !/^(npm_(package|lifecycle|config_local)|INIT_CWD)/.test(name),

@@ -1,4 +1,4 @@
-// What package.json and the manual promise, read from there so that the matrix can't drift from them.
+// Reads the supported versions from package.json and the manual, so that the matrix can't drift from them.
 import { readFileSync } from 'node:fs';
 
 const read = (/** @type {string} */ path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');

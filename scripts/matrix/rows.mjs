@@ -1,7 +1,10 @@
-// What the matrix tries. Versions are exact, unless the manual gives them: what a row says today it says tomorrow.
+// The rows of the matrix. Versions are pinned to keep results reproducible, unless they come from the manual.
 import { metricsPackages, oldestPeers } from './promised.mjs';
 
-/** @typedef {{ name: string, what: string, reduced?: boolean }} Row `what`: for the table; `reduced`: whether `--reduced` has it */
+/**
+ * @typedef {{ name: string, what: string, reduced?: boolean }} Row `what`: the description in the results table;
+ *   `reduced`: whether `--reduced` includes the row
+ */
 /** @typedef {Row & { packages: Record<string, string> }} PlainRow */
 /** @typedef {typeof appRows[number]} AppRow */
 /** @typedef {typeof newcomerRows[number]} NewcomerRow */
@@ -38,8 +41,9 @@ const jest = { jest: '30.5.2', 'ts-jest': '29.4.15', '@types/jest': '30.0.0' };
 const vitest = { vitest: '4.1.12', vite: '8.0.0' };
 
 /**
- * Apps as `nest new` makes them. `bare`: without any optional peer; `testNeedsNode`: the major version from which on the
- * runner can load what it tests, and below it the row has no test; `oldest`: it also uses TypeORM and OpenTelemetry's API.
+ * Apps like those from `nest new`. `bare`: has no optional peers. `testNeedsNode`: the lowest major Node version on
+ * which the runner can load the app; older versions skip the row's tests. `oldest`: also uses TypeORM and the
+ * OpenTelemetry API.
  */
 export const appRows = [
   {
@@ -86,7 +90,7 @@ export const appRows = [
     what: 'Nest 12, CommonJS, Jest with ts-jest (on Node 25), ioredis 6',
     esm: false,
     runner: 'jest',
-    // Jest requires ES modules from Node 24.9 on.
+    // Jest can only `require()` ES modules on Node 24.9 or later.
     testNeedsNode: 25,
     packages: { ...nest12, ...schedule12, ...terminus12, ...config12, ...metricsPackages, ...ioredis6, ...jest },
   },
@@ -115,7 +119,7 @@ export const appRows = [
   },
 ];
 
-/** `cli`: the major version of Nest's command line, of which the newest is taken, as a newcomer does. */
+/** `cli`: the major version of the Nest CLI. The row installs its latest release, as a newcomer would. */
 export const newcomerRows = [
   {
     name: 'newcomer-nest10',
@@ -167,20 +171,20 @@ export const typesRows = [
   { name: 'types-7.0', what: 'TypeScript 7.0: nodenext, bundler', typescript: '7.0.2', reduced: true },
 ];
 
-/** `node`: the major version, of which the newest is taken. */
+/** `node`: the major version. The row installs its latest release. */
 export const nodeRows = [
   { name: 'node-22', what: 'Node 22: the quick tests that run in parallel', node: '22' },
   { name: 'node-24', what: 'Node 24: the quick tests that run in parallel', node: '24' },
   { name: 'node-26', what: 'Node 26: the quick tests that run in parallel', node: '26', reduced: true },
 ];
 
-/** Each of these Nests passes on a client's messages in its own way. `hasBuffer`: whether it has `drainBuffer`. */
+/** Each of these Nest versions forwards client messages differently. `hasBuffer`: the version has `drainBuffer`. */
 export const grpcRows = ['10.4.8', nest10['@nestjs/core'], '11.0.20', nest11['@nestjs/core']].map((version) => ({
   name: `grpc-${version}`,
   what: `Locked gRPC client streams on Nest ${version}`,
   hasBuffer: version !== '10.4.8',
   packages: {
-    // The `=` keeps `--latest` from taking a newer one.
+    // The `=` keeps `--latest` from installing a newer version.
     ...Object.fromEntries(['common', 'core', 'microservices'].map((name) => [`@nestjs/${name}`, `=${version}`])),
     '@grpc/grpc-js': '1.14.7',
     '@grpc/proto-loader': '0.8.1',
@@ -228,7 +232,7 @@ export const tracingRow = {
   },
 };
 
-/** What the types are checked with: every peer, the optional ones too. */
+/** The packages installed for the type checks: every peer, including the optional ones. */
 export const typesPackages = {
   '@nestjs/common': '12.5.1',
   '@nestjs/core': '12.5.1',

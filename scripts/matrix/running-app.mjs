@@ -5,7 +5,7 @@ import { outsideOfNpm } from './project.mjs';
 
 const endsWithinMs = 30_000;
 
-/** The app that was built in a project, as a process. */
+/** A running process of a project's built app. */
 export class RunningApp extends Child {
   /** @param {import('./project.mjs').Project} project @param {string} redisUrl @param {number} port */
   constructor({ folder }, redisUrl, port) {
@@ -15,7 +15,7 @@ export class RunningApp extends Child {
   }
 
   async answers() {
-    await this.printed(/successfully started/); // it says so, and then it begins to listen
+    await this.printed(/successfully started/); // Nest logs this before it starts listening
     await until('the app answers', async () => (await this.ask('', 'GET')).status > 0);
   }
 
@@ -28,7 +28,7 @@ export class RunningApp extends Child {
     return { status: answer.status, text: await answer.text() };
   }
 
-  /** @override @throws when it does not end by itself. */
+  /** @override @throws if the app has to be killed. */
   async stop() {
     await super.stop(endsWithinMs);
     if (this.ending === 'SIGKILL') throw new Error(`The app did not shut down\n${this.output}`);
@@ -53,7 +53,7 @@ export async function withTwoNodes(project, work) {
   });
 }
 
-/** @param {(url: string) => Promise<void>} work gets the URL of a Redis of its own */
+/** @param {(url: string) => Promise<void>} work gets the URL of a private Redis */
 export async function withRedis(work) {
   const redis = await startRedis();
   try {

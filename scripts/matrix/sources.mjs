@@ -12,14 +12,14 @@ export class Sources {
     this.gitUrl = gitUrl;
   }
 
-  /** @param {string} folder an empty one, which receives both */
+  /** @param {string} folder an empty folder for the tarball and the git repository */
   static async make(folder) {
     await setUpLibrary();
     const name = await run('npm', ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder]);
     const tarball = join(folder, name.trim());
     await run('tar', ['-xzf', tarball, '-C', folder]);
 
-    // A repository of its own, so that it has uncommitted changes too.
+    // Snapshot the working tree in a separate repository, to include uncommitted changes.
     const repository = join(folder, 'repository.git');
     await run('git', ['init', '--bare', repository]);
     const git = ['--git-dir', repository, '--work-tree', root, '-c', 'user.name=matrix', '-c', 'user.email='];
@@ -32,9 +32,9 @@ export class Sources {
   /**
    * Adds the package to a project, as the manual says.
    *
-   * @param {{ git?: boolean, pnpm?: string }} how `pnpm`: its version
+   * @param {{ git?: boolean, pnpm?: string }} how `pnpm`: the pnpm version to use
    * @param {import('./project.mjs').Project} project
-   * @throws unless the installed files are those of the tarball.
+   * @throws unless the installed files match the tarball.
    */
   async install({ git, pnpm }, project) {
     const source = git ? this.gitUrl : this.tarball;
@@ -42,7 +42,7 @@ export class Sources {
       project.write('pnpm-workspace.yaml', { onlyBuiltDependencies: [`nestjs-redis-lock@${source}`] });
       await project.run('npx', ['--yes', `pnpm@${pnpm}`, 'add', source], { NODE_ENV: 'production' });
     } else {
-      // What the project has comes first, as in an existing app.
+      // Install the project's own dependencies first, as in an existing app.
       await project.npmInstall();
       await project.npmInstall(source);
     }

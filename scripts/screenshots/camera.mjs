@@ -6,10 +6,10 @@ import { chromium } from 'playwright-core';
 import { root } from '../lib/run.mjs';
 import { findChromium } from '../lib/servers.mjs';
 
-/** The pictures that the documentation shows go here too. */
+/** Screenshots that appear in the docs are also saved here. */
 const docs = join(root, 'docs/images');
 
-/** Until then every process has answered, and rows have found their places. */
+/** How long to wait for every process to respond and for the rows to stop moving. */
 const SETTLED_MS = 4_000;
 
 const SCREEN = { viewport: { width: 1_120, height: 700 }, deviceScaleFactor: 1.5 };
@@ -54,7 +54,7 @@ export class Camera {
 
 /** A palette of 256 colours cuts the size to about a third. @param {Buffer} png */
 function smallPng(png) {
-  /** @type {typeof upng} Its types leave out that it's a default export in CommonJS. */
+  /** @type {typeof upng} The package's types omit the `default` property of its CommonJS export. */
   const UPNG = Reflect.get(upng, 'default');
   const image = UPNG.decode(new Uint8Array(png).buffer);
   return Buffer.from(UPNG.encode(UPNG.toRGBA8(image), image.width, image.height, 256));

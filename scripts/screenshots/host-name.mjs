@@ -1,4 +1,4 @@
-// Loaded before everything else in a process of the shop, so that each seems to run on a machine of its own.
+// Preloaded into each shop process to fake its host name, so that each seems to run on its own machine.
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 

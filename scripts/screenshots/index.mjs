@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Takes pictures of the page for locks and of the flash sale's, with something behind them that they can show.
+// Takes screenshots of the lock dashboard and the flash sale's page, under a simulated workload.
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -13,7 +13,7 @@ import { openShop } from './shop.mjs';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  // The activity goes back 5 minutes.
+  // The activity view shows the last 5 minutes.
   options: { minutes: { type: 'string', default: '5' } },
 });
 const folder = resolve(positionals[0] ?? resolve(root, 'screenshots'));
@@ -45,7 +45,7 @@ try {
   progress.end();
   console.log(`The pictures are in ${folder}`);
 } catch (error) {
-  // What fails after a signal fails because everything is being stopped.
+  // Ignore errors after a signal: the shutdown causes them.
   if (!cleanup.started) {
     progress.end();
     console.error(error);

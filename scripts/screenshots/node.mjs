@@ -1,4 +1,4 @@
-// One process of the shop: it has locks and serves the page that shows them, and does the work of its role.
+// One process of the shop. It serves the lock dashboard and runs the workload of its role.
 import { NestFactory } from '@nestjs/core';
 import { LockService, RedisLockModule } from 'nestjs-redis-lock';
 import { LockDashboardModule } from 'nestjs-redis-lock/dashboard';

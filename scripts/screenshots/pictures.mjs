@@ -2,13 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * @typedef {object} Picture
- * @property {string} name of its file; the language follows unless it's English
+ * @property {string} name the file name, which gets a language suffix except for English
  * @property {import('./shop.mjs').Site | 'sale'} [site]
  * @property {string} [view] the hash in the address
  * @property {import('playwright-core').BrowserContextOptions} [options]
- * @property {string} [click] what to click on first
- * @property {(page: import('playwright-core').Page) => Promise<void>} [before] what happens until then
- * @property {boolean} [chinese] whether there is one in Chinese too
+ * @property {string} [click] the selector to click before the screenshot
+ * @property {(page: import('playwright-core').Page) => Promise<void>} [before] runs before the click
+ * @property {boolean} [chinese] whether to take a Chinese screenshot too
  * @property {boolean} [inDocs] whether a page of the documentation shows it
  */
 

@@ -3,9 +3,9 @@ import { CronJob } from 'cron';
 
 /** @typedef {import('nestjs-redis-lock').LockService} Locks */
 
-/** What somebody holds all the time, while everybody waits for it. */
+/** A key that one process holds forever while other callers wait for it. */
 const STUCK = 'stock:4711';
-/** How many callers of each web node do: about 50 of all three. */
+/** How many callers on each web node wait for `STUCK`: about 50 across the three nodes. */
 const IN_VAIN = 17;
 
 /** @param {number} least @param {number} most */
@@ -15,7 +15,8 @@ const between = (least, most) => least + Math.floor(Math.random() * (most - leas
 const someTime = (least, most) => sleep(between(least, most));
 
 /**
- * Callers that do the same again and again, each after a break. Some don't get their lock: that's a part of the picture.
+ * Starts callers that repeat `work` with random pauses. Some fail to acquire their lock, which the screenshots are
+ * meant to show.
  *
  * @param {number} callers
  * @param {number} breakMs
@@ -84,5 +85,5 @@ async function crowd(locks) {
 
 async function idle() {}
 
-/** What a process of the shop does, until it's stopped. */
+/** The workloads that a shop process can run until it's stopped. */
 export const roles = { web, worker, stuck, crowd, idle };

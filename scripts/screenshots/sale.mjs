@@ -9,7 +9,7 @@ import { Nodes } from '../lib/sale/nodes.mjs';
  * Starts the flash sale as the demo does.
  *
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
- * @returns {Promise<string>} where its page is
+ * @returns {Promise<string>} the URL of the sale's page
  */
 export async function openSale(cleanup) {
   const { redis, database: server, name } = await startServers(cleanup);

@@ -8,7 +8,7 @@ const hostName = new URL('host-name.mjs', import.meta.url).href;
 /** @typedef {'shop' | 'crowd' | 'quiet'} Site */
 
 /**
- * The processes of each site, by their hosts, with their roles. The first one serves the page.
+ * The role of each process, by site and host name. A site's first process serves its page.
  *
  * @type {Record<Site, Record<string, keyof typeof import('./roles.mjs').roles>>}
  */
@@ -22,7 +22,7 @@ const SITES = {
  * Starts a private Redis with all sites, each under a prefix of its own.
  *
  * @param {import('../lib/cleanup.mjs').Cleanup} cleanup
- * @returns {Promise<Record<Site, string>>} where the page of each is
+ * @returns {Promise<Record<Site, string>>} the URL of each site's page
  */
 export async function openShop(cleanup) {
   const redis = await startRedis();

@@ -1,4 +1,4 @@
-// require and import in one process give one copy of the library.
+// Checks that `require` and `import` in one process load the same copy of the library.
 const assert = require('node:assert');
 const required = require('nestjs-redis-lock');
 const requiredTesting = require('nestjs-redis-lock/testing');

@@ -1,5 +1,5 @@
-// Holds a lock while a second copy of this script asks for it. The event loop is blocked for longer than the lease, so
-// only the watchdog thread can keep the lock.
+// Holds a lock while a second copy of this script tries to acquire it. The event loop is blocked for longer than the
+// lease, so only the watchdog thread can keep the lock.
 import assert from 'node:assert';
 import { execFileSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -55,7 +55,7 @@ async function main() {
     const { plainEvent: _, ...seen } = await load('./dist/app.js').visit(setup);
     visits.push(seen);
   }
-  // Shows that the tracer would have seen a command.
+  // A control, which proves that the tracer records Redis commands.
   const redis = new (load('ioredis').Redis)(connection);
   await redis.ping();
   await inSpan('control', async () => redis.get('control'));
@@ -66,7 +66,7 @@ async function main() {
   const counts = {};
   for (const { parent = '', name } of spans) {
     const line = `${names.get(parent) ?? ''} > ${name}`.replace(/:\d{4,5}\b/g, '');
-    // Sentry gives each connection a trace of its own. Those spans are true, as long as they belong to no other trace.
+    // Sentry starts a trace for each connection. Those spans are legitimate unless they appear in another trace.
     if (/^( > redis-connect$|redis-connect > )/.test(line)) continue;
     counts[line] = (counts[line] ?? 0) + 1;
   }

@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import { Controller, Post, UseGuards } from '@nestjs/common';
 import { LockBusyError, LockService } from 'nestjs-redis-lock';
 
-/** What depends on the version of Nest: its exception filter, and the order of its shutdown hooks. */
+/** Exercises behaviour that depends on the Nest version: the exception filter and the order of shutdown hooks. */
 @Controller('edges')
 export class EdgesController {
   private readonly events = new EventEmitter();
@@ -19,7 +19,7 @@ export class EdgesController {
     return this.locks.run('shared', () => 'locked', { wait: 0 });
   }
 
-  /** A request that is in flight at SIGTERM, and asks for its lock afterwards. */
+  /** A request that is in flight at SIGTERM, and acquires its lock afterwards. */
   @Post('late')
   async late(): Promise<string> {
     console.log('The request waits for SIGTERM');
@@ -31,7 +31,7 @@ export class EdgesController {
     this.events.emit('shutdown');
   }
 
-  /** Where BullMQ waits for its jobs. */
+  /** BullMQ waits for its running jobs in this hook. */
   async onApplicationShutdown(): Promise<void> {
     await this.locks.run('last', () => console.log('The last hook got its lock'));
   }

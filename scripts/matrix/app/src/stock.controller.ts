@@ -6,7 +6,7 @@ import { currentLock, Locked } from 'nestjs-redis-lock';
 export class StockController {
   private inside = 0;
 
-  /** How many are in here at once, and which token this one has. */
+  /** Returns the number of concurrent calls, and this call's fencing token. */
   @Post(':id')
   @Locked('stock:<id>', { wait: '20s' })
   async take(@Param('id') id: string): Promise<{ id: string; inside: number; token: number }> {
