@@ -82,7 +82,10 @@ async function sellWithSafetyNets(servers) {
   return { where, sales, speed };
 }
 
-/** @param {import('./servers.mjs').Servers} servers @param {import('./sale.mjs').Where} where its nodes are stopped afterwards */
+/**
+ * @param {import('./servers.mjs').Servers} servers
+ * @param {import('./sale.mjs').Where} where its nodes are stopped afterwards
+ */
 async function watchJobAndCrashes({ redis, name }, where) {
   const [{ result: cron, wrongTicks }, takeover] = await Promise.all([
     watchCron(where.nodes, () => progress.step()),

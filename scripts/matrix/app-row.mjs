@@ -8,7 +8,7 @@ import { withRedis, withTwoNodes } from './running-app.mjs';
 
 const template = fileURLToPath(new URL('app', import.meta.url));
 
-/** This spec isn't among the template's files, because this repository doesn't install @nestjs/config. */
+/** This spec isn't among the template's files, because this repository doesn't install `@nestjs/config`. */
 const CONFIG_SPEC = `import { expect, it } from '@jest/globals';
 import { ConfigService } from '@nestjs/config';
 

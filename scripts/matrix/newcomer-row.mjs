@@ -41,7 +41,11 @@ export async function tryAsNewcomer(row, shop, sources) {
   });
 }
 
-/** The test that Nest 10 generates leaves its app open, so Jest would never exit. @param {import('./project.mjs').Project} shop */
+/**
+ * The test that Nest 10 generates leaves its app open, so Jest would never exit.
+ *
+ * @param {import('./project.mjs').Project} shop
+ */
 async function closeAppInTest(shop) {
   const path = 'test/app.e2e-spec.ts';
   const text = await readFile(join(shop.folder, path), 'utf8');

@@ -5,7 +5,11 @@ import { npm, root } from '../lib/run.mjs';
 
 const noInput = /(^|\/)(node_modules|dist|api|api-report)(\/|$)|\.spec\.ts$|\/page-files\.ts$/;
 
-/** Changes whenever a file that the build reads is changed, added, removed, or replaced by an older one. @param {string[]} folders */
+/**
+ * Changes whenever a file that the build reads is changed, added, removed, or replaced by an older one.
+ *
+ * @param {string[]} folders
+ */
 function fingerprint(folders) {
   const below = folders.flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true }).map((path) => join(folder, String(path))),
